@@ -21,11 +21,14 @@ from ..module_utils.model.meant import meant
 from ..module_utils.model.quantity import and_more, are
 from ..module_utils.model.snapshot import to_plain
 from ..module_utils.model.state import ClusterState
-from ..module_utils.planning.ask import Options
-from ..module_utils.planning.preflight import PreflightVerdict, check_cluster, check_drain, check_move
-from ..plugin_utils import page, preflight_result, report, rules, table
+from ..module_utils.planning.preflight.request import Options
+from ..module_utils.planning.preflight.verdict import PreflightVerdict, check_cluster, check_drain, check_move
+from ..plugin_utils import preflight_result, rules
 from ..plugin_utils.action import failed
 from ..plugin_utils.judging import JudgingAction
+from ..plugin_utils.reports import page
+from ..plugin_utils.reports import preflight as report
+from ..plugin_utils.terminal import findings as table
 
 _FAILS: dict[str, frozenset[Severity]] = {
     "block": frozenset({Severity.BLOCK}),

@@ -17,12 +17,14 @@ from ..module_utils.checks.judge import kinds
 from ..module_utils.execution.accepting import check_minimum, judging
 from ..module_utils.execution.rights import FIX
 from ..module_utils.model.state import ClusterState
-from ..module_utils.planning.plan import ParallelLimits, Plan, plan_from_json
-from ..module_utils.planning.policy import Homing, NodeNeeds, Pinned, Policy
-from ..module_utils.planning.upgrade import plan_upgrade
-from ..plugin_utils import page, plan_page, plan_show
+from ..module_utils.planning.placement.plan import ParallelLimits, Plan, plan_from_json
+from ..module_utils.planning.placement.policy import Homing, NodeNeeds, Pinned, Policy
+from ..module_utils.planning.upgrade.planner import plan_upgrade
 from ..plugin_utils.action import failed
 from ..plugin_utils.judging import JudgingAction
+from ..plugin_utils.reports import page
+from ..plugin_utils.reports import plan as plan_page
+from ..plugin_utils.terminal import plan as plan_show
 
 
 class ActionModule(JudgingAction):

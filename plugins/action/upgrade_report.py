@@ -12,8 +12,11 @@ from typing import Any
 from ansible.utils.display import Display
 
 from ..module_utils.model.errors import Invalid
-from ..plugin_utils import page, plan_show, upgrade_journal, work_report
+from ..plugin_utils import upgrade_journal
 from ..plugin_utils.action import Action
+from ..plugin_utils.reports import maintenance as work_report
+from ..plugin_utils.reports import page
+from ..plugin_utils.terminal import plan as plan_show
 
 try:
     from ansible.module_utils.secrets import mask_secrets

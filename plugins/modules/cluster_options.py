@@ -216,8 +216,8 @@ failure:
 
 from typing import Any
 
-from ..module_utils.execution.standards.cluster_options import from_options
-from ..module_utils.execution.standards.cluster_options import run as keep
+from ..module_utils.execution.datacenter.cluster_options import from_options
+from ..module_utils.execution.datacenter.cluster_options import run as keep
 from ..module_utils.surface import FINDINGS, LIMITS, Call, main, spec
 
 WAY = {

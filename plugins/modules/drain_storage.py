@@ -173,8 +173,8 @@ failure:
 
 from typing import Any
 
-from ..module_utils.execution.disks.drain_storage import from_options
-from ..module_utils.execution.disks.drain_storage import run as drain_storage
+from ..module_utils.execution.storage.drain_storage import from_options
+from ..module_utils.execution.storage.drain_storage import run as drain_storage
 from ..module_utils.surface import Call, main, spec
 
 SPEC = spec(

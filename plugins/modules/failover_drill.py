@@ -163,8 +163,8 @@ from typing import Any
 
 from ansible.module_utils.common.validation import check_type_dict
 
-from ..module_utils.execution.drill.drill import DrillRequest
-from ..module_utils.execution.drill.drill import run as drill
+from ..module_utils.execution.failover.drill import DrillRequest
+from ..module_utils.execution.failover.drill import run as drill
 from ..module_utils.execution.node.shell import Shell
 from ..module_utils.surface import Call, main, spec
 

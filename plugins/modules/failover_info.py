@@ -187,7 +187,7 @@ failure:
 
 from typing import Any
 
-from ..module_utils.execution.replication import failover
+from ..module_utils.execution.failover import info as failover
 from ..module_utils.surface import GUESTS, Call, main, spec
 
 SPEC = spec(

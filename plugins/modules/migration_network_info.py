@@ -108,7 +108,7 @@ failure:
 
 from typing import Any
 
-from ..module_utils.execution.standards.network_info import run as look
+from ..module_utils.execution.datacenter.network_info import run as look
 from ..module_utils.surface import Call, main, spec
 
 SPEC = spec(

@@ -191,8 +191,8 @@ failure:
 
 from typing import Any
 
-from ..module_utils.execution.disks.move_disk import run as move_disk
-from ..module_utils.execution.disks.request import from_options
+from ..module_utils.execution.storage.move_disk import run as move_disk
+from ..module_utils.execution.storage.request import from_options
 from ..module_utils.surface import FINDINGS, Call, main, spec
 
 SPEC = spec(

@@ -114,7 +114,7 @@ failure:
 from ansible.module_utils.basic import AnsibleModule
 
 from ..module_utils.api.errors import MobilityError
-from ..module_utils.execution.standards.offsite import from_options, run
+from ..module_utils.execution.offsite.jobs import from_options, run
 
 
 def main() -> None:

@@ -145,7 +145,7 @@ from pathlib import Path
 from ansible.module_utils.basic import AnsibleModule
 
 from ..module_utils.api.errors import MobilityError
-from ..module_utils.execution.standards.zfs import read_guests, read_zfs
+from ..module_utils.execution.zfs.read import read_guests, read_zfs
 
 
 def main() -> None:

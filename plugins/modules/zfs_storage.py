@@ -138,8 +138,8 @@ failure:
 
 from typing import Any
 
-from ..module_utils.execution.standards.zfs_storage import from_options
-from ..module_utils.execution.standards.zfs_storage import run as keep
+from ..module_utils.execution.storage.zfs_storage import from_options
+from ..module_utils.execution.storage.zfs_storage import run as keep
 from ..module_utils.surface import FINDINGS, LIMITS, Call, main, spec
 
 SPEC = spec(

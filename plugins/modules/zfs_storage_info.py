@@ -142,8 +142,8 @@ failure:
 
 from typing import Any
 
-from ..module_utils.execution.standards.zfs_standard import run as hold
-from ..module_utils.execution.standards.zfs_standard import standards
+from ..module_utils.execution.storage.zfs_standard import run as hold
+from ..module_utils.execution.storage.zfs_standard import standards
 from ..module_utils.surface import Call, main, spec
 
 SPEC = spec(

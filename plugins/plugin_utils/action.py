@@ -24,8 +24,10 @@ from ansible.utils.plugin_docs import get_docstring
 from ..module_utils.model.errors import Invalid, MobilityError
 from ..module_utils.surface import CONNECTION_SPEC, Work, bad_value, invalid, masked, result_of, settle
 from ..module_utils.work.report import SILENT, Report
-from . import list_report, page, work_report
-from .terminal import Terminal, interruptible
+from .reports import lists as list_report
+from .reports import maintenance as work_report
+from .reports import page
+from .terminal.printer import Terminal, interruptible
 
 MODULES = "ansible_collections.pve.mobility.plugins.modules"
 _REPORTS = {

@@ -14,8 +14,8 @@ from ..module_utils.model.errors import Invalid
 from ..module_utils.model.quantity import few
 from ..module_utils.model.snapshot import from_json, from_plain
 from ..module_utils.model.state import PARTS, ClusterState
-from . import page
 from .action import Action
+from .reports import page
 
 
 class JudgingAction(Action):

@@ -15,18 +15,18 @@ from ansible_collections.pve.mobility.plugins.module_utils.checks.judge import k
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.drain import run as drain
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.request import DrainRequest, from_options
 from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.collect import SnapshotParts, collect
-from ansible_collections.pve.mobility.plugins.module_utils.planning.ask import Options
 from ansible_collections.pve.mobility.plugins.module_utils.planning.drain import plan_drain
-from ansible_collections.pve.mobility.plugins.module_utils.planning.policy import Policy
-from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_drain
+from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Policy
+from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight.request import Options
+from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight.verdict import check_drain
 from ansible_collections.pve.mobility.plugins.plugin_utils import preflight_result
 from tests.agreement.draw import draw
 from tests.agreement.run import BEFORE, BEFORE_WITH_HA
 from tests.conformance.client import Lab
 from tests.integration.inprocess import LabSession, reading
-from tests.unit.planning.test_properties import SEEDS, WISHES, clusters
-from tests.unit.planning.world import Wish
-from tests.unit.planning.world import draw as draw_state
+from tests.unit.placement.test_properties import SEEDS, WISHES, clusters
+from tests.unit.placement.world import Wish
+from tests.unit.placement.world import draw as draw_state
 from tools.area import CHECKOUT
 
 

@@ -9,13 +9,13 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.planning.ask import Options
-from ansible_collections.pve.mobility.plugins.module_utils.planning.moves import Movers
-from ansible_collections.pve.mobility.plugins.module_utils.planning.node_failure import (
+from ansible_collections.pve.mobility.plugins.module_utils.planning.failover.node_failure import (
     NodeFailures,
     Restart,
     RestartFate,
 )
+from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.moves import Movers
+from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight.request import Options
 from tests.agreement.session import snapshot
 from tests.conformance.client import Lab
 

@@ -9,10 +9,10 @@ from __future__ import annotations
 
 from typing import Any
 
-from ansible_collections.pve.mobility.plugins.module_utils.execution.disks import drain_storage
-from ansible_collections.pve.mobility.plugins.module_utils.execution.disks.move_disk import run
-from ansible_collections.pve.mobility.plugins.module_utils.execution.disks.request import DiskRequest
-from ansible_collections.pve.mobility.plugins.module_utils.planning.storage_drain import DrainOptions
+from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import drain_storage
+from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.move_disk import run
+from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.request import DiskRequest
+from ansible_collections.pve.mobility.plugins.module_utils.planning.storage.storage_drain import DrainOptions
 from tests.conformance.client import Lab
 from tests.integration.disk_kill import broken_off
 from tests.integration.inprocess import LabSession, reading

@@ -15,7 +15,7 @@ from unittest import mock
 
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.drain import run
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.request import from_options
-from ansible_collections.pve.mobility.plugins.module_utils.planning.plan import ParallelLimits
+from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.plan import ParallelLimits
 from pve_lab.sim.network import Transfer
 from tests.conformance.client import Lab
 from tests.integration.drain_kill import broken_off

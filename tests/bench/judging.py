@@ -11,7 +11,7 @@ import time
 from pathlib import Path
 
 from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import from_json
-from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_cluster, check_drain
+from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight.verdict import check_cluster, check_drain
 
 
 def main(path: Path) -> dict[str, float]:

@@ -10,12 +10,12 @@ import subprocess
 import sys
 import time
 
-from ansible_collections.pve.mobility.plugins.module_utils.planning.plan import Plan
-from ansible_collections.pve.mobility.plugins.module_utils.planning.policy import Homing, Policy
-from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade import plan_upgrade
-from tests.unit.planning.exact import gap
-from tests.unit.planning.witness import Witness
-from tests.unit.planning.world import Wish, draw
+from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.plan import Plan
+from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Homing, Policy
+from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.planner import plan_upgrade
+from tests.unit.placement.exact import gap
+from tests.unit.placement.witness import Witness
+from tests.unit.placement.world import Wish, draw
 from tools.area import CHECKOUT
 
 NODES = (3, 6, 12, 32)

@@ -14,8 +14,8 @@ from dataclasses import dataclass
 from typing import Any
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import MobilityError
-from ansible_collections.pve.mobility.plugins.module_utils.execution.disks.move_disk import run
-from ansible_collections.pve.mobility.plugins.module_utils.execution.disks.request import DiskRequest
+from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.move_disk import run
+from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.request import DiskRequest
 from tests.conformance.client import Lab
 from tests.integration.inprocess import Killed, LabSession
 

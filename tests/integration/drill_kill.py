@@ -15,7 +15,7 @@ from functools import cache
 from typing import Any
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.session import Session
-from ansible_collections.pve.mobility.plugins.module_utils.execution.drill.drill import DrillRequest, run
+from ansible_collections.pve.mobility.plugins.module_utils.execution.failover.drill import DrillRequest, run
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
 from tests.conformance.client import Lab
 from tests.integration.inprocess import Killed, LabSession, lab_shell

@@ -14,9 +14,9 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
     TaskFailed,
     TimedOut,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.execution.disks.move_disk import run
-from ansible_collections.pve.mobility.plugins.module_utils.execution.disks.request import DiskRequest
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.attach import attach
+from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.move_disk import run
+from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.request import DiskRequest
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
 from tests.conformance.client import Lab
 from tests.integration.disk_kill import SCENARIO, broken_off

@@ -10,14 +10,14 @@ from typing import Any
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Invalid, TaskFailed, TimedOut
-from ansible_collections.pve.mobility.plugins.module_utils.execution.disks.drain_storage import (
+from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.drain_storage import (
     StorageDrainRequest,
     from_options,
     run,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.planning.storage_drain import DrainOptions
+from ansible_collections.pve.mobility.plugins.module_utils.planning.storage.storage_drain import DrainOptions
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import Report, Row
-from ansible_collections.pve.mobility.plugins.plugin_utils import progress
+from ansible_collections.pve.mobility.plugins.plugin_utils.terminal import progress
 from tests.conformance.client import Lab
 from tests.integration.inprocess import Killed, LabSession, reading, together
 from tests.integration.replicas import control

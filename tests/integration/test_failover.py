@@ -10,9 +10,9 @@ from typing import Any
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Invalid, NotFound
-from ansible_collections.pve.mobility.plugins.module_utils.execution.replication import failover as failover_info
+from ansible_collections.pve.mobility.plugins.module_utils.execution.failover import info as failover_info
 from ansible_collections.pve.mobility.plugins.module_utils.execution.replication import info as replication_info
-from ansible_collections.pve.mobility.plugins.module_utils.execution.standards.zfs import read_guests
+from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.read import read_guests
 from tests.conformance.client import Lab
 from tests.integration.inprocess import LabSession, reading
 from tests.integration.replicas import control

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Invalid, MobilityError
-from ansible_collections.pve.mobility.plugins.module_utils.execution.drill.drill import DrillRequest, run
+from ansible_collections.pve.mobility.plugins.module_utils.execution.failover.drill import DrillRequest, run
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
 from tests.conformance.client import Lab
 from tests.integration.drill_kill import drill, everything, killed, steps

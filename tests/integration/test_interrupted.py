@@ -11,7 +11,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from ansible_collections.pve.mobility.plugins.plugin_utils.terminal import sentence
+from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.printer import sentence
 from tests.integration.clusters import cluster
 from tests.integration.harness import HUNG, Lab, controller, running_lab
 

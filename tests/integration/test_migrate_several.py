@@ -12,7 +12,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.move.migrat
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.request import MoveRequest
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.several import migrate_all
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT, Report, Row
-from ansible_collections.pve.mobility.plugins.plugin_utils.progress import line
+from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.progress import line
 from tests.conformance.client import Lab
 from tests.integration.drain_case import moves, session, start, where
 from tests.integration.inprocess import reading

@@ -11,9 +11,9 @@ from typing import Any
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Invalid
-from ansible_collections.pve.mobility.plugins.module_utils.execution.standards.offsite import from_options, run
-from ansible_collections.pve.mobility.plugins.module_utils.execution.standards.zfs import read_zfs
-from ansible_collections.pve.mobility.plugins.module_utils.execution.standards.zfs_tools import zsync_jobs
+from ansible_collections.pve.mobility.plugins.module_utils.execution.offsite.jobs import from_options, run
+from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.other_tools import zsync_jobs
+from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.read import read_zfs
 from pve_lab.control import execute
 from tests.conformance.client import Lab
 from tests.integration.as_user import call

@@ -11,10 +11,10 @@ from typing import Any
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import NodeUnreachable
-from ansible_collections.pve.mobility.plugins.module_utils.execution.disks import move_disk
-from ansible_collections.pve.mobility.plugins.module_utils.execution.disks.request import DiskRequest
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.migrate import run
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.request import MoveRequest
+from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import move_disk
+from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.request import DiskRequest
 from tests.conformance.client import Lab
 from tests.integration import drain_case, drain_kill, replicas, test_drain_storage
 from tests.integration.drain_case import MOVED, drain, where

@@ -11,7 +11,7 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Invalid
 from ansible_collections.pve.mobility.plugins.module_utils.execution.replication.info import from_options, run
-from ansible_collections.pve.mobility.plugins.module_utils.planning.freshness import Run, backoff, trend
+from ansible_collections.pve.mobility.plugins.module_utils.planning.replication.freshness import Run, backoff, trend
 from tests.conformance.client import Lab
 from tests.integration.inprocess import LabSession, reading
 from tests.integration.replicas import control

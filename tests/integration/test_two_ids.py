@@ -11,10 +11,10 @@ import pytest
 import yaml
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blocked, Invalid
-from ansible_collections.pve.mobility.plugins.module_utils.execution.disks import drain_storage
-from ansible_collections.pve.mobility.plugins.module_utils.execution.disks.move_disk import run
-from ansible_collections.pve.mobility.plugins.module_utils.execution.disks.request import DiskRequest
-from ansible_collections.pve.mobility.plugins.module_utils.planning.storage_drain import DrainOptions
+from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import drain_storage
+from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.move_disk import run
+from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.request import DiskRequest
+from ansible_collections.pve.mobility.plugins.module_utils.planning.storage.storage_drain import DrainOptions
 from tests.conformance.client import Lab
 from tests.integration.as_user import call
 from tests.integration.inprocess import Killed, LabSession, reading

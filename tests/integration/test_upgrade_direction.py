@@ -16,9 +16,14 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.co
     SnapshotParts,
     collect,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.planning.plan import Plan, Step, StepKind
-from ansible_collections.pve.mobility.plugins.module_utils.planning.policy import Homing, NodeNeeds, Pinned, Policy
-from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade import plan_upgrade
+from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.plan import Plan, Step, StepKind
+from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import (
+    Homing,
+    NodeNeeds,
+    Pinned,
+    Policy,
+)
+from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.planner import plan_upgrade
 from pve_lab.pve.upgrade import install
 from tests.conformance.client import Lab
 from tests.integration.drain_case import MOVED, drain, start, where

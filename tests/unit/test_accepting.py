@@ -11,11 +11,11 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.connection import Connection
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Invalid
-from ansible_collections.pve.mobility.plugins.module_utils.execution.disks import drain_storage
-from ansible_collections.pve.mobility.plugins.module_utils.execution.disks import request as disk_request
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drain import request as drain_request
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move import request
-from ansible_collections.pve.mobility.plugins.module_utils.planning.ask import storage_map
+from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import drain_storage
+from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import request as disk_request
+from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight.request import storage_map
 
 
 def migrate(accept: list[str]) -> Any:

@@ -9,7 +9,8 @@ from typing import Any
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.model import quantity
-from ansible_collections.pve.mobility.plugins.plugin_utils import progress, terminal
+from ansible_collections.pve.mobility.plugins.plugin_utils.terminal import printer as terminal
+from ansible_collections.pve.mobility.plugins.plugin_utils.terminal import progress
 
 TASK = "UPID:pve1:00000BB1:0003C646:6B03ABA2:qmigrate:104:root@pam:"
 MOVE = {"vmid": 104, "name": "billing-db", "source": "pve1", "target": "pve3", "ha": False, "task": TASK}

@@ -10,9 +10,8 @@ from pathlib import Path
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Invalid
-from ansible_collections.pve.mobility.plugins.module_utils.execution.standards import zfs_output as zfs
-from ansible_collections.pve.mobility.plugins.module_utils.execution.standards.zfs import read_zfs
-from ansible_collections.pve.mobility.plugins.module_utils.execution.standards.zfs_tools import (
+from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs import output as zfs
+from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.other_tools import (
     bookmark_markers,
     config_snapshots,
     property_markers,
@@ -20,6 +19,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.standards.z
     zrepl_markers,
     zsync_jobs,
 )
+from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.read import read_zfs
 from ansible_collections.pve.mobility.plugins.module_utils.model.zfs_owner import Owner
 
 POOL_LIST = "backup\t8000000000000\t7200000000000\t800000000000\t90\tDEGRADED\nrpool\t1.81T\t1.10T\t730G\t60%\tONLINE\n"

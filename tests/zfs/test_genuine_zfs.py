@@ -16,15 +16,15 @@ from typing import Any
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Invalid
-from ansible_collections.pve.mobility.plugins.module_utils.execution.standards.offsite import explain
-from ansible_collections.pve.mobility.plugins.module_utils.execution.standards.zfs import read_zfs
+from ansible_collections.pve.mobility.plugins.module_utils.execution.offsite.jobs import explain
+from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.read import read_zfs
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
 from ansible_collections.pve.mobility.plugins.module_utils.model.guest_config import guest_config
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import ClusterState
 from ansible_collections.pve.mobility.plugins.module_utils.model.storage import Storage
-from ansible_collections.pve.mobility.plugins.module_utils.planning.drill import stand_in
-from ansible_collections.pve.mobility.plugins.module_utils.planning.freshness import AgeLimits
+from ansible_collections.pve.mobility.plugins.module_utils.planning.failover.drill import stand_in
 from ansible_collections.pve.mobility.plugins.module_utils.planning.offsite import offsite_copies
+from ansible_collections.pve.mobility.plugins.module_utils.planning.replication.freshness import AgeLimits
 from tools.area import COLLECTIONS
 from tools.zfs import Corner, corner
 

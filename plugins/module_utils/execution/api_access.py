@@ -20,8 +20,8 @@ from ..model.quantity import and_more
 from ..model.release import USERS, Version, text
 from ..planning.access import AccessScope, AccessStep, Account, after, foreign, grants, lines, plan
 from .changes import file_diff
+from .datacenter.newest_node import UNPROVEN, newest_host, refuse_if_keys_would_be_lost
 from .rights import read_rights, require
-from .standards.newest import UNPROVEN, newest_host, refuse_if_keys_would_be_lost
 
 _USER = re.compile(r"[^\s:/!]+@[A-Za-z][A-Za-z0-9.\-_]+")
 _TOKEN = re.compile(r"[A-Za-z][A-Za-z0-9.\-_]+")

@@ -13,16 +13,16 @@ from ..checks.pinned import PINNED, UNPROVEN, no_target, pinned
 from ..model.condition import Condition
 from ..model.move import MoveFacts
 from ..model.state import ClusterState
-from .affinity import Affinity, is_running
-from .bounds import least_of, seconds_at_least
-from .estimate import Rates
-from .levels import levels, one_way
-from .moves import find_node, judge_around
-from .place import Held, Placing
-from .plan import Bounds, Fate, How, Plan, Stay, Step, StepKind, fingerprint
-from .policy import Pinned, Policy
-from .proof import prove
-from .steps import timed
+from .placement.affinity import Affinity, is_running
+from .placement.bounds import least_of, seconds_at_least
+from .placement.estimate import Rates
+from .placement.moves import find_node, judge_around
+from .placement.plan import Bounds, Fate, How, Plan, Stay, Step, StepKind, fingerprint
+from .placement.policy import Pinned, Policy
+from .placement.proof import prove
+from .placement.steps import timed
+from .placement.targets import Held, Placing
+from .placement.versions import levels, one_way
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,7 +13,7 @@ from typing import Any
 from ..model.cluster import Guest
 from ..model.disk import DiskKind
 from ..model.state import ClusterState
-from .freshness import AgeLimits, JobState, by_age
+from .replication.freshness import AgeLimits, JobState, by_age
 
 USUAL = AgeLimits(26 * 3600, 50 * 3600)
 """For copies whose schedule is unknown: one and two missed nights."""

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 Row = Mapping[str, Any]
-"""How far a guest is: ``vmid``, ``name``, ``state``, and what ``plugin_utils/progress.py`` shows."""
+"""How far a guest is: ``vmid``, ``name``, ``state``, and what ``plugin_utils/terminal/progress.py`` shows."""
 
 
 def label_of(row: Row) -> str:

@@ -15,15 +15,19 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.ha import HaSta
 from ansible_collections.pve.mobility.plugins.module_utils.model.ha_config import HaResource, HaRule
 from ansible_collections.pve.mobility.plugins.module_utils.model.replication import ReplicationJob
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import ClusterState
-from ansible_collections.pve.mobility.plugins.module_utils.planning.ask import Options
-from ansible_collections.pve.mobility.plugins.module_utils.planning.moves import Movers
-from ansible_collections.pve.mobility.plugins.module_utils.planning.node_failure import (
+from ansible_collections.pve.mobility.plugins.module_utils.planning.failover.node_failure import (
     NodeFailure,
     NodeFailures,
     RestartFate,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import PreflightVerdict, check_cluster
-from ansible_collections.pve.mobility.plugins.plugin_utils import node_failures, preflight_result
+from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.moves import Movers
+from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight.request import Options
+from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight.verdict import (
+    PreflightVerdict,
+    check_cluster,
+)
+from ansible_collections.pve.mobility.plugins.plugin_utils import preflight_result
+from ansible_collections.pve.mobility.plugins.plugin_utils.reports import node_failures
 
 from .fixtures import Fixture
 from .made import GIB, NODES, NOW, VM, cluster, job

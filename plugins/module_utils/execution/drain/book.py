@@ -10,7 +10,7 @@ from typing import Any
 
 from ...api.errors import Invalid
 from ...model.codec import built, plain
-from ...planning.plan import How, Move, Plan, Stay, Step, plan_from
+from ...planning.placement.plan import How, Move, Plan, Stay, Step, plan_from
 from .journal import VERSION, Journal
 
 OPEN = WAITING, SYNCING, MOVING, ALONG = "waiting", "syncing", "moving", "along"

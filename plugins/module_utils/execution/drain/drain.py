@@ -14,9 +14,9 @@ from ...api.errors import Blocked, Conflict, Invalid, MobilityError
 from ...api.session import Session
 from ...model.state import ClusterState
 from ...planning.drain import plan_drain
-from ...planning.levels import one_way
-from ...planning.plan import Fate, Move, Plan, Step, StepKind
-from ...planning.upgrade import plan_return
+from ...planning.placement.plan import Fate, Move, Plan, Step, StepKind
+from ...planning.placement.versions import one_way
+from ...planning.upgrade.planner import plan_return
 from ...work.engine import drive
 from ...work.report import SILENT, Report, Row, label_of
 from ..locate import checked, find_node, read_resources

@@ -20,7 +20,7 @@ from ...api.upid import Upid
 from ...model.cluster import Guest
 from ...model.condition import Condition
 from ...model.ha import MOVING as HA_MOVING
-from ..move.underway import MOVE_TASKS
+from ..move.in_progress import MOVE_TASKS
 
 LOOK_EVERY = 10.0
 RECENT = 60

@@ -33,7 +33,7 @@ from ...model.grouped import grouped
 from ...model.ha import MOVING as HA_MOVING
 from ...model.move import Mode
 from ...model.replication import ReplicationJob
-from ...planning.plan import ParallelLimits
+from ...planning.placement.plan import ParallelLimits
 from ...work.engine import Group
 from ...work.report import Row
 from ..move import outcome, sync

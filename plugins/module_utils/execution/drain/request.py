@@ -11,8 +11,8 @@ from typing import Any
 
 from ...api.errors import Invalid
 from ...checks.judge import kinds
-from ...planning.plan import ParallelLimits, Plan, plan_from, plan_from_json
-from ...planning.policy import Pinned, Policy
+from ...planning.placement.plan import ParallelLimits, Plan, plan_from, plan_from_json
+from ...planning.placement.policy import Pinned, Policy
 from ..accepting import check_minimum, judging, names, requested
 from ..move.request import MoveRequest
 

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from ...api.errors import MobilityError, TaskFailed
-from ...planning.plan import Fate, Move, Plan, Step
+from ...planning.placement.plan import Fate, Move, Plan, Step
 from ...work.report import Row
 from .book import DONE, FAILED, MAINTENANCE, SYNCING, Book, cause
 from .moves import StepMoves

@@ -15,7 +15,7 @@ from ...api.errors import ApiError, MaybeSent, MobilityError, Passing, TaskFaile
 from ...api.session import Session
 from ...model.cluster import Guest
 from ...model.condition import Condition, guest_status
-from ...planning.plan import Fate
+from ...planning.placement.plan import Fate
 from ...work.engine import wait
 from ...work.report import label_of
 from ..locate import read_resources

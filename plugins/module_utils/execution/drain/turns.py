@@ -21,8 +21,8 @@ from ...api.progress import Phase
 from ...api.session import Session
 from ...api.upid import Upid
 from ...model.move import Mode
-from ...planning.estimate import beside
-from ...planning.plan import ParallelLimits
+from ...planning.placement.estimate import beside
+from ...planning.placement.plan import ParallelLimits
 from ..move.follow import Follower
 from ..move.moving import Moving
 from .book import Book, BookedMove

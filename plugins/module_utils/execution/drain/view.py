@@ -12,7 +12,7 @@ from ...api.session import Session
 from ...model.cluster import Guest, Resources
 from ...model.options import ClusterOptions
 from ...model.state import ClusterState
-from ...planning.policy import Policy
+from ...planning.placement.policy import Policy
 from ..locate import read_resources
 from ..move.prepare import Around
 from ..move.request import MoveRequest

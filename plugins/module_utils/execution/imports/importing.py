@@ -19,11 +19,11 @@ from ...api.errors import ApiError, Conflict, Locked, MaybeSent, MobilityError, 
 from ...api.progress import Progress
 from ...model.foreign_vm import ImportNote, NewDisk, NewVm, import_note
 from ...model.quantity import count
-from ...planning.import_vm import likely, worded
+from ...planning.imports import likely, worded
 from ...work.engine import OUTAGE
 from ...work.report import Report, Row
 from ...work.steps import ClusterSteps, Steps
-from ..drill.boot import POLL, Boot
+from ..failover.boot import POLL, Boot
 from .prepare import ImportPlan
 
 TRIES = 3

@@ -19,7 +19,7 @@ from ...model.foreign_vm import ForeignVm, ImportNote, NewVm
 from ...model.guest_config import MIB
 from ...model.propstring import whole
 from ...model.storage import takes_disks
-from ...planning.import_vm import new_vm
+from ...planning.imports import new_vm
 from ..locate import find_node, read_resources
 from .request import ImportRequest
 from .sources import FRESH, find_source, is_called, read_notes, read_source, unreadable

@@ -13,8 +13,8 @@ from typing import Any
 
 from ...api.errors import Invalid
 from ...checks.judge import import_kinds
-from ...planning.ask import storage_map
-from ...planning.import_vm import ImportWish, networks
+from ...planning.imports import ImportWish, networks
+from ...planning.preflight.request import storage_map
 from ..accepting import accepted, requested
 
 

@@ -13,12 +13,12 @@ from ...api import read
 from ...api.errors import MobilityError
 from ...api.session import Session
 from ...model.quantity import count, duration, gib
-from ...planning.import_vm import worded
+from ...planning.imports import worded
 from ...work.engine import Group, drive
 from ...work.report import Report, Row
 from ...work.steps import ClusterSteps, Lane
 from ..changes import refuse_blocking
-from ..drill.boot import POLL
+from ..failover.boot import POLL
 from ..rights import read_rights, require
 from .importing import VmImport
 from .prepare import ImportPlan, ImportPlanner

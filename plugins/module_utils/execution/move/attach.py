@@ -19,8 +19,8 @@ from ...work.report import Report, Row
 from ..locate import find_guest, read_resources
 from . import outcome
 from .follow import POLL, Follower
+from .in_progress import find_by_tasks, find_move, ha_if_busy
 from .moving import Moving
-from .underway import find_by_tasks, find_move, ha_if_busy
 
 
 @dataclass(slots=True)

@@ -37,14 +37,14 @@ from ...model.precondition import Precondition, precondition
 from ...model.quantity import and_more
 from ...model.replication import ReplicationJob
 from ...model.state import ClusterState
-from ...planning.ask import Options
-from ...planning.moves import check_storages, find_mode, judge_around
+from ...planning.placement.moves import check_storages, find_mode, judge_around
+from ...planning.preflight.request import Options
 from ..locate import find_guest, find_node, read_resources
 from ..selector import Selector
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
+from .in_progress import await_target, find_by_tasks, find_move, ha_if_busy, moving_of
 from .moving import Moving
 from .request import MoveRequest
-from .underway import await_target, find_by_tasks, find_move, ha_if_busy, moving_of
 
 
 @dataclass(slots=True)

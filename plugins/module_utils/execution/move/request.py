@@ -12,7 +12,7 @@ from typing import Any
 from ...api.connection import Connection
 from ...api.errors import Invalid, Unsupported
 from ...checks.judge import kinds
-from ...planning.ask import storage_map
+from ...planning.preflight.request import storage_map
 from ..accepting import accepted, check_minimum, names, requested
 
 

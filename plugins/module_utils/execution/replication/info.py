@@ -23,9 +23,9 @@ from ...model.grouped import grouped
 from ...model.propstring import size
 from ...model.replication import ReplicationJob
 from ...model.state import ClusterState
-from ...planning.copies import PARTS, Contents, Start, Starts
-from ...planning.freshness import AgeLimits, Freshness, JobState, Run, freshness, worst
+from ...planning.failover.copies import PARTS, Contents, Start, Starts
 from ...planning.offsite import offsite_copies, offsite_guests
+from ...planning.replication.freshness import AgeLimits, Freshness, JobState, Run, freshness, worst
 from ...work.engine import wait
 from ..locate import checked, read_resources
 from ..selector import Selector

@@ -27,12 +27,12 @@ from ...checks.replication_jobs import obstacles
 from ...model.cluster import Guest, Resources
 from ...model.replication import ReplicationJob
 from ...model.schedule import same
-from ...planning.replica_set import GuestPlan, JobChange, diff, listed, marked, plan, warnings
+from ...planning.replication.replica_set import GuestPlan, JobChange, diff, listed, marked, plan, warnings
 from ...work.engine import drive, wait
 from ...work.report import SILENT, Report
+from ..datacenter.newest_node import newest_first
 from ..locate import find_guest, find_node, read_resources
 from ..rights import explained
-from ..standards.newest import newest_first
 from .read import check_rights, check_schedule, job_row, read_disks, read_jobs
 from .replicator import POLL, Replicator, awaited
 from .request import ReplicationRequest

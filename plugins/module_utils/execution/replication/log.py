@@ -11,7 +11,7 @@ from collections.abc import Iterable
 from ...api.errors import ApiError
 from ...api.session import Session
 from ...model.replication import ReplicationJob
-from ...planning.copies import Contents
+from ...planning.failover.copies import Contents
 
 LINE = re.compile(r"^\S+ \S+ \d+-\d+: (?:\(\S+\) )?(.*)$", re.DOTALL)
 _TROUBLE = re.compile(

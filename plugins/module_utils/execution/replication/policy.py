@@ -21,14 +21,14 @@ from ...checks.replication_jobs import UNSUPPORTED, obstacles
 from ...model.cluster import Guest, Resources, unnamed
 from ...model.ha_config import HaResource, HaRule, ha_resource, ha_rule
 from ...model.quantity import count
-from ...planning.replica_ha import HaJudgement, judge
-from ...planning.replica_set import GuestPlan, JobChange, diff, listed, warnings
-from ...planning.replication_policy import PolicyRule, plan_policy
+from ...planning.replication.ha_rules import HaJudgement, judge
+from ...planning.replication.policy import PolicyRule, plan_policy
+from ...planning.replication.replica_set import GuestPlan, JobChange, diff, listed, warnings
+from ..datacenter.newest_node import newest_first
 from ..locate import find_node, read_resources
 from ..rights import Rights, read_rights, require
 from ..selector import Selector
 from ..snapshot.reader import Reader
-from ..standards.newest import newest_first
 from .policy_request import PolicyRequest
 from .read import check_rights, check_schedule, read_disks
 from .writes import Raced, write

@@ -11,7 +11,7 @@ from typing import Any
 from ...api.errors import Invalid
 from ...api.session import Session
 from ...model.snapshot import to_plain
-from ...planning.replication_policy import PolicyRule
+from ...planning.replication.policy import PolicyRule
 from ..selector import Selector
 from ..snapshot.collect import SnapshotParts, collect
 from .request import settings_from

@@ -20,7 +20,7 @@ from ...model.release import NEWEST_KNOWN, parse_version
 from ...model.replication import ReplicationJob
 from ...model.schedule import longest_gap, normal_form
 from ...model.state import ClusterState
-from ...planning.replica_set import GuestPlan, effective
+from ...planning.replication.replica_set import GuestPlan, effective
 from ..rights import read_rights, require
 from ..selector import Selector
 from ..snapshot.collect import SnapshotParts, collect

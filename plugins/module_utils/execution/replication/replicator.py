@@ -18,7 +18,7 @@ from ...api.progress import Progress
 from ...api.session import Session
 from ...model.cluster import Guest
 from ...model.replication import ReplicationJob
-from ...planning.replica_set import GuestPlan, JobChange, listed, marked
+from ...planning.replication.replica_set import GuestPlan, JobChange, listed, marked
 from ...work.report import Row
 from ..locate import read_resources
 from .log import cause, log_of

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from ...api.errors import Invalid
-from ...planning.replica_set import Settings
+from ...planning.replication.replica_set import Settings
 from ..accepting import requested
 
 LEAST_RATE = 1.0

@@ -10,7 +10,7 @@ from ...api import read
 from ...api.errors import ApiError, Locked, MaybeSent, MobilityError, Passing
 from ...api.session import Session
 from ...model.replication import ReplicationJob
-from ...planning.replica_set import JobChange
+from ...planning.replication.replica_set import JobChange
 
 JOBS = "/cluster/replication"
 TRIES = 5

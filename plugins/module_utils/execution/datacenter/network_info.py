@@ -1,0 +1,138 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The ways of migrations and replication: what is set, whether every node is there, and what they really carried.
+
+Requests: 6 for the cluster, 1 for each node that is online, and for ``recent`` migrations 2 for each node and 1 for
+each log.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from functools import partial
+from statistics import median
+from typing import Any
+
+from ...api.read import datacenter_options
+from ...api.session import Session
+from ...checks.finding import Severity
+from ...checks.migration_network import NodeNetwork, prove
+from ...model.codec import plain
+from ...model.datacenter import check_network
+from ...model.history import ObservedMove, summary
+from ...model.network import corosync_links, interfaces
+from ...model.options import ClusterOptions, cluster_options
+from ..locate import read_resources
+from ..rights import hidden, read_rights
+from ..snapshot.history import HistoryReading
+from ..snapshot.reader import Reader
+from .newest_node import newest_host
+
+
+def run(session: Session, networks: Sequence[str], recent: int = 10) -> dict[str, Any]:
+    """Return the module's result.
+
+    :param networks: to prove; those that are set when empty.
+    :raises MobilityError: a network makes no sense, or the cluster cannot be read.
+    """
+    for network in networks:
+        check_network("networks", network)
+    session = newest_host(session).session
+    answer = datacenter_options(session)
+    options = cluster_options(answer)
+    wanted = sorted({*networks} or {item for item in (options.migration_network, options.replication_network) if item})
+    nodes = node_networks(session) if wanted else ()
+    proofs = [prove(network, nodes) for network in wanted]
+    moves = _observed(session, recent) if recent else ()
+    findings = [item for proof in proofs for item in proof.findings]
+    findings.sort(key=lambda item: (item.severity.rank, item.id, item.node or ""))
+    return {
+        "changed": False,
+        "ok": not any(item.severity is Severity.BLOCK for item in findings),
+        **_options(options, "replication" in answer),
+        "networks": [
+            {
+                "network": proof.network,
+                "ok": not any(item.severity is Severity.BLOCK for item in proof.findings),
+                "nodes": plain(proof.places),
+            }
+            for proof in proofs
+        ],
+        "findings": [item.as_dict() for item in findings],
+        "observed": _rates(moves),
+        "unread": hidden(read_rights(session), *_uses(wanted, recent)),
+    }
+
+
+def _uses(wanted: Sequence[str], recent: int) -> list[str]:
+    """Return the entries in the table of privileges."""
+    uses = ["migration_network_info"] if wanted else []
+    return [*uses, "migration_network_info.recent"] if recent else uses
+
+
+def _options(options: ClusterOptions, own: bool) -> dict[str, Any]:
+    return {
+        "migration": {"type": options.migration_type, "network": options.migration_network},
+        "replication": {
+            "type": options.replication_type,
+            "network": options.replication_network,
+            "follows_migration": not own,
+        },
+        "bwlimit": dict(options.bwlimit),
+    }
+
+
+def _observed(session: Session, recent: int) -> tuple[ObservedMove, ...]:
+    nodes = [node for node in read_resources(session).nodes if node.online]
+    with Reader(session) as reader:
+        history = HistoryReading(reader, nodes=nodes, guests=None, limit=recent)
+        reader.each(history.steps())
+        return history.found()
+
+
+def _rates(moves: Iterable[ObservedMove]) -> dict[str, Any]:
+    known = list(moves)
+    pairs: dict[tuple[str, str], list[float]] = {}
+    for move in known:
+        if move.rate is not None and move.target is not None:
+            pairs.setdefault((move.source, move.target), []).append(move.rate)
+    whole = summary(known)
+    return {
+        "moves": whole.moves,
+        "rate_bytes_s": whole.rate,
+        "downtime_ms": whole.downtime_ms,
+        "pairs": [
+            {"source": source, "target": target, "moves": len(rates), "rate_bytes_s": median(rates)}
+            for (source, target), rates in sorted(pairs.items())
+        ],
+    }
+
+
+def node_networks(session: Session) -> tuple[NodeNetwork, ...]:
+    """Return every node of the cluster. A node that could not be read has the reason.
+
+    :raises MobilityError: the cluster itself cannot be read.
+    """
+    status = session.get("/cluster/status") or ()
+    addresses = {str(row["name"]): str(row.get("ip") or "") for row in status if row.get("type") == "node"}
+    online = {str(row["node"]) for row in session.get("/nodes") or () if row.get("status") == "online"}
+    rows = {str(row.get("node") or row.get("name")): row for row in session.get("/cluster/config/nodes") or ()}
+    hidden = not read_rights(session).may("/sdn/zones/localnetwork", "SDN.Audit", "SDN.Use")
+    found: dict[str, Any] = {}
+    with Reader(session) as reader:
+
+        def read(name: str) -> None:
+            found[name] = reader.get("interfaces", f"/nodes/{name}/network")
+
+        reader.each([partial(read, name) for name in sorted(online)])
+        unknown = reader.reasons("interfaces")
+    return tuple(
+        NodeNetwork(
+            name,
+            interfaces=interfaces(found[name]) if found.get(name) is not None else None,
+            links=corosync_links(rows.get(name, {}), addresses[name]),
+            why=unknown.get(name, "it did not answer" if name in online else "it is offline"),
+            hidden=hidden,
+        )
+        for name in sorted(addresses)
+    )

@@ -1,0 +1,256 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""``failover_drill``: start guests from clones of their replicas, in their order, and report which of them boot."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from ...api import read
+from ...api.clock import cluster_time
+from ...api.errors import Invalid, MobilityError
+from ...api.session import Session
+from ...model.cluster import Guest, Resources
+from ...model.propstring import words
+from ...model.quantity import count, gib
+from ...model.storage import Storage
+from ...model.thresholds import Thresholds
+from ...planning.failover.drill import StandIn, stand_in
+from ...work.engine import Group, drive
+from ...work.report import Report, Row, label_of
+from ...work.steps import Lane
+from ..locate import find_guest, read_resources
+from ..node.shell import Shell
+from ..rights import read_rights, require
+from ..selector import Selector
+from .boot import POLL
+from .drill_guest import Trial, copy_of, worded
+from .drill_steps import Site
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DrillRequest:
+    """:ivar guests: IDs and names, or a selector. :ivar bridge: None for no network. :ivar boot_order: tags.
+
+    :ivar proof: a port, or a command that must succeed in each guest. :ivar timeout: seconds for a guest to boot.
+    :ivar first_vmid: plus the ID of a guest, this is the ID of its temporary one.
+    """
+
+    guests: Any
+    bridge: str | None = None
+    boot_order: tuple[str, ...] = ()
+    proof: str = ""
+    proof_by_tag: Mapping[str, str] = field(default_factory=dict)
+    parallel: int = 4
+    timeout: float = 300.0
+    first_vmid: int = 9_000_000
+
+    def proof_of(self, guest: Guest) -> str:
+        return next((str(self.proof_by_tag[tag]) for tag in self.proof_by_tag if tag in guest.tags), self.proof)
+
+    def turn_of(self, item: StandIn) -> int:
+        """By the tags of the guest, otherwise as its node would start it."""
+        turns = (number for number, tag in enumerate(self.boot_order) if tag in item.guest.tags)
+        return next(turns, len(self.boot_order)) if self.boot_order else item.order
+
+
+@dataclass(slots=True, kw_only=True)
+class Drill:
+    """See :class:`Work`. What an earlier drill has left goes first.
+
+    :ivar free: bytes of memory that temporary guests may take, by node. :ivar left: what could not be removed.
+    """
+
+    parallel: int
+    free: Mapping[str, int]
+    queue: list[Trial]
+    group: Group[str, Lane]
+    started: list[Trial] = field(default_factory=list)
+    left: list[str] = field(default_factory=list)
+
+    @property
+    def over(self) -> bool:
+        return not self.queue and not self.group.items
+
+    def pause(self) -> float:
+        return self.group.pause(POLL)
+
+    def rows(self) -> Iterator[Row]:
+        for trial in self.started:
+            guest, node = trial.item.guest, trial.item.node
+            if not trial.known:
+                yield {"vmid": guest.vmid, "name": guest.name, "state": "booting", "doing": f"booting on {node}"}
+
+    def poll(self) -> None:
+        for path, _lane, error in self.group.poll():
+            if error is not None:
+                self.left.append(f"{path} was not removed: {error.message} Run this again to remove it.")
+        if self.group.items and not self.started:
+            return
+        booting = [trial for trial in self.started if not trial.known]
+        turn = min((trial.turn for trial in (*booting, *self.queue)), default=0)
+        for trial in [trial for trial in self.queue if trial.turn == turn]:
+            if len(booting) < self.parallel and self._has_its_turn(trial):
+                self.queue.remove(trial)
+                self.started.append(trial)
+                booting.append(trial)
+                self.group.add(trial.item.path, Lane(trial.steps()))
+        if not self.queue and all(trial.known for trial in booting):
+            for trial in self.started:
+                trial.release = True
+
+    def _has_its_turn(self, trial: Trial) -> bool:
+        """Guests that are running must keep their memory."""
+        item = trial.item
+        there = [
+            other for other in self.started if other.item.node == item.node and other.item.path in self.group.items
+        ]
+        free = self.free[item.node] - sum(other.item.memory for other in there)
+        if item.memory > free and not any(other.release for other in there):
+            self.queue.remove(trial)
+            trial.end("failed", f"It needs {gib(item.memory)} of memory, but only {gib(max(0, free))} are free.")
+        return item.memory <= free
+
+
+def run(
+    session: Session, request: DrillRequest, report: Report, shell: Shell | None, check: bool = False
+) -> dict[str, Any]:
+    """Return the module's result."""
+    if shell is None:
+        raise Invalid("failover_drill needs api_host (or PROXMOX_HOST), also when it runs on a node.")
+    rights = read_rights(session)
+    require(rights, ["failover_drill"], "to start temporary guests")
+    seen = read_resources(session)
+    guests, now = _chosen(seen, request), cluster_time(session, None)
+    here, epoch = shell(session, None, ""), None if now is None else now - session.clock.monotonic()
+    site = Site(session=session, shell=shell, here=here, epoch=epoch)
+    free = _free_memory(seen, request.first_vmid)
+    storages = read.storages(session)
+    found = [_prepare(site, guest, request=request, storages=storages, nodes=free, report=report) for guest in guests]
+    rows, trials = [row for row, _trial in found], [trial for _row, trial in found if trial is not None]
+    _refuse_network(session, request, trials)
+    asked = [trial for trial in trials if trial.item.guest.type == "qemu" and (trial.proof or trial.item.agent)]
+    uses = {f"failover_drill.{'proof' if trial.proof else 'agent'}" for trial in asked}
+    require(rights, sorted(uses), "to see whether VMs have booted")
+    removed: list[str] = []
+    drill = Drill(parallel=request.parallel, free=free, queue=list(trials), group=Group(session.clock))
+    if not check:
+        for guest in seen.guests:
+            if guest.vmid > request.first_vmid and guest.node in free:
+                drill.group.add(guest.path, Lane(site.clean(guest.path, removed)))
+        drive(drill, session.clock, None, report)
+        for trial in trials:
+            trial.row["replication"] = _replication(session, trial)
+    for row in rows:
+        row["result"] = worded(row)
+    return {
+        "changed": bool(removed),
+        "guests": rows,
+        "removed": removed,
+        "problems": [f"{label_of(row)}: {row['result']}" for row in rows if row["problem"]] + drill.left,
+        "summary": _summary(rows),
+    }
+
+
+def _prepare(
+    site: Site, guest: Guest, *, request: DrillRequest, storages: list[Storage], nodes: Collection[str], report: Report
+) -> tuple[dict[str, Any], Trial | None]:
+    """Return the row of a guest in the result, and its drill unless that is impossible. Two requests."""
+    row: dict[str, Any] = {"vmid": guest.vmid, "name": guest.name, "state": "planned", "left_out": []}
+    row |= dict.fromkeys(("node", "problem", "proof", "boot_s", "last_sync", "age_s", "replication"))
+    try:
+        job = copy_of(site.session, guest, nodes)
+        item = stand_in(
+            guest,
+            site.session.get(f"{guest.path}/config", {"current": True}),
+            vmid=request.first_vmid + guest.vmid,
+            node=job.target,
+            storages=storages,
+            bridge=request.bridge,
+        )
+    except MobilityError as error:
+        return row | {"state": "failed", "problem": error.message}, None
+    row |= {"node": item.node, "left_out": list(item.left_out)}
+    row |= {"last_sync": job.last_sync, "age_s": site.age(job.last_sync)}
+    trial = Trial(
+        site=site,
+        item=item,
+        proof=request.proof_of(guest),
+        timeout=request.timeout,
+        row=row,
+        report=report,
+        turn=request.turn_of(item),
+        release=request.bridge is None,
+    )
+    return row, trial
+
+
+def _chosen(seen: Resources, request: DrillRequest) -> list[Guest]:
+    """:raises MobilityError: a guest does not exist, or nothing is selected."""
+    wanted = request.guests
+    if isinstance(wanted, Mapping):
+        if unknown := sorted(wanted.keys() - Selector.__dataclass_fields__.keys()):
+            raise Invalid(f"guests has no option {unknown[0]}: use {', '.join(Selector.__dataclass_fields__)}.")
+        selector = Selector.from_options({name: words(value) for name, value in wanted.items()})
+        found = list(selector.chosen(seen.guests)) if selector else []
+    else:
+        found = [find_guest(seen, name) for name in words(wanted)]
+    found = [guest for guest in found if not guest.template and guest.vmid < request.first_vmid]
+    if not found:
+        raise Invalid("guests selects no guest: give IDs, names, or for example {tags: [db]}.")
+    return found
+
+
+def _free_memory(seen: Resources, first_vmid: int) -> dict[str, int]:
+    """Return what each node that is online has not assigned to running guests, less a reserve for itself."""
+    share = 1 - Thresholds().memory_headroom / 100
+    free = {node.name: int(node.maxmem * share) for node in seen.nodes if node.online}
+    for guest in seen.guests:
+        if guest.node in free and guest.running and guest.vmid < first_vmid:
+            free[guest.node] -= guest.maxmem
+    return free
+
+
+def _refuse_network(session: Session, request: DrillRequest, trials: Collection[Trial]) -> None:
+    """:raises Invalid: the bridge does not exist, or a temporary guest would have the addresses of the original there.
+
+    One request a node.
+    """
+    for trial in trials:
+        if request.bridge in trial.item.bridges:
+            raise Invalid(
+                f"{request.bridge} is the network of {trial.item.guest.label}: choose a bridge without a connection to"
+                " it. Nothing was changed."
+            )
+    for node in sorted({trial.item.node for trial in trials} if request.bridge else ()):
+        bridges = session.get(f"/nodes/{node}/network", {"type": "any_bridge"})
+        if request.bridge not in {row["iface"] for row in bridges}:
+            raise Invalid(
+                f"{node} has no bridge {request.bridge}: create it on each node with replicas, or choose another one."
+                " Nothing was changed."
+            )
+
+
+def _replication(session: Session, trial: Trial) -> str:
+    """Return how the job went on: clones do not stop it (docs/proxmox-ve.md §6.9)."""
+    try:
+        job = copy_of(session, trial.item.guest, (trial.item.node,))
+    except MobilityError as error:
+        return f"unknown: {error.message}"
+    if job.fail_count:
+        return f"failing: {' '.join((job.error or '').split())}"
+    if job.disabled:
+        return "disabled"
+    return "continued during the drill" if job.last_sync > trial.row["last_sync"] else "not due during the drill"
+
+
+def _summary(rows: list[dict[str, Any]]) -> str:
+    found = Counter(row["state"] for row in rows)
+    if found["planned"]:
+        return f"{found['planned']} of {count(len(rows), 'guest')} would be started from replicas."
+    more = f", {found['started']} started without proof" if found["started"] else ""
+    more += f", {found['failed']} failed" if found["failed"] else ""
+    return f"{found['booted']} of {count(len(rows), 'guest')} booted from replicas{more}."

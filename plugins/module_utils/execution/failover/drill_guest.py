@@ -1,0 +1,121 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The drill of one guest: clone its replica, start a temporary guest from it, wait for a proof, remove it."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from ...api import read
+from ...api.errors import Conflict, MobilityError, NotFound, TaskFailed
+from ...api.session import Session
+from ...model.cluster import Guest
+from ...model.replication import ReplicationJob
+from ...planning.failover.drill import StandIn
+from ...work.report import Report
+from ...work.steps import Steps
+from .boot import POLL, Boot
+from .drill_steps import Site
+
+_COLOURS = {"booted": "green", "started": "yellow", "failed": "red"}
+
+
+@dataclass(slots=True, kw_only=True)
+class Trial:
+    """See above. :ivar row: its result. :ivar known: it has one. :ivar release: the temporary guest may go."""
+
+    site: Site
+    item: StandIn
+    proof: str
+    timeout: float
+    row: dict[str, Any]
+    report: Report
+    turn: int
+    release: bool
+    known: bool = False
+
+    def steps(self) -> Steps:
+        try:
+            yield from self._boot()
+        except MobilityError as error:
+            self.end("failed", error.message)
+        while not self.release:
+            yield POLL
+        yield from self.site.remove(self.item.path)
+
+    def end(self, state: str, problem: str | None = None, **facts: Any) -> None:
+        """Set the result."""
+        self.row |= {"state": state, "problem": problem, **facts}
+        self.known = True
+        self.report.say(f"  {self.item.guest.label}  {worded(self.row)}", _COLOURS[state])
+
+    def _boot(self) -> Steps:
+        site, item = self.site, self.item
+        session, vm = site.session, item.guest.type == "qemu"
+        if vm:
+            yield from site.task(session.post, f"/nodes/{item.node}/qemu", {"vmid": item.vmid, **item.settings})
+        else:
+            others = yield from site.ask(session.get, f"/nodes/{item.node}/lxc")
+            if any(int(row["vmid"]) == item.vmid for row in others):
+                raise Conflict(f"There is another guest {item.vmid}: choose another first_vmid.")
+        yield from self._clone()
+        if vm:
+            yield from site.ask(session.put, f"{item.path}/config", item.disks)
+        boot = Boot(
+            cluster=site,
+            path=item.path,
+            proof=self.proof,
+            timeout=self.timeout,
+            agent=item.agent,
+            windows=item.settings.get("ostype", "").startswith("w"),
+            inside=None if vm else self._inside,
+        )
+        result = yield from boot.start()
+        self.end(result.state, result.problem, proof=result.proof, boot_s=result.seconds)
+
+    def _inside(self, command: str) -> None:
+        item = self.item
+        self.site.run_on(item.node, f"timeout 10 pct exec {item.vmid} -- sh -c {shlex.quote(command)}")
+
+    def _clone(self) -> Steps:
+        """Clone the newest copy, if possible between two runs of the job, because a run deletes the one before."""
+        site, item, tried = self.site, self.item, None
+        until = site.session.clock.monotonic() + self.timeout
+        while True:
+            job = yield from site.ask(copy_of, site.session, item.guest, (item.node,))
+            if job.running and site.session.clock.monotonic() < until:
+                yield POLL
+                continue
+            self.row |= {"last_sync": job.last_sync, "age_s": site.age(job.last_sync)}
+            try:
+                yield from site.ask(site.run_on, item.node, item.cloning(f"__replicate_{job.id}_{job.last_sync}__"))
+                return
+            except MobilityError as error:
+                if tried == job.last_sync:
+                    why = error.details.get("why", error.message)
+                    raise TaskFailed(f"Its replica could not be cloned: {why}") from None
+            tried = job.last_sync
+
+
+def copy_of(session: Session, guest: Guest, nodes: Collection[str]) -> ReplicationJob:
+    """Return the job with the newest copy on any of the nodes. :raises NotFound: there is none."""
+    jobs = [job for job in read.replication_jobs(session, guest) if job.last_sync and job.target in nodes]
+    if not jobs:
+        raise NotFound("It has no replica on a node that is online.")
+    return max(jobs, key=lambda job: job.last_sync)
+
+
+def worded(row: Mapping[str, Any]) -> str:
+    """Return the result of a guest in words."""
+    where = f" on {row['node']}" if row["node"] else ""
+    match row["state"]:
+        case "booted":
+            return f"booted{where} in {row['boot_s']} s: {row['proof']}"
+        case "started":
+            return f"started{where}, not proven: {row['problem'] or row['proof']}"
+        case "failed":
+            return f"failed{where}: {row['problem']}"
+    return f"would be started{where}"

@@ -1,0 +1,83 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What takes time in a drill, as steps.
+
+Everything that a drill creates belongs to a temporary guest. Its configuration is written first, and destroying it
+destroys its clones. So the list of guests shows what an interrupted drill has left.
+"""
+
+from __future__ import annotations
+
+import shlex
+from dataclasses import dataclass
+
+from ...api.errors import ApiError, NotFound, TaskFailed
+from ...planning.failover.drill import mark
+from ...work.engine import OUTAGE
+from ...work.steps import ClusterSteps, Steps
+from ..node.shell import Shell
+from .boot import POLL
+
+PATIENCE = 120.0
+"""Seconds for which removing is tried again. After a stop, a guest may be locked for 30."""
+_SSH = (
+    "ssh -o BatchMode=yes -o HostKeyAlias={0} -o UserKnownHostsFile=/etc/pve/nodes/{0}/ssh_known_hosts"
+    " -o GlobalKnownHostsFile=none root@{1} {2}"
+)
+"""How nodes run commands on each other (pve-cluster SSHInfo.pm)."""
+
+
+@dataclass(frozen=True, slots=True)
+class Site(ClusterSteps):
+    """The cluster, and a shell on one of its nodes.
+
+    :ivar here: that node. :ivar epoch: Unix time in the cluster when the clock was 0, if known.
+    """
+
+    shell: Shell
+    here: str
+    epoch: float | None
+
+    def age(self, last_sync: int) -> int | None:
+        """Return the age of a copy in seconds."""
+        return None if self.epoch is None else max(0, round(self.epoch + self.session.clock.monotonic() - last_sync))
+
+    def run_on(self, node: str, command: str) -> None:
+        """Run a command as root on a node. :raises MobilityError: it fails."""
+        if node != self.here:
+            rows = self.session.get("/cluster/status", fresh=OUTAGE)
+            address = next(row["ip"] for row in rows if row["type"] == "node" and row["name"] == node)
+            command = _SSH.format(node, address, shlex.quote(command))
+        self.shell(self.session, self.here, command)
+
+    def remove(self, path: str) -> Steps:
+        """Stop and destroy a temporary guest with its disks, however far that has come already.
+
+        Return whether there was one. A guest that only has its number is left alone.
+        """
+        until = self.session.clock.monotonic() + PATIENCE
+        found = False
+        while True:
+            try:
+                row = yield from self.ask(self.session.get, f"{path}/config")
+                if row.get("lock") == "create" and self.session.clock.monotonic() < until:
+                    # Its description is written last.
+                    yield POLL
+                    continue
+                if mark(int(path.rpartition("/")[2])) not in str(row.get("description")):
+                    return found
+                found = True
+                if (yield from self.ask(self.session.get, f"{path}/status/current"))["status"] != "stopped":
+                    yield from self.task(self.session.post, f"{path}/status/stop")
+                yield from self.task(self.session.delete, path, {"purge": True, "destroy-unreferenced-disks": True})
+            except NotFound:
+                return found
+            except (ApiError, TaskFailed):
+                if self.session.clock.monotonic() > until:
+                    raise
+                yield 5.0
+
+    def clean(self, path: str, removed: list[str]) -> Steps:
+        """Remove a guest if a drill has left it, and note that."""
+        if (yield from self.remove(path)):
+            removed.append(path.removeprefix("/nodes/"))

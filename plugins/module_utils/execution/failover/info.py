@@ -1,0 +1,193 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""``failover_info``: what each guest would lose if its node failed now.
+
+Requests: those of ``replication_info``, 1 for each guest, 1 for each storage with backups, on each node when it is
+local, and 2.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from functools import partial
+from typing import Any
+
+from ...api.errors import Invalid
+from ...api.session import Session
+from ...model.guest_config import guest_config
+from ...model.quantity import duration
+from ...model.state import ClusterState
+from ...planning.failover.copies import Starts
+from ...planning.failover.loss import Copy, Demands, Outlook, Outlooks, newest_snapshots
+from ...planning.replication.freshness import AgeLimits
+from ..locate import find_node
+from ..replication.info import earlier_jobs, facts_by_host, offsite_rows, read, unread
+from ..rights import hidden, read_rights
+from ..selector import Selector
+from ..snapshot.reader import Reader
+
+BACKUP = "backup"
+
+
+@dataclass(frozen=True, slots=True)
+class FailoverRequest:
+    """:ivar node: only guests on it. :ivar previous: an earlier ``replication_info``. :ivar node_facts: by node."""
+
+    guests: Selector = field(default_factory=Selector)
+    node: str | None = None
+    demands: Demands = field(default_factory=Demands)
+    previous: Mapping[str, Any] = field(default_factory=dict)
+    node_facts: Mapping[str, Any] = field(default_factory=dict)
+    offsite: Mapping[str, Any] = field(default_factory=dict)
+
+
+def from_options(options: Mapping[str, Any]) -> FailoverRequest:
+    """:raises Invalid: a value that cannot be right."""
+    rpo = options.get("rpo")
+    by_tag: dict[str, int] = {}
+    for tag, value in (options.get("rpo_by_tag") or {}).items():
+        try:
+            by_tag[str(tag)] = int(value)
+        except (TypeError, ValueError):
+            raise Invalid(f"rpo_by_tag: {tag} must be a number of seconds, not {value!r}.") from None
+    for value in (*by_tag.values(), *(() if rpo is None else (rpo,))):
+        if value < 0:
+            raise Invalid(f"rpo must be 0 seconds or more, not {value}.")
+    return FailoverRequest(
+        Selector.from_options(options.get("guests")),
+        node=options.get("node") or None,
+        demands=Demands(
+            rpo, by_tag=by_tag, ha=bool(options.get("require_ha")), backup=bool(options.get("require_backup"))
+        ),
+        previous=options.get("previous") or {},
+        node_facts=facts_by_host("node_facts", options),
+        offsite=facts_by_host("offsite", options),
+    )
+
+
+def run(session: Session, request: FailoverRequest) -> dict[str, Any]:
+    """Return the module's result."""
+    guests = request.guests
+    if request.node is not None and not guests.nodes:
+        guests = replace(guests, nodes=frozenset({request.node}))
+    with Reader(session) as reader:
+        look = read(reader, session, guests, copied=False, more=["backup"])
+        state = _with_configs(look.state, request.node_facts)
+        if request.node is not None:
+            find_node(look.resources, request.node)
+        backups = _read_backups(reader, state)
+        rights = read_rights(session)
+        missing = unread(reader, look, request.offsite)
+        missing += [] if rights.may("/storage", "Datastore.Allocate") else hidden(rights, "failover_info.backups")
+    outlooks = Outlooks(
+        state=state,
+        now=look.now,
+        starts=Starts(state),
+        demands=request.demands,
+        contents=look.contents,
+        snapshots=newest_snapshots(request.node_facts),
+        previous={key: last for key, (last, _runs) in earlier_jobs(request.previous).items() if last},
+    )
+    rows = [
+        _row(outlooks.of(guest, backups.get(guest.vmid)), look.now, state)
+        for guest in state.guests
+        if not guest.template and request.node in (None, guest.node)
+    ]
+    return {
+        "changed": False,
+        "collected_at": look.now,
+        "ok": all(row["ok"] for row in rows),
+        "guests": rows,
+        "blocked": [row["vmid"] for row in rows if row["blocks"]],
+        "summary": _summary(request, rows),
+        "offsite": offsite_rows(replace(look, state=state), request.offsite, AgeLimits()),
+        "unread": missing,
+    }
+
+
+def _with_configs(state: ClusterState, node_facts: Mapping[str, Any]) -> ClusterState:
+    """Add the configurations that other nodes have read for a node that does not answer."""
+    rows = {int(row["vmid"]): row for facts in node_facts.values() for row in facts.get("guests") or ()}
+    found = tuple(
+        guest_config(vmid, row["type"], row["node"], row["config"])
+        for vmid, row in rows.items()
+        if state.config(vmid) is None and (guest := state.guest(vmid)) is not None and guest.node == row["node"]
+    )
+    return replace(state, guest_configs=state.guest_configs + found)
+
+
+def _read_backups(reader: Reader, state: ClusterState) -> dict[int, int]:
+    """Return when each guest was backed up last. Each storage is asked once; local ones on each of their nodes."""
+    online = [node.name for node in state.nodes if node.online]
+    found: dict[int, int] = {}
+
+    def read_from(node: str, name: str) -> None:
+        rows = reader.get(BACKUP, f"/nodes/{node}/storage/{name}/content", {"content": BACKUP})
+        for row in rows or ():
+            if row.get("vmid") and row.get("ctime"):
+                vmid = int(row["vmid"])
+                found[vmid] = max(found.get(vmid, 0), int(row["ctime"]))
+
+    steps = []
+    for item in state.storages:
+        nodes = [name for name in online if item.on(name)]
+        if BACKUP in item.content:
+            steps += [partial(read_from, name, item.id) for name in (nodes[:1] if item.shared else nodes)]
+    reader.each(steps)
+    return found
+
+
+def _row(item: Outlook, now: int | None, state: ClusterState) -> dict[str, Any]:
+    guest = item.guest
+    node = state.node(guest.node)
+    return {
+        "vmid": guest.vmid,
+        "name": guest.name,
+        "label": guest.label,
+        "type": guest.type,
+        "tags": list(guest.tags),
+        "node": guest.node,
+        "node_online": node is not None and node.online,
+        "data": item.data,
+        "copies": [_copy(copy, now) for copy in item.copies],
+        "best": item.best,
+        "started_by": "ha" if item.ha.starts else "operator",
+        "expected_loss_s": item.loss,
+        "rpo_s": item.rpo,
+        "ha": {"managed": item.ha.managed, "nodes": item.ha.nodes, "ok": item.ha.ok},
+        "backup": {"last": item.backup, "age_s": _age(item.backup, now), "planned": item.planned},
+        "ok": item.ok,
+        "blocks": item.blocks,
+        "warnings": item.warnings,
+    }
+
+
+def _copy(copy: Copy, now: int | None) -> dict[str, Any]:
+    return {
+        "node": copy.node,
+        "online": copy.online,
+        "job": copy.job,
+        "last_sync": copy.last_sync,
+        "age_s": _age(copy.last_sync, now),
+        "witness": copy.witness,
+        "missing": list(copy.start.missing),
+        "problem": copy.problem,
+    }
+
+
+def _age(since: int | None, now: int | None) -> int | None:
+    return max(0, now - since) if now and since else None
+
+
+def _summary(request: FailoverRequest, rows: list[dict[str, Any]]) -> str:
+    where = request.node or "the cluster"
+    failing = sum(not row["ok"] for row in rows)
+    loss = max((row["expected_loss_s"] or 0 for row in rows if row["ok"]), default=0)
+    others = f" {'The others' if failing else 'They'} would lose {duration(loss)} of work at most." if loss else ""
+    if not rows:
+        return f"There are no guests on {where}."
+    if not failing:
+        return f"All {len(rows)} guests of {where} can start elsewhere.{others}"
+    what = f"{failing} of {len(rows)} guests of {where}"
+    return f"{what} cannot start elsewhere within the requirements, or cannot be judged.{others}"

@@ -1,0 +1,357 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""``drain_storage``: several guests at a time, one disk per guest at a time, the biggest first.
+
+A guest that cannot be moved does not stop the others.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from ...api.errors import Invalid, Lost, MobilityError, Passing, TaskFailed, TimedOut
+from ...api.session import Session
+from ...checks.judge import disk_kinds
+from ...model.cluster import Guest
+from ...model.quantity import count
+from ...planning.storage.content import Found, What
+from ...planning.storage.storage_drain import DrainOptions, DrainPlan, PlannedMove, plan_drain
+from ...work.engine import OUTAGE, Group, drive
+from ...work.report import SILENT, Report, Row
+from ..accepting import accepted, check_minimum, names, requested
+from ..locate import read_resources
+from ..rights import read_rights, require
+from . import outcome
+from .in_progress import left_off
+from .inventory import StorageReading, read_storage
+from .move_disk import finish
+from .mover import POLL, DiskMover
+from .prepare import decide_disks
+from .request import DiskRequest
+from .work import DiskWork
+
+FRESH = 30.0
+"""Maximum age in seconds of lists of all guests, or of all volumes of a storage."""
+LONG = 90.0
+"""Maximum pause in seconds between polls of a long copy."""
+
+
+@dataclass(frozen=True, slots=True)
+class StorageDrainRequest:
+    """The options of ``drain_storage``; units as in the module's documentation."""
+
+    storage: str
+    options: DrainOptions
+    parallel: int = 2
+    bwlimit: int | None = None
+    stop_timeout: int = 180
+    start_for: float | None = None
+    timeout: float = 0.0
+
+
+def from_options(options: Mapping[str, Any]) -> StorageDrainRequest:
+    """:raises Invalid: a value that cannot be right."""
+    storage = str(options.get("storage") or "").strip()
+    if not storage:
+        raise Invalid("storage is empty. Set it to the storage to drain.")
+    check_minimum(options, parallel=1, stop_timeout=1, bwlimit=0, timeout=0, start_for=0)
+    reserve = float(options.get("reserve", 5.0))
+    if not 0 <= reserve < 100:
+        raise Invalid("reserve must be between 0 and 99 (percent of each target to keep free).")
+    return requested(
+        StorageDrainRequest,
+        options,
+        storage=storage,
+        options=DrainOptions(
+            targets=names(options.get("targets")),
+            only_nodes=frozenset(options.get("nodes") or ()) or None,
+            reserve=reserve,
+            allow_stop=bool(options.get("allow_stop")),
+            accept=accepted(options, disk_kinds()),
+        ),
+    )
+
+
+def run(
+    session: Session, request: StorageDrainRequest, report: Report = SILENT, *, check: bool = False
+) -> dict[str, Any]:
+    """Return the module's result. :param check: plan only.
+
+    :raises TaskFailed: some guests could not be moved; the others were.
+    """
+    reading, plan = _plan(session, request)
+    moves = [*_left_off(session, request.options, reading, plan), *plan.moves]
+    result = {
+        "changed": moves != [],
+        "storage": plan.storage,
+        "planned": [_move_row(move) for move in moves],
+        "bytes": plan.bytes,
+        "done": [],
+        "waiting": [],
+        **_left(plan),
+        "diff": {
+            "before": {volid: plan.storage for move in plan.moves for volid in move.volids},
+            "after": {volid: move.target for move in plan.moves for volid in move.volids},
+        },
+    }
+    if check or not moves:
+        return result
+    drain = StorageDrain(session, request, reading=reading, queue=moves)
+    until = drain.asked_at + request.timeout if request.timeout else None
+    try:
+        if drive(drain, session.clock, until, report) and drain.left:
+            return result | _finish(drain, drain.left)
+    except Passing as silence:
+        raise Lost(
+            f"Emptying {request.storage} could not be followed for {OUTAGE:.0f} s ({silence.message.rstrip('.')})."
+            f" {drain.rest}",
+            changed=drain.changed,
+            done=drain.done,
+        ) from None
+    raise TimedOut(
+        f"Emptying {request.storage} did not end within {request.timeout:g} s. {drain.rest}",
+        changed=drain.changed,
+        done=drain.done,
+    )
+
+
+def _plan(session: Session, request: StorageDrainRequest) -> tuple[StorageReading, DrainPlan]:
+    rights = read_rights(session)
+    require(rights, ["drain_storage"], f"to list all volumes on {request.storage}, which would otherwise look empty")
+    reading = read_storage(session, request.storage)
+    plan = plan_drain(reading.state, reading.inventory, request.options)
+    require(rights, ["drain_storage"], "to move the disks", storage=sorted({move.target for move in plan.moves}))
+    stopping = [move.guest.vmid for move in plan.moves if move.stop]
+    require(rights, ["drain_storage.stop"] if stopping else (), "to stop containers", vmid=stopping)
+    return reading, plan
+
+
+def _left_off(session: Session, options: DrainOptions, reading: StorageReading, plan: DrainPlan) -> list[PlannedMove]:
+    """Return containers that an interrupted run has moved and not started again, as moves without disks."""
+    if not options.allow_stop:
+        return []
+    places, moving = reading.inventory.places, {move.guest.vmid for move in plan.moves}
+    found = {}
+    for guest in reading.state.guests:
+        config, seen = reading.state.config(guest.vmid), places.get(guest.node, {})
+        if guest.type != "lxc" or guest.vmid in moving or config is None:
+            continue
+        there = config.storages & set(options.targets or seen) - {plan.storage}
+        if seen and there and guest.node in (options.only_nodes or places):
+            found[guest.vmid] = min(there)
+    guests = [guest for guest in reading.state.guests if guest.vmid in found]
+    return [
+        PlannedMove(guest, disks=(), volids=(), target=found[guest.vmid], bytes=0)
+        for guest in left_off(session, guests)
+    ]
+
+
+@dataclass(slots=True)
+class StorageDrain:
+    """Carries out a plan; see :class:`Work`.
+
+    :ivar reading: on which the plan is based. :ivar queue: moves that have not started.
+    :ivar left: the plan for what is on the storage after the last move. :ivar done: results by guest.
+    """
+
+    session: Session
+    request: StorageDrainRequest
+    reading: StorageReading
+    queue: list[PlannedMove]
+    left: DrainPlan | None = None
+    done: list[dict[str, Any]] = field(default_factory=list)
+    asked_at: float = field(init=False)
+    movers: Group[int, DiskMover] = field(init=False)
+    _ended: list[Row] = field(default_factory=list)
+    _moved: list[tuple[dict[str, Any], DiskMover]] = field(default_factory=list)
+    _lost: list[DiskWork] = field(default_factory=list)
+
+    def __post_init__(self) -> None:
+        self.asked_at = self.session.clock.monotonic()
+        self.movers = Group(self.session.clock)
+
+    @property
+    def over(self) -> bool:
+        return self.left is not None
+
+    @property
+    def closed(self) -> bool:
+        """Whether the time in which moves may start has passed."""
+        limit = self.request.start_for
+        return limit is not None and self.session.clock.monotonic() - self.asked_at >= limit
+
+    @property
+    def changed(self) -> bool:
+        """Whether a disk has moved, or a container was started."""
+        moves = [*(row["moves"] for row in self.done), *(mover.work.moves for mover in self.movers.items.values())]
+        return any(moves) or any(row["state"] == "started" for row in self.done)
+
+    @property
+    def rest(self) -> str:
+        """What was not finished, in words."""
+        works = [*self._lost, *(mover.work for mover in self.movers.items.values())]
+        return (
+            f"Moves in progress continue, and {count(len(self.queue), 'move')} did not start. Run this again to resume."
+            f"{outcome.still_off(works)}"
+        )
+
+    def pause(self) -> float:
+        return self.movers.pause(POLL)
+
+    def rows(self) -> list[Row]:
+        return [*self._ended, *self.movers.rows()]
+
+    def poll(self) -> None:
+        """Poll the moves that are due, and start others up to the limit."""
+        for _vmid, mover, error in self.movers.poll():
+            self._ended_with(mover, error)
+        self._fill()
+        if not self.movers.items and (not self.queue or self.closed):
+            for row, mover in self._moved:
+                ended = finish(mover, FRESH)
+                row |= {key: ended[key] for key in ("orphans", "warnings")}
+            self._moved.clear()
+            self._look_again()
+
+    def _look_again(self) -> None:
+        """Take on disks that could not be seen before, because their node was offline, or that are new."""
+        self.reading, plan = _plan(self.session, self.request)
+        known = {row["vmid"] for row in self.done} | {move.guest.vmid for move in self.queue}
+        self.queue += [move for move in plan.moves if move.guest.vmid not in known]
+        if self.closed or not self.queue:
+            self.left = plan
+
+    def _ended_with(self, mover: DiskMover, error: MobilityError | None) -> None:
+        work = mover.work
+        base = _guest_row(work.guest, work.request.storage)
+        if error is not None:
+            self._lost.append(work)
+            self._failed(base, outcome.lost(work, error) if isinstance(error, Passing) else error)
+        else:
+            seconds = round(self.session.clock.monotonic() - work.asked_at, 1)
+            state = "moved" if work.moves else "started" if work.power_since is not None else "there"
+            self.done.append({**base, "state": state, "moves": work.moves, "seconds": seconds})
+            self._moved.append((self.done[-1], mover))
+        self._ended += [row for row in mover.rows() if row["state"] == "done"]
+
+    def _failed(self, base: Mapping[str, Any], error: MobilityError) -> None:
+        failure = error.failure()
+        row = {**base, "state": "failed", "moves": failure.get("moves", []), "msg": error.message, "failure": failure}
+        self.done.append(row)
+        self._ended.append({**row, "name": row["label"].partition(" ")[2], "source": self.request.storage})
+
+    def _fill(self) -> None:
+        """Start the next moves. A guest has one at a time, and a template waits for its linked clones."""
+        while self.queue:
+            busy = self.movers.items.keys()
+            moving = sum(bool(mover.work.steps or mover.work.moves) for mover in self.movers.items.values())
+            if self.queue[0].disks and (moving >= self.request.parallel or self.closed):
+                return
+            ahead = busy | {move.guest.vmid for move in self.queue}
+            ready = (move for move in self.queue if move.guest.vmid not in busy and ahead.isdisjoint(move.after))
+            move = next(ready, None)
+            if move is None:
+                return
+            self._start(move)
+            self.queue.remove(move)
+
+    def _start(self, move: PlannedMove) -> None:
+        guest, options = move.guest, self.request.options
+        request = DiskRequest(
+            guest=str(guest.vmid),
+            storage=move.target,
+            disks=move.disks,
+            from_storage=None if move.disks else move.target,
+            delete=True,
+            bwlimit=self.request.bwlimit,
+            allow_stop=options.allow_stop,
+            stop_timeout=self.request.stop_timeout,
+            accept=options.accept,
+        )
+        base = _guest_row(guest, move.target)
+        try:
+            seen = read_resources(self.session, FRESH)
+            work = decide_disks(self.session, request, seen, self.reading).work
+        except Passing:
+            raise
+        except MobilityError as error:
+            self._failed(base, error)
+            return
+        if work is None:
+            self.done.append({**base, "state": "there", "moves": []})
+            return
+        # The next poll starts it at once.
+        self.movers.items[guest.vmid] = DiskMover(self.session, work, longest=LONG)
+
+
+def _guest_row(guest: Guest, target: str) -> dict[str, Any]:
+    return {"vmid": guest.vmid, "label": guest.label, "node": guest.node, "target": target}
+
+
+def _move_row(move: PlannedMove) -> dict[str, Any]:
+    row = _guest_row(move.guest, move.target)
+    return row | {"disks": list(move.disks), "bytes": move.bytes, "after": list(move.after)}
+
+
+def _left(plan: DrainPlan) -> dict[str, Any]:
+    """Return what is on the storage besides the disks that can move."""
+    return {
+        "empty": plan.empty,
+        "stays": [
+            _row(item.found)
+            | {
+                "what": item.found.what.value,
+                "guest": item.found.guest.vmid if item.found.guest is not None else None,
+                "why": item.why,
+                "remedy": item.remedy,
+            }
+            for item in plan.stays
+        ],
+        "files": [
+            _row(item) | {"content": item.volume.content if item.volume else None, "used_by": list(item.holders)}
+            for item in plan.files
+        ],
+        "unseen": dict(plan.unseen),
+    }
+
+
+def _row(found: Found) -> dict[str, Any]:
+    size = found.volume.size if found.volume is not None else None
+    return {"volid": found.volid, "node": found.node, "size": size}
+
+
+def _not_moved(plan: DrainPlan, failed: Iterable[Mapping[str, Any]]) -> list[dict[str, Any]]:
+    """Return the disks of guests whose moves failed, as rows of ``stays``."""
+    guests = {row["vmid"] for row in failed}
+    return [
+        {"volid": volid, "node": move.guest.node, "size": None, "what": What.DISK.value, "guest": move.guest.vmid}
+        | {"why": f"the move of {move.guest.label} failed", "remedy": "fix the cause and run this again"}
+        for move in plan.moves
+        if move.guest.vmid in guests
+        for volid in move.volids
+    ]
+
+
+def _finish(drain: StorageDrain, plan: DrainPlan) -> dict[str, Any]:
+    """:raises TaskFailed: some guests could not be moved."""
+    failed = [row for row in drain.done if row["state"] == "failed"]
+    moved = sum(len(row["moves"]) for row in drain.done)
+    result = {
+        "changed": drain.changed,
+        "done": drain.done,
+        "waiting": [_move_row(move) for move in drain.queue],
+        "duration_s": round(drain.session.clock.monotonic() - drain.asked_at, 1),
+        "warnings": [text for row in drain.done for text in row.get("warnings", ())],
+        **_left(plan),
+    }
+    if failed:
+        result["stays"] += _not_moved(plan, failed)
+        more = f" (and {count(len(failed) - 1, 'more guest')})" if len(failed) > 1 else ""
+        raise TaskFailed(
+            f"{plan.storage} could not be emptied: {failed[0]['msg'].rstrip('.')}{more}."
+            f" {count(moved, 'disk')} moved. Fix the cause and run this again.",
+            **result,
+        )
+    return result

@@ -1,0 +1,426 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Moves the disks of one guest: stop it if needed, move one disk after the other, start it again.
+
+A disk has moved when the configuration names the new volume; the exit code of its task is not enough.
+Only reads are repeated: a write whose answer is lost is looked for, and never sent again.
+"""
+
+from __future__ import annotations
+
+import contextlib
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+from ...api import read, tasks
+from ...api.clock import cluster_time
+from ...api.errors import (
+    ApiError,
+    Conflict,
+    Locked,
+    Lost,
+    MaybeSent,
+    MobilityError,
+    NotFound,
+    Passing,
+    TaskFailed,
+    TimedOut,
+)
+from ...api.progress import Progress
+from ...api.session import Session
+from ...api.upid import Upid
+from ...model.disk import Disk
+from ...model.guest_config import GuestConfig, guest_config
+from ...work.report import Row
+from ..move.start import find_started
+from . import outcome as disk_outcome
+from .in_progress import MOVE_TASKS, running_move, take_up
+from .work import DiskStep, DiskWork
+
+SETTLE = 10.0
+"""Seconds for which a configuration may lag behind a task that has ended well."""
+STOPPING = 60.0
+"""Seconds beyond its own time limit after which a shutdown counts as failed; the HA manager acts every 10 s."""
+QUIET = 20
+"""Seconds after its last task in which a guest is not yet left off: a run that is alive does the next step sooner."""
+STARTING = 180.0
+"""Seconds that a guest may take to start."""
+TRIES = 3
+"""How often another change of the guest may come first."""
+SHORT, POLL = 1.0, 2.0
+"""Shortest pause between polls, and the pause when it is unknown how long the copy will take."""
+
+_DOING = {"look": "waiting", "foreign": "waiting", "stop": "shutting down", "start": "starting"}
+
+
+@dataclass(slots=True)
+class DiskMover:
+    """Works on one guest; see :class:`Work`.
+
+    :ivar progress: of the current disk. :ivar longest: maximum pause in seconds while it is known how long the copy
+        will take.
+    """
+
+    session: Session
+    work: DiskWork
+    progress: Progress = field(default_factory=Progress)
+    longest: float = POLL
+    _log: tasks.TaskLog | None = None
+    _seen: GuestConfig | None = None
+
+    @property
+    def lines(self) -> list[str]:
+        return self._log.lines if self._log is not None else []
+
+    @property
+    def over(self) -> bool:
+        return self.work.over
+
+    def pause(self) -> float:
+        """Return the seconds until the next poll: for a long copy, until it should be finished."""
+        if self.work.phase != "move":
+            return POLL
+        return max(SHORT, min(self.longest, self.progress.eta or POLL))
+
+    def rows(self) -> list[Row]:
+        """Return the disks that have arrived, and the current one."""
+        work, guest, step = self.work, self.work.guest, self.work.step
+        base = {"vmid": guest.vmid, "name": guest.name, "target": work.request.storage, "node": guest.node}
+        rows: list[Row] = [
+            base
+            | {
+                "state": "done",
+                "disk": row["disk"],
+                "source": row["from"].partition(":")[0],
+                "duration_s": row["duration_s"],
+            }
+            for row in work.moves
+        ]
+        doing = _DOING.get(work.phase)
+        if work.over or (step is None and doing is None):
+            return rows
+        row: dict[str, Any] = base | {
+            "state": "running",
+            "doing": doing,
+            "progress": self.progress.values(),
+        }
+        if step is not None:
+            row |= {"disk": step.disk.key, "source": step.disk.storage, "task": step.task}
+        return [*rows, row]
+
+    def poll(self) -> None:
+        """Look once, and do what comes next.
+
+        :raises MobilityError: something failed for good, with where the disks are now.
+        """
+        match self.work.phase:
+            case "look":
+                self._look()
+            case "foreign":
+                self._await_foreign()
+            case "stop":
+                self._stop()
+            case "move":
+                self._move()
+            case "start":
+                self._start()
+
+    # ------------------------------------------------------------ moves by others
+
+    def _look(self) -> None:
+        """Adopt or wait for the move that came first."""
+        work = self.work
+        rows, upid = running_move(self.session, work.guest)
+        work.known = [str(row["upid"]) for row in rows]
+        if not work.steps:
+            now, ended = cluster_time(self.session, work.guest.node), [int(row.get("endtime") or 0) for row in rows]
+            if upid is None and (now is None or now - max(ended, default=0) >= QUIET):
+                work.phase = "start"
+            return
+        if upid is None:
+            work.phase = "move"
+            self._take_over(self.config())
+            return
+        try:
+            take_up(self.session, work, upid)
+        except Conflict as conflict:
+            self._give_up(conflict)
+
+    def _await_foreign(self) -> None:
+        work = self.work
+        if self._status(Upid.parse(work.foreign or "")).running:
+            return
+        work.phase = "move"
+        self._take_over(self.config(), work.foreign)
+        work.foreign = None
+        if work.phase == "move" and work.restart and work.power_task is None and not work.moves:
+            work.phase = "stop"
+
+    def _take_over(self, config: GuestConfig, task: str | None = None) -> None:
+        """Note the disks that were moved by others. Give up if one is neither where it was nor where it should be."""
+        work = self.work
+        work.digest = config.digest
+        for step in [item for item in work.steps if item.task is None]:
+            key, disk = step.disk.key, config.disk(step.disk.key)
+            if step.renamed or (disk is not None and disk.volid == step.disk.volid):
+                continue
+            if disk is None or not work.request.is_met_by(disk):
+                where = f"is {disk.volid} now" if disk is not None else "is gone"
+                self._give_up(
+                    Conflict(
+                        f"{key} of {work.guest.label} was {step.disk.volid} and {where}: another user has changed it."
+                        " Run this again."
+                    )
+                )
+                return
+            step.adopted, step.task = True, task
+            self._note(step, disk, config)
+
+    def _note(self, step: DiskStep, disk: Disk, config: GuestConfig) -> None:
+        """Turn a step into a result."""
+        self.work.steps.remove(step)
+        self.work.moves.append(disk_outcome.move_row(step, disk, config, self.progress, self.session.clock.monotonic()))
+
+    # ------------------------------------------------------------ stop and start
+
+    def _stop(self) -> None:
+        work = self.work
+        if not self._running():
+            work.power_task = work.power_since = None
+            work.phase = "move"
+            return
+        limit = work.request.stop_timeout
+        failure = self._power("shutdown", limit + STOPPING, {"timeout": limit})
+        if failure is not None:
+            failure.message = (
+                f"{work.guest.label} could not be shut down within {limit} s ({failure.message}), so no volume was"
+                " moved. It is still running. Shut it down by hand, or increase stop_timeout."
+            )
+            raise failure
+
+    def _start(self) -> None:
+        work = self.work
+        if not self._running():
+            failure = self._power("start", STARTING, {})
+            if failure is None:
+                return
+            text = f"{work.guest.label} could not be started again after its volumes were moved: {failure.message}."
+            if work.trouble is None:
+                raise TaskFailed(text, **failure.details)
+            work.trouble.message += f" {text}"
+        self._end()
+
+    def _power(self, action: str, limit: float, params: dict[str, Any]) -> MobilityError | None:
+        """Ask for it once, and return why it failed; None while it may still succeed."""
+        work, now = self.work, self.session.clock.monotonic()
+        if work.power_since is None:
+            # Without an answer, only the state of the guest shows whether it was carried out.
+            with contextlib.suppress(MaybeSent):
+                work.power_task = str(self.session.post(f"{work.guest.path}/status/{action}", params))
+            work.power_since = now
+            return None
+        details = {"task": work.power_task, **disk_outcome.facts(work)}
+        if work.power_task is not None:
+            # The tasks of the HA manager only queue the request, so a good one says nothing.
+            upid = Upid.parse(work.power_task)
+            status = self._status(upid)
+            if status.bad:
+                log = tasks.TaskLog(upid)
+                log.read_on(self.session)
+                return TaskFailed(tasks.cause(log.lines, status.exitstatus), **details)
+        return TimedOut("it takes too long", **details) if now - work.power_since > limit else None
+
+    def _running(self) -> bool:
+        return read.is_running(self.session, self.work.guest)
+
+    def _end(self) -> None:
+        self.work.phase = "over"
+        if self.work.trouble is not None:
+            raise self.work.trouble
+
+    # ------------------------------------------------------------ moving
+
+    def _move(self) -> None:
+        step = self.work.step
+        if step is None:
+            self._moved_all()
+        elif step.task is None and step.renamed:
+            self._rename(step)
+        elif step.task is None:
+            self._ask(step)
+        else:
+            status = self._copying(Upid.parse(step.task))
+            if not status.running:
+                self._conclude(step, status)
+
+    def _moved_all(self) -> None:
+        work = self.work
+        work.power_task = work.power_since = None
+        if work.restart:
+            work.phase = "start"
+        else:
+            self._end()
+
+    def _ask(self, step: DiskStep) -> None:
+        """Send the one write."""
+        work, guest = self.work, self.work.guest
+        step.asked_at = self.session.clock.monotonic()
+        call, name = ("move_disk", "disk") if guest.type == "qemu" else ("move_volume", "volume")
+        params = {name: step.disk.key, **parameters(work, step)}
+        try:
+            upid = Upid.parse(str(self.session.post(f"{guest.path}/{call}", params)))
+        except MaybeSent as doubt:
+            try:
+                upid = find_started(self.session, guest, doubt, types=MOVE_TASKS, known=work.known)
+            except Lost as unknown:
+                return self._give_up(unknown)
+        except Passing:
+            raise
+        except ApiError as refusal:
+            if self._retry(step, refusal):
+                work.phase = "look"
+            return None
+        step.task = upid.text
+        self.progress = Progress()
+        work.known.append(upid.text)
+        return None
+
+    def _retry(self, step: DiskStep, refusal: ApiError) -> bool:
+        """Whether to try again, because another change of the guest came first. Otherwise give up."""
+        step.tries += 1
+        again = step.tries <= TRIES and (isinstance(refusal, Locked) or _came_second(refusal.reason))
+        if not again:
+            self._give_up(disk_outcome.not_started(self.work, step, refusal))
+        return again
+
+    def _rename(self, step: DiskStep) -> None:
+        """Give the disk the other ID of its storage: one write per poll, until the old ID is gone.
+
+        Proxmox VE keeps the old ID as an unused disk, and whoever deletes that deletes the disk itself. An unused entry
+        that names a volume in use vanishes, so it is given the new ID too.
+        """
+        work, key, source = self.work, step.disk.key, step.disk.volid
+        step.asked_at = step.asked_at or self.session.clock.monotonic()
+        row, config = self._read_config()
+        new = f"{work.request.storage}:{source.partition(':')[2]}"
+        old = [disk.key for disk in config.disks if disk.volid == source]
+        disk = config.disk(key)
+        if disk is None or disk.volid not in (source, new):
+            self._give_up(Conflict(f"{key} of {work.guest.label} was changed by another user. Run this again."))
+        elif not old:
+            self._arrive(step, disk, config)
+        elif self._running():
+            # A running VM would lose the disk for a moment.
+            self._give_up(Conflict(f"{work.guest.label} was started by another user. Run this again."))
+        else:
+            changed = key if key in old else old[0]
+            value = str(row[changed]).replace(source, new, 1)
+            try:
+                self.session.put(f"{work.guest.path}/config", {changed: value, "digest": config.digest or None})
+            except MaybeSent:
+                return
+            except Passing:
+                raise
+            except ApiError as refusal:
+                self._retry(step, refusal)
+
+    def _arrive(self, step: DiskStep, disk: Disk, config: GuestConfig) -> None:
+        self._note(step, disk, config)
+        self.work.calm_since = None
+        self._take_over(config)
+
+    def _conclude(self, step: DiskStep, status: tasks.TaskStatus) -> None:
+        """Decide how an ended task went. What counts is which volume the configuration names."""
+        work = self.work
+        config = self.config()
+        disk = config.disk(step.disk.key)
+        why = tasks.cause(self.lines, status.exitstatus) if status.bad else ""
+        if disk is not None and disk.volid != step.disk.volid and disk.storage == work.request.storage:
+            if _came_second(why):
+                # Another move of the disk has finished while this one waited for the lock.
+                step.adopted, step.task, status = True, None, replace(status, exitstatus="OK")
+            work.warnings += disk_outcome.warnings(work, step, disk, config, status, self.lines)
+            self._arrive(step, disk, config)
+            return
+        if status.good:
+            now = self.session.clock.monotonic()
+            if work.calm_since is None:
+                work.calm_since = now
+            if now - work.calm_since < SETTLE:
+                return
+        work.calm_since = None
+        if step.tries < TRIES and _came_second(why):
+            # The other task locks the configuration, and may be doing the same.
+            step.tries += 1
+            step.task = None
+            work.phase = "look"
+            return
+        why = why or "its task succeeded, but nothing has changed"
+        self._give_up(disk_outcome.failed(self.session, work, step, config, why, self.lines))
+
+    def _give_up(self, error: MobilityError) -> None:
+        """Raise the error, after starting a guest that was stopped for the work."""
+        work = self.work
+        error.details = disk_outcome.facts(work) | error.details
+        if not work.restart or work.phase == "stop":
+            raise error
+        work.trouble = error
+        work.power_task = work.power_since = None
+        work.phase = "start"
+
+    # ------------------------------------------------------------ reading
+
+    def _copying(self, upid: Upid) -> tasks.TaskStatus:
+        """Return the status of the task with one request while its log grows; the last line has the exit status."""
+        if self._log is None or self._log.upid.text != upid.text:
+            self._log = tasks.TaskLog(upid)
+        log, now = self._log, self.session.clock.monotonic()
+        lines = log.read_on(self.session)
+        self.progress.feed(lines, now)
+        if lines:
+            return tasks.TaskStatus(upid.text, log.exitstatus is None, log.exitstatus)
+        status = self._status(upid)
+        if not status.running:
+            self.progress.feed(log.read_on(self.session), now)
+        return status
+
+    def _status(self, upid: Upid) -> tasks.TaskStatus:
+        try:
+            return tasks.status(self.session, upid)
+        except NotFound:
+            return tasks.TaskStatus(upid.text, False, "the node no longer has the task")
+
+    def config(self) -> GuestConfig:
+        """Return the current configuration of the guest."""
+        return self._read_config()[1]
+
+    def last_config(self) -> GuestConfig:
+        """Return the configuration after the last disk: nothing was written since."""
+        return self._seen or self.config()
+
+    def _read_config(self) -> tuple[dict[str, Any], GuestConfig]:
+        """Return the configuration as Proxmox VE writes it, and as a type."""
+        guest = self.work.guest
+        row = self.session.get(f"{guest.path}/config", {"current": True} if guest.type == "qemu" else None)
+        self._seen = guest_config(guest.vmid, guest.type, guest.node, row)
+        return row, self._seen
+
+
+def parameters(work: DiskWork, step: DiskStep) -> dict[str, Any]:
+    """Return the parameters of a move besides the disk, without defaults.
+
+    The digest prevents a second move when another user was faster.
+    """
+    request = work.request
+    return {
+        "storage": request.storage,
+        "delete": True if request.delete else None,
+        "bwlimit": request.bwlimit,
+        "digest": work.digest or None,
+        "format": request.format_of(step.disk),
+    }
+
+
+def _came_second(why: str) -> bool:
+    """Whether something failed because another task locked the configuration, or has changed it."""
+    return "got timeout" in why or "by other user" in why

@@ -1,0 +1,167 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Results of moving disks: the rows of a success, the message and details of a failure."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any
+
+from ...api import tasks
+from ...api.errors import ApiError, Lost, MobilityError, TaskFailed
+from ...api.progress import Progress
+from ...api.session import Session
+from ...model.disk import Disk, DiskKind
+from ...model.guest_config import GuestConfig
+from ...work.engine import OUTAGE
+from .in_progress import LATELY
+from .orphans import Orphans, find_orphans
+from .work import DiskStep, DiskWork
+
+_BY_THE_MOVE = frozenset({"efitype", "pre-enrolled-keys", "ms-cert", "version"})
+"""Properties that Proxmox VE itself writes for EFI disks and TPM states."""
+
+
+def facts(work: DiskWork) -> dict[str, Any]:
+    """Return the details of every failure."""
+    return {
+        "guest": work.guest.vmid,
+        "node": work.guest.node,
+        "moves": [dict(row) for row in work.moves],
+        "not_moved": [step.disk.key for step in work.steps],
+    }
+
+
+def kept_as(config: GuestConfig, volid: str) -> str | None:
+    """Return the key of an unused volume."""
+    return next((disk.key for disk in config.disks if disk.kind is DiskKind.UNUSED and disk.volid == volid), None)
+
+
+def planned_row(step: DiskStep, storage: str) -> dict[str, Any]:
+    """Return a row of ``moves`` for what would be done."""
+    return {
+        "disk": step.disk.key,
+        "from": step.disk.volid,
+        "to": None,
+        "storage": storage,
+        "format": step.format,
+        "bytes": None,
+        "duration_s": None,
+        "source_kept_as": None,
+        "task": step.task,
+        "adopted": step.adopted,
+        "renamed": step.renamed,
+    }
+
+
+def move_row(step: DiskStep, disk: Disk, config: GuestConfig, progress: Progress, now: float) -> dict[str, Any]:
+    """Return a row of ``moves`` for what was done. :param disk: as it is now."""
+    watched = step.asked_at > 0
+    return planned_row(step, str(disk.storage)) | {
+        "to": disk.volid,
+        "format": disk.format,
+        "bytes": progress.carried or None if watched and not step.renamed else None,
+        "duration_s": round(max(0.0, now - step.asked_at), 1) if watched else None,
+        "source_kept_as": kept_as(config, step.disk.volid),
+    }
+
+
+def warnings(
+    work: DiskWork, step: DiskStep, disk: Disk, config: GuestConfig, status: tasks.TaskStatus, lines: list[str]
+) -> list[str]:
+    """Return what is wrong with a disk that has arrived."""
+    key, source, wanted = step.disk.key, step.disk.volid, work.request.format_of(disk)
+    found = tasks.warnings(lines)
+    if not status.good:
+        found.append(
+            f"{key} was moved, but the task then reported a problem:"
+            f" {tasks.cause(lines, status.exitstatus)} (log of {step.task})."
+        )
+    lost = changed_options(step.disk, disk)
+    if lost:
+        found.append(f"{key} of {work.guest.label} lost some of its settings: {', '.join(lost)}. Set them again.")
+    if wanted not in (None, disk.format):
+        found.append(f"{key} of {work.guest.label} became {disk.format}, not {wanted}.")
+    kept = kept_as(config, source)
+    if work.request.delete and kept is not None:
+        found.append(
+            f"The source {source} of {key} remains as {kept}, because the move was started without deleting the source."
+            f" Delete {kept} when you have checked the copy."
+        )
+    return found
+
+
+def changed_options(before: Disk, after: Disk) -> list[str]:
+    """Return settings of the disk that have changed, such as ``cache=writeback is now none``."""
+    names = (set(before.options) | set(after.options)) - _BY_THE_MOVE
+    return [
+        f"{name}={before.options.get(name, 'default')} is now {after.options.get(name, 'default')}"
+        for name in sorted(names)
+        if before.options.get(name) != after.options.get(name)
+    ]
+
+
+def left_behind(session: Session, work: DiskWork, config: GuestConfig, fresh: float = 0.0) -> Orphans:
+    """Return orphans of the guest on the storages that this work has used."""
+    used = {work.request.storage} | {str(row["from"]).partition(":")[0] for row in work.moves}
+    used |= {str(step.disk.storage) for step in work.steps}
+    try:
+        return find_orphans(session, work.guest, config, used, fresh)
+    except ApiError:
+        return Orphans((), tuple(sorted(used)))
+
+
+def failed(
+    session: Session, work: DiskWork, step: DiskStep, config: GuestConfig, why: str, lines: list[str]
+) -> MobilityError:
+    """Return the error for a disk that did not move, with where it is now."""
+    key = step.disk.key
+    left = left_behind(session, work, config)
+    volumes = [volume.volid for volume in left.volumes]
+    rest = f"left behind: {', '.join(volumes)}" if volumes else "no leftover volume remains"
+    if left.unseen and not volumes:
+        rest = f"could not check {', '.join(left.unseen)} for leftover volumes"
+    disk = config.disk(key)
+    where = f"It is still {disk.volid}" if disk is not None else f"The configuration no longer has {key}"
+    return TaskFailed(
+        f"The move of {key} of {work.guest.label} to {work.request.storage} failed: {why.rstrip('.')} (last lines of"
+        f" {step.task}). {where}; {rest}.{_done(work)}",
+        task=step.task,
+        disk=key,
+        log_tail=tasks.tail(lines),
+        leftovers=volumes,
+    )
+
+
+def _done(work: DiskWork) -> str:
+    return f" Moved before that: {', '.join(str(row['disk']) for row in work.moves)}." if work.moves else ""
+
+
+def not_started(work: DiskWork, step: DiskStep, error: MobilityError) -> MobilityError:
+    """Add to the refusal of a move where the disk is."""
+    if "Nothing was changed" not in error.message:
+        rest = _done(work) or " Nothing was changed."
+        error.message += f" {step.disk.key} of {work.guest.label} is still {step.disk.volid}.{rest}"
+    return error
+
+
+def still_off(works: Iterable[DiskWork]) -> str:
+    """Return a sentence that names the guests which were shut down for the work and are not started again, if any."""
+    labels = ", ".join(work.guest.label for work in works if work.off)
+    if not labels:
+        return ""
+    return (
+        f" These guests are still shut down: {labels}. Run this again within {LATELY // 60} minutes to start them, or"
+        " start them yourself."
+    )
+
+
+def lost(work: DiskWork, silence: MobilityError) -> Lost:
+    """Return the error for a cluster that has not answered for too long."""
+    return Lost(
+        f"The move of disks of {work.guest.label} to {work.request.storage} could not be followed for {OUTAGE:.0f} s"
+        f" ({silence.message.rstrip('.')}). It may continue; run this again to resume.{_done(work)}"
+        f"{still_off([work])}",
+        task=work.step.task if work.step is not None else None,
+        **facts(work),
+    )

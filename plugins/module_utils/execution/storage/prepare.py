@@ -1,0 +1,315 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Decide what to do with the selected disks: nothing, adopt a move that is in progress, or check and move them.
+
+Requests: 2 for the resources and the configuration; to find orphans, 1 for the storages and 1 for each with disks.
+A move also reads the guest's newest tasks, the definitions of the storages and the content of the sources, and if
+needed the state of the guest, its snapshots and its replication jobs.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+from ...api import read
+from ...api.errors import (
+    ApiError,
+    Conflict,
+    Invalid,
+    Locked,
+    MobilityError,
+    NodeUnreachable,
+    NotFound,
+    Unsupported,
+)
+from ...api.session import Session
+from ...checks.disks import judge_disks
+from ...checks.finding import Finding
+from ...checks.locks import remedy
+from ...model.cluster import Guest, Resources
+from ...model.disk import Disk, DiskKind
+from ...model.disk_move import DiskMove, StoragePlace, StoredVolume, places
+from ...model.guest_config import GuestConfig
+from ...model.meant import meant
+from ...model.replication import ReplicationJob
+from ...model.storage import DISKS, same_backing, same_volume, storage, takes_disks
+from ..changes import refuse_blocking
+from ..locate import find_guest, read_resources
+from ..move.prepare import note_untouched
+from .in_progress import running_move, running_stop, take_up, was_stopped
+from .inventory import StorageReading
+from .orphans import Orphans, find_orphans, snapshot_configs, volids
+from .request import DiskRequest, wanted_disks
+from .work import DiskStep, DiskWork
+
+
+@dataclass(slots=True)
+class DiskDecision:
+    """:ivar there: disks that need no move. :ivar work: what has to be done, None if nothing."""
+
+    guest: Guest
+    config: GuestConfig
+    request: DiskRequest
+    there: tuple[Disk, ...] = ()
+    work: DiskWork | None = None
+    findings: list[Finding] = field(default_factory=list)
+    orphans: Orphans = field(default_factory=Orphans)
+    warnings: list[str] = field(default_factory=list)
+
+
+def decide_disks(
+    session: Session, request: DiskRequest, seen: Resources | None = None, reading: StorageReading | None = None
+) -> DiskDecision:
+    """Read and check; sends no write.
+
+    :param seen: the list of guests, if it was read just now. :param reading: of the storage that is being emptied.
+    :raises MobilityError: when it cannot or must not happen, with what is known of the guest.
+    """
+    seen = seen or read_resources(session)
+    guest = find_guest(seen, request.guest)
+    home = seen.node(guest.node)
+    try:
+        if home is not None and home.status == "offline":
+            raise NodeUnreachable(
+                f"{guest.label} is on {guest.node}, which is offline. Its disks can be moved when the node is online."
+                " Nothing was changed.",
+                node=guest.node,
+            )
+        decision = _decide(session, request, guest, reading)
+    except MobilityError as error:
+        note_untouched(error, guest)
+        raise
+    if decision.work is not None:
+        decision.work.asked_at = session.clock.monotonic()
+    return decision
+
+
+def _decide(session: Session, request: DiskRequest, guest: Guest, reading: StorageReading | None) -> DiskDecision:
+    if guest.type == "lxc" and request.format is not None:
+        raise Unsupported(f"{guest.label} is a container: Proxmox VE chooses the format of its volumes. Omit format.")
+    config = read.config(session, guest)
+    disks = wanted_disks(guest, config, request)
+    there = tuple(disk for disk in disks if request.is_met_by(disk))
+    to_move = [*(disk for disk in disks if disk not in there), *_half_renamed(session, config, there)]
+    decision = DiskDecision(guest, config=config, request=request, there=there)
+    if not to_move:
+        decision.warnings = _unknown_source(session, guest, request) if not disks else []
+        decision.work = _left_stopped(session, decision)
+        if request.preflight != "skip":
+            decision.orphans = _anywhere(session, guest, config)
+        return decision
+    rows, upid = running_move(session, guest)
+    if upid is None and config.lock is not None:
+        how = remedy(guest, config.lock)
+        raise Locked(
+            f"{guest.label} on {guest.node} is locked ({config.lock}): {how}. Nothing was changed.", lock=config.lock
+        )
+    moves = _facts(session, decision, to_move, reading)
+    decision.work = work = DiskWork(
+        guest,
+        request,
+        [DiskStep(move.disk, move.format if guest.type == "qemu" else None, move.renamed) for move in moves],
+        digest=config.digest,
+        known=[str(row["upid"]) for row in rows],
+    )
+    if upid is not None:
+        take_up(session, work, upid)
+    if request.preflight != "skip":
+        # A move that is in progress was checked before it started; the others are checked here.
+        started = {step.disk.key for step in work.steps if step.task is not None}
+        decision.findings = list(judge_disks([move for move in moves if move.disk.key not in started]))
+        what = f"Disks of {guest.label} cannot move to {request.storage}"
+        refuse_blocking(what, decision.findings, request.accept, request.preflight)
+    _same_volumes(session, work)
+    _power(session, work, rows)
+    return decision
+
+
+def _unknown_source(session: Session, guest: Guest, request: DiskRequest) -> list[str]:
+    """Return a warning if the source may be misspelt. It may also have been removed since it was emptied."""
+    source = request.from_storage
+    known = [item.id for item in read.storages(session)] if source is not None else []
+    if source is None or source in known:
+        return []
+    hint = meant(source, known) or f" Available storages: {', '.join(known) or 'none that the user can see'}."
+    why = "there is no such storage, or the user may not see it"
+    return [f"No disk of {guest.label} is on {source}: {why}.{hint}"]
+
+
+def _half_renamed(session: Session, config: GuestConfig, there: Sequence[Disk]) -> list[Disk]:
+    """Return disks whose change of the storage ID was interrupted: an unused disk still names them by the old ID."""
+    pairs = [
+        (disk, other)
+        for disk in there
+        for other in config.disks
+        if other.kind is DiskKind.UNUSED
+        and other.storage != disk.storage
+        and other.volid.partition(":")[2] == disk.volid.partition(":")[2]
+    ]
+    same = same_backing(read.storages(session), str(pairs[0][0].storage)) if pairs else ()
+    return [replace(disk, volid=other.volid, storage=other.storage) for disk, other in pairs if other.storage in same]
+
+
+def _same_volumes(session: Session, work: DiskWork) -> None:
+    """:raises Conflict: two IDs seem to be of one storage, and one of them does not have the other's volume."""
+    guest, storage = work.guest, work.request.storage
+    names = [step.disk.volid.partition(":")[2] for step in work.steps if step.renamed]
+    seen = {item.volid for item in read.volumes(session, guest.node, storage, guest.vmid)} if names else set()
+    for name in names:
+        if f"{storage}:{name}" not in seen:
+            raise Conflict(
+                f"{storage} is defined like the storage that holds {name} of {guest.label}, but it does not list"
+                f" that volume on {guest.node}. Compare the definitions of both storages. Nothing was changed."
+            )
+
+
+def _power(session: Session, work: DiskWork, rows: Sequence[Mapping[str, Any]]) -> None:
+    """Plan the stop of a container, or of a VM if only the storage ID of a disk changes.
+
+    A guest that an interrupted run has stopped is started again at the end.
+    """
+    guest, request = work.guest, work.request
+    renamed = next((step.disk for step in work.steps if step.renamed), None)
+    if guest.type != "lxc" and renamed is None:
+        return
+    if not read.is_running(session, guest):
+        work.restart = request.allow_stop and was_stopped(session, guest, rows, unmoved=True)
+        return
+    if not request.allow_stop:
+        why = f"{guest.label} is a running container, and Proxmox VE only moves volumes of stopped containers."
+        if renamed is not None:
+            why = (
+                f"{guest.label} is running. {renamed.storage} and {request.storage} are two IDs of one storage. Nothing"
+                f" has to be copied, but {renamed.key} can only change its ID while the guest is stopped."
+            )
+        raise Invalid(
+            f"{why} Shut it down first, or set allow_stop: true to shut it down and start it again afterwards."
+            " Nothing was changed."
+        )
+    work.restart = True
+    if work.phase == "move":
+        work.phase = "stop"
+        work.power_task = running_stop(session, rows)
+        work.power_since = session.clock.monotonic() if work.power_task else None
+
+
+def _left_stopped(session: Session, decision: DiskDecision) -> DiskWork | None:
+    """Return the rest of a run that was interrupted just before it would have started the guest again."""
+    guest, config, request = decision.guest, decision.config, decision.request
+    if not request.allow_stop or read.is_running(session, guest):
+        return None
+    # A change of the storage ID leaves no task.
+    renamed = len(same_backing(read.storages(session), request.storage)) > 1
+    if guest.type != "lxc" and not renamed:
+        return None
+    rows, upid = running_move(session, guest)
+    if (upid is None and config.lock is not None) or not was_stopped(session, guest, rows, unmoved=renamed):
+        return None
+    return DiskWork(guest, request, [], digest=config.digest, phase="look", restart=True)
+
+
+# ---------------------------------------------------------------- facts for the checks
+
+
+def _facts(
+    session: Session, decision: DiskDecision, disks: Sequence[Disk], reading: StorageReading | None
+) -> list[DiskMove]:
+    guest, config, request = decision.guest, decision.config, decision.request
+    rows = session.get("/storage", fresh=60.0) or ()
+    defined = [storage(row) for row in rows]
+    known = places(session.get(f"/nodes/{guest.node}/storage", {"format": True}), rows)
+    target = _target(guest, request, known)
+    sources = {str(disk.storage) for disk in disks}
+    stored, snapshots = (reading.of(guest, config) if reading is not None else None) or (
+        [item for name in sorted(sources) for item in _listed(session, decision, name)],
+        snapshot_configs(session, guest),
+    )
+    jobs: tuple[ReplicationJob, ...] = ()
+    if any(known[name].type == "zfspool" for name in sources if name in known):
+        jobs = read.replication_jobs(session, guest)
+    running, machine = _state(session, guest, disks, target)
+    held = {name: volids(snapshot) for name, snapshot in sorted(snapshots.items())}
+    return [
+        DiskMove(
+            guest=guest,
+            disk=disk,
+            target=target,
+            format=target.becomes(disk.format, request.format_of(disk)),
+            delete=request.delete,
+            running=running,
+            source=known.get(str(disk.storage)),
+            volume=next((item for item in stored if item.volid == disk.volid), None),
+            machine=machine,
+            snapshots=tuple(
+                name
+                for name, volumes in held.items()
+                if any(same_volume(defined, disk.volid, other) for other in volumes)
+            ),
+            jobs=jobs,
+            clones=tuple(item.volid for item in stored if _is_clone(item, disk)),
+        )
+        for disk in disks
+    ]
+
+
+def _target(guest: Guest, request: DiskRequest, known: Mapping[str, StoragePlace]) -> StoragePlace:
+    """:raises NotFound: no such storage. :raises Unsupported: it cannot hold the format."""
+    target = known.get(request.storage)
+    if target is None:
+        raise NotFound(
+            f"The storage {request.storage} does not exist on {guest.node}, or the user has no access to it"
+            f" (Datastore.AllocateSpace on /storage/{request.storage}).{meant(request.storage, known)}",
+            path=f"/storage/{request.storage}",
+            privileges=["Datastore.AllocateSpace"],
+        )
+    if request.format is not None and target.active and not target.holds(request.format):
+        can = " and ".join(item for item in target.formats or (target.default,) if item != "subvol")
+        raise Unsupported(
+            f"{request.storage} is of type {target.type} and does not support {request.format} (only {can}). Proxmox VE"
+            f" would use {target.default} without a warning. Omit format, or choose another storage. Nothing was"
+            " changed."
+        )
+    return target
+
+
+def _listed(session: Session, decision: DiskDecision, storage: str) -> list[StoredVolume]:
+    """Return the volumes on a source; for a template whose source will be deleted, also those of possible clones."""
+    guest, all_of_them = decision.guest, decision.config.template and decision.request.delete
+    try:
+        listed = read.volumes(session, guest.node, storage, None if all_of_them else guest.vmid)
+        return [item for item in listed if item.content in DISKS]
+    except ApiError:
+        # Not permitted, or the storage is not active: the sizes are then those of the configuration.
+        return []
+
+
+def _is_clone(volume: StoredVolume, disk: Disk) -> bool:
+    """Whether a volume is a linked clone of the disk, by its name or its parent."""
+    parent = f"{volume.volid.partition(':')[0]}:{(volume.parent or '').partition('@')[0]}"
+    return volume.volid.startswith(f"{disk.volid}/") or parent == disk.volid != volume.volid
+
+
+def _state(session: Session, guest: Guest, disks: Sequence[Disk], target: StoragePlace) -> tuple[bool, str | None]:
+    """Whether a VM is running and with which machine version; asks the cluster only if it matters."""
+    touchy = {DiskKind.TPMSTATE, DiskKind.CLOUDINIT}
+    if guest.type != "qemu" or not (target.troubled_by_io_uring or any(disk.kind in touchy for disk in disks)):
+        return guest.running and guest.type == "qemu", None
+    row = read.current(session, guest)
+    machine = row.get("running-machine")
+    return row.get("status") == "running", str(machine) if machine else None
+
+
+def _anywhere(session: Session, guest: Guest, config: GuestConfig) -> Orphans:
+    """Return orphans on any storage of the node that holds disks, because earlier storages of the disks are unknown."""
+    try:
+        known = places(session.get(f"/nodes/{guest.node}/storage"), ())
+        holding = [item.id for item in known.values() if item.active and takes_disks(item.content)]
+        found = find_orphans(session, guest, config, holding)
+        if found.volumes and running_move(session, guest)[1] is not None:
+            # One of them may be the source of that move, which is about to be deleted.
+            return Orphans((), found.unseen)
+        return found
+    except ApiError:
+        return Orphans()

@@ -1,0 +1,110 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Read the storages, pools and datasets of every node.
+
+Requests: 3 for each node that is online, and 1 for each listing of volumes.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
+from functools import partial
+from typing import Any
+
+from ...api.errors import Invalid
+from ...model import codec
+from ...model.cluster import Guest, Resources
+from ...model.disk_move import StoredVolume, stored_volume
+from ...model.guest_config import GuestConfig
+from ...model.propstring import whole
+from ...planning.storage.zfs_storage import StorageOnNode
+from ..snapshot.guests import GuestReading
+from ..snapshot.reader import Reader
+
+VOLUMES = "volumes"
+_PARTS = {"storages": ("storage", "storage"), "pools": ("disks/zfs", "name"), "datasets": ("scan/zfs", "pool")}
+"""Path of each part below a node, and the key of its rows."""
+
+
+@dataclass(slots=True)
+class NodeZfs:
+    """:ivar rows: by part and name, without the parts that could not be read. :ivar why: the reasons for these."""
+
+    rows: dict[str, dict[str, Mapping[str, Any]]] = field(default_factory=dict)
+    why: dict[str, str] = field(default_factory=dict)
+
+    def row(self, part: str, name: str) -> Mapping[str, Any]:
+        return self.rows.get(part, {}).get(name, {})
+
+
+def read_nodes(reader: Reader, resources: Resources) -> dict[str, NodeZfs]:
+    """Return the answers of all nodes, sorted by name; those that are offline have reasons only."""
+    found = {node.name: NodeZfs() for node in sorted(resources.nodes, key=lambda node: node.name)}
+    for node in resources.nodes:
+        if not node.online:
+            reader.dead[node.name] = "it is offline"
+
+    def read(name: str, part: str, path: str, key: str) -> None:
+        rows = reader.get(part, f"/nodes/{name}/{path}")
+        if rows is not None:
+            found[name].rows[part] = {str(row[key]): row for row in rows}
+
+    reader.each([partial(read, name, part, *where) for name in found for part, where in _PARTS.items()])
+    for part in _PARTS:
+        for name, why in reader.reasons(part).items():
+            found[name].why[part] = why
+    return found
+
+
+def on_nodes(answers: Mapping[str, NodeZfs], storage: str, dataset: str) -> tuple[StorageOnNode, ...]:
+    """Return a storage and its dataset as each node sees them."""
+    return tuple(_on_node(name, answer, storage, dataset) for name, answer in answers.items())
+
+
+def _on_node(name: str, answers: NodeZfs, storage: str, dataset: str) -> StorageOnNode:
+    pool = answers.row("pools", dataset.partition("/")[0])
+    there: bool | None = None
+    if "datasets" in answers.rows:
+        there = dataset in answers.rows["datasets"]
+    elif "zfsutils-linux not installed" in answers.why.get("pools", ""):
+        there = False
+    return codec.read(
+        StorageOnNode,
+        answers.row("storages", storage),
+        node=name,
+        health=pool.get("health") or None,
+        dataset=there,
+        pool_size=whole(pool, "size"),
+        pool_alloc=whole(pool, "alloc"),
+        why=answers.why.get("datasets", "") if there is None else "",
+    )
+
+
+def read_volumes(reader: Reader, storage: str, nodes: Iterable[str]) -> dict[str, list[StoredVolume]]:
+    """Return the volumes of a storage by node; ``reader.reasons`` has the nodes that could not list them."""
+    found: dict[str, list[StoredVolume]] = {}
+
+    def read(name: str) -> None:
+        rows = reader.get(VOLUMES, f"/nodes/{name}/storage/{storage}/content")
+        found[name] = [stored_volume(row) for row in rows or ()]
+
+    reader.each([partial(read, name) for name in nodes])
+    return found
+
+
+def read_configs(reader: Reader, guests: Iterable[Guest]) -> Iterator[tuple[Guest, GuestConfig]]:
+    """Return the guests whose configuration can be read, on their current nodes."""
+    reading = GuestReading(reader, guests)
+    reader.each(reading.steps(reading.guests()))
+    return ((guest, reading.found[guest.vmid]) for guest in reading.guests() if guest.vmid in reading.found)
+
+
+def refuse_unknown(option: str, names: Iterable[str], resources: Resources, hint: str = "") -> None:
+    """:raises Invalid: the cluster has no node of one of these names."""
+    known = {node.name for node in resources.nodes}
+    unknown = sorted(set(names) - known)
+    if unknown:
+        raise Invalid(
+            f"{option}: the cluster has no node {', '.join(unknown)} (it has {', '.join(sorted(known))}).{hint}"
+        )

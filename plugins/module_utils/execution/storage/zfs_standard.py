@@ -1,0 +1,271 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Compare the ZFS storages of a cluster with their standard; reads only.
+
+Requests: 2 for the cluster, 3 for each node that is online, 1 for each stray storage on each of its nodes, 1 for each
+guest that has volumes on one, and for ``recent`` migrations 2 for each node and 1 for each log.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from ...api.errors import Invalid
+from ...api.session import Session
+from ...api.tasks import unstamped
+from ...checks.finding import Finding, Severity, finding, warn
+from ...model.cluster import Guest, Resources
+from ...model.codec import plain
+from ...model.disk import Disk, DiskKind
+from ...model.guest_config import GuestConfig
+from ...model.propstring import words
+from ...model.quantity import count
+from ...model.storage import storage
+from ...model.zfs_storage import ZfsDefinition, wanted
+from ...planning.storage.zfs_standard import Audit, DiskOn, Standard, Stray, audit
+from ..datacenter.newest_node import newest_host
+from ..locate import read_resources
+from ..rights import hidden, read_rights, require
+from ..snapshot.history import HistoryReading
+from ..snapshot.reader import Reader
+from .zfs_nodes import NodeZfs, on_nodes, read_configs, read_nodes, read_volumes, refuse_unknown
+
+_KEYS = ("pool", "content", "nodes", "sparse", "blocksize", "mountpoint", "bwlimit", "disable")
+_DEFAULTS = {"nodes": [], "disable": False}
+"""By default, a standard storage is enabled on every node."""
+_RENAMED = re.compile(r"^volume '([^:']+):[^']*' is '([^:']+):[^']*' on the target")
+
+
+def standards(options: Mapping[str, Any]) -> tuple[ZfsDefinition, ...]:
+    """Read the wanted storages: ID → dataset and other options.
+
+    :raises Invalid: it makes no sense.
+    """
+    found: list[ZfsDefinition] = []
+    seen: dict[str, str] = {}
+    if not options:
+        raise Invalid("storages: name at least one storage with its dataset, such as {tank: {pool: tank/vm}}.")
+    for name, given in sorted(options.items()):
+        if str(name).lower() in ("true", "false", "none"):
+            raise Invalid(f"storages.{name}: YAML reads on, off, yes, no and null as values: put the ID in quotes.")
+        if not isinstance(given, Mapping):
+            raise Invalid(f"storages.{name}: give its options, at least the dataset: {{pool: rpool/data}}.")
+        unknown = sorted(set(given) - set(_KEYS))
+        if unknown:
+            raise Invalid(f"storages.{name}: unknown option {unknown[0]}. Use {', '.join(_KEYS)}.")
+        if not given.get("pool"):
+            raise Invalid(f"storages.{name}: pool is missing. Set it to the dataset (pool: rpool/data).")
+        try:
+            # Lists may be written as text with commas.
+            lists = {key: words(given[key]) for key in ("nodes", "content") if key in given}
+            item = wanted({**_DEFAULTS, "storage": name, **given, **lists})
+        except Invalid as bad:
+            raise Invalid(f"storages.{name}: {bad}") from None
+        if item.pool in seen:
+            raise Invalid(f"storages: {seen[item.pool]} and {name} are both on {item.pool}: a dataset has one ID.")
+        seen[str(item.pool)] = name
+        found.append(item)
+    return tuple(found)
+
+
+def run(
+    session: Session,
+    wishes: Sequence[ZfsDefinition],
+    facts: Mapping[str, Mapping[str, Any]] | None = None,
+    capacity: int = 80,
+    recent: int = 0,
+) -> dict[str, Any]:
+    """Return the module's result.
+
+    :param facts: results of ``zfs_info`` by node, which know how much of a volume is really used.
+    """
+    facts = facts or {}
+    session = newest_host(session).session
+    rights = read_rights(session)
+    require(rights, ["zfs_storage_info"], "for a complete audit")
+    sees_disks = rights.may("/storage", "Datastore.Allocate") or rights.may("/vms", "VM.Config.Disk")
+    resources = read_resources(session)
+    hint = " Hosts in the inventory must have the name of their node. Set the address with ansible_host."
+    refuse_unknown("node_facts", facts, resources, hint)
+    for item in wishes:
+        refuse_unknown(f"storages.{item.id}.nodes", item.nodes or (), resources)
+    rows = {str(row["storage"]): row for row in session.get("/storage") or ()}
+    with Reader(session) as reader:
+        answers = read_nodes(reader, resources)
+        _add_errors(answers, facts)
+        _add_created(answers, facts, wishes)
+        held = [Standard(item, rows.get(item.id), on_nodes(answers, item.id, item.pool or "")) for item in wishes]
+        others = sorted(rows.keys() - {item.id for item in wishes})
+        strays = [
+            Stray(item, on_nodes(answers, item.id, str(item.where)))
+            for item in (storage(rows[name]) for name in others)
+            if item.type == "zfspool"
+        ]
+        found = audit(held, strays, _disks(reader, resources, strays, facts), capacity)
+        found.findings += _unread(reader, hidden=bool(strays) and not sees_disks)
+        found.findings += _remapped(reader, resources, recent) if recent else []
+    uses = ["zfs_storage_info.datasets", *(["zfs_storage_info.recent"] if recent else [])]
+    return _result(found, held, strays) | {"unread": hidden(rights, *uses)}
+
+
+def _unread(reader: Reader, hidden: bool) -> list[Finding]:
+    """Report what could not be read, which may be wrong too."""
+    found = {(item.node or "", item.why.rstrip(".")) for item in reader.unknown if item.part != "datasets"}
+    if hidden:
+        found.add(("", "disks of guests are listed only with Datastore.Allocate on /storage or VM.Config.Disk on /vms"))
+    return [
+        warn(
+            "standard-unproven",
+            f"not everything{f' of {node}' if node else ''} could be checked, so the report may be incomplete: {why}",
+            "grant the missing privileges or fix the node, and run this again",
+            node=node or None,
+            why=why,
+        )
+        for node, why in sorted(found)
+    ]
+
+
+# ---------------------------------------------------------------- guests
+
+
+def _disks(
+    reader: Reader, resources: Resources, strays: Sequence[Stray], facts: Mapping[str, Mapping[str, Any]]
+) -> list[DiskOn]:
+    """Return the disks on stray storages. Only guests that have volumes there are read."""
+    guests = {guest.vmid: guest for guest in resources.guests}
+    sizes: dict[tuple[int, str], int] = {}
+    for stray in strays:
+        found = read_volumes(reader, stray.storage.id, [item.node for item in stray.nodes if item.active])
+        for node, volume in ((node, volume) for node, volumes in found.items() for volume in volumes):
+            guest = guests.get(volume.vmid or 0)
+            if guest is not None and guest.node == node:
+                sizes[guest.vmid, volume.volid] = volume.size
+    owners = [guests[vmid] for vmid in {vmid for vmid, _volid in sizes}]
+    where = {stray.storage.id: str(stray.storage.where) for stray in strays}
+    used = {(node, row["name"]): row["used"] for node, known in facts.items() for row in known.get("datasets") or ()}
+    disks: list[DiskOn] = []
+    for guest, config in read_configs(reader, owners):
+        for disk in config.disks:
+            if disk.storage is None or disk.storage not in where or disk.kind is DiskKind.VMSTATE:
+                continue
+            size = disk.size or sizes.get((guest.vmid, disk.volid), 0)
+            dataset = f"{where[disk.storage]}/{disk.volid.partition(':')[2].rpartition('/')[2]}"
+            disks.append(
+                DiskOn(
+                    guest=guest,
+                    disk=disk.key,
+                    storage=disk.storage,
+                    size=size,
+                    bytes=used.get((guest.node, dataset)) or size,
+                    stays=_stays(guest, config, disk),
+                    # A running VM keeps its cloud-init drive open; move_disk then creates another one.
+                    keeps_source=disk.kind is DiskKind.CLOUDINIT and guest.running,
+                )
+            )
+    return disks
+
+
+def _stays(guest: Guest, config: GuestConfig, disk: Disk) -> str:
+    """Return why ``move_disk`` cannot move a disk, and how to fix it; empty if it can."""
+    if disk.kind is DiskKind.CDROM:
+        return "it is a CD image: eject it"
+    if config.template:
+        return "its guest is a template: recreate the template on a standard storage"
+    if config.snapshot is not None:
+        return "snapshots of its guest need it: remove them first"
+    if disk.kind is DiskKind.TPMSTATE and guest.running:
+        return "the TPM state can only move while the VM is off: shut it down first"
+    return ""
+
+
+def _add_errors(answers: Mapping[str, NodeZfs], facts: Mapping[str, Mapping[str, Any]]) -> None:
+    """Add errors of pools that only ``zpool status`` reports to their health."""
+    for node, known in facts.items():
+        for pool in known.get("pools") or ():
+            row = answers[node].row("pools", pool["name"])
+            if not pool.get("healthy", True) and row.get("health") in (None, "ONLINE"):
+                health = f"{pool.get('health')}, zpool status: {pool.get('status') or pool.get('errors')}"
+                answers[node].rows.setdefault("pools", {})[pool["name"]] = {**row, "health": health}
+
+
+def _add_created(
+    answers: Mapping[str, NodeZfs], facts: Mapping[str, Mapping[str, Any]], wishes: Sequence[ZfsDefinition]
+) -> None:
+    """Add datasets that only the facts have: with ``--check``, the role adds those that it would create."""
+    for node, known in facts.items():
+        rows = answers[node].rows
+        names = {row["name"] for row in known.get("datasets") or ()}
+        for name, dataset in ((item.id, item.pool or "") for item in wishes):
+            if dataset in names and dataset not in rows.get("datasets", names):
+                rows["datasets"][dataset] = {}
+                row, pool = answers[node].row("storages", name), answers[node].row("pools", dataset.partition("/")[0])
+                if row.get("enabled"):
+                    rows["storages"][name] = {**row, "active": 1, "avail": pool.get("free", 0)}
+
+
+def _remapped(reader: Reader, resources: Resources, recent: int) -> list[Finding]:
+    """Report recent migrations that used ``target_storage``, which should rarely be needed with a standard."""
+    history = HistoryReading(reader, [node for node in resources.nodes if node.online], guests=None, limit=recent)
+    reader.each(history.steps())
+    found = {
+        (move.start, move.vmid, match[1], match[2])
+        for move in history.found()
+        for line in history.logs[move.upid]
+        if (match := _RENAMED.match(unstamped(line))) and match[1] != match[2]
+    }
+    labels = {guest.vmid: guest.label for guest in resources.guests}
+    return [
+        finding(
+            Severity.INFO,
+            "target-storage-used",
+            f"a migration of {labels.get(vmid, vmid)} used target_storage: disks moved from {source} to {target}",
+            "omit target_storage in regular migrations, so that disks stay on the storage with the same ID",
+            guest=vmid,
+            storage=target,
+            started=started,
+            **{"from": source, "to": target},
+        )
+        for started, vmid, source, target in sorted(found)
+    ]
+
+
+# ---------------------------------------------------------------- result
+
+
+def _result(found: Audit, held: Sequence[Standard], strays: Sequence[Stray]) -> dict[str, Any]:
+    ranked = sorted(found.findings, key=lambda item: (item.severity.rank, item.id, item.storage or "", item.node or ""))
+    total = sum(move["bytes"] for move in found.moves)
+    blocks = sum(item.severity is Severity.BLOCK for item in ranked)
+    warns = sum(item.severity is Severity.WARN for item in ranked)
+    summary = f"{count(len(held), 'ZFS storage')}: {blocks} block, {warns} warn, {len(found.repairs)} to repair"
+    if found.moves:
+        summary += f", {count(len(found.moves), 'disk')} to move"
+        summary += f" ({total / 2**30:.1f} GiB)" if total else ", nothing to copy"
+    return {
+        "changed": False,
+        "ok": not blocks and not warns,
+        "summary": summary if blocks or warns else "The ZFS storages match the standard",
+        "storages": [
+            {
+                "storage": item.wanted.id,
+                "pool": item.wanted.pool,
+                "defined": item.row is not None,
+                "nodes": [plain(node) | {"capacity": node.capacity} for node in item.nodes],
+            }
+            for item in held
+        ],
+        "not_standard": [
+            {
+                "storage": item.storage.id,
+                "pool": item.storage.where,
+                "nodes": [node.node for node in item.nodes if node.enabled],
+            }
+            for item in strays
+        ],
+        "findings": [item.as_dict() for item in ranked],
+        "repairs": found.repairs,
+        "create": found.create,
+        "plan": {"moves": found.moves, "bytes": total},
+    }

@@ -1,0 +1,240 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Create, change or remove a ``zfspool`` storage, without taking a disk away from a guest.
+
+Each write has the digest of what was read. If the file has changed since, everything is read and checked again.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from ...api.errors import Conflict, MaybeSent, Modified, NotActivated, Unsupported
+from ...api.session import Session
+from ...checks.finding import Finding
+from ...model.cluster import Guest, Resources
+from ...model.codec import plain
+from ...model.disk_move import StoredVolume
+from ...model.release import STORAGE, text
+from ...model.storage import same_backing, storage
+from ...model.zfs_storage import Fixed, StorageChange, ZfsDefinition, plan, wanted
+from ...planning.storage.zfs_storage import StorageOnNode, judge, losing, nodes_of
+from ..changes import file_diff, refuse_blocking, warnings_of
+from ..datacenter.newest_node import Newest, newest_host, refuse_if_keys_would_be_lost, refuse_without_quorum
+from ..locate import read_resources
+from ..rights import read_rights, require
+from ..snapshot.reader import Reader
+from .orphans import snapshot_configs, volids
+from .zfs_nodes import VOLUMES, on_nodes, read_configs, read_nodes, read_volumes, refuse_unknown
+
+Volumes = Mapping[str, list[StoredVolume]]
+"""By node."""
+DIGEST_OF_DELETE = (9, 3)
+"""The first release that refuses to remove a storage if the file has changed."""
+ATTEMPTS = 2
+"""How often to write when another user changes the file at the same time."""
+
+
+@dataclass(frozen=True, slots=True)
+class ZfsStorageRequest:
+    """:ivar preflight: ``enforce``, ``warn`` or ``skip``. :ivar accept: findings that do not stop it."""
+
+    want: ZfsDefinition
+    absent: bool
+    preflight: str
+    accept: frozenset[str]
+
+
+def from_options(options: Mapping[str, Any]) -> ZfsStorageRequest:
+    """:raises Invalid: what is wanted makes no sense."""
+    want = wanted(options)
+    return ZfsStorageRequest(
+        want,
+        absent=options.get("state") == "absent",
+        preflight=options.get("preflight") or "enforce",
+        accept=frozenset(options.get("accept") or ()),
+    )
+
+
+def run(session: Session, request: ZfsStorageRequest, check: bool = False) -> dict[str, Any]:
+    """Return the module's result.
+
+    :raises MobilityError: it cannot be done, or must not be.
+    """
+    host = newest_host(session)
+    resources = read_resources(host.session)
+    refuse_unknown("nodes", request.want.nodes or (), resources)
+    for attempt in range(1, ATTEMPTS + 1):
+        change, rows = _look(host.session, request)
+        if not change.changed:
+            return _result(host, change, _states(host.session, change, resources), ())
+        refuse_without_quorum(host.session)
+        _may(host.session, request, change, resources)
+        refuse_if_keys_would_be_lost(host, STORAGE, request.accept)
+        states = _states(host.session, change, resources)
+        findings = _judge(host.session, request, change, states, resources, rows)
+        if check:
+            return _result(host, change, states, findings, request.accept)
+        try:
+            _write(host, change)
+        except Modified as modified:
+            if attempt == ATTEMPTS:
+                raise Conflict(
+                    f"storage.cfg was changed by another user {ATTEMPTS} times while {request.want.id} was being"
+                    f" written ({modified.reason}): find out what changes it, and run this again. Nothing was changed.",
+                    reason=modified.reason,
+                ) from None
+            continue
+        after, _rows = _look(host.session, request)
+        if after.changed:
+            raise Conflict(
+                f"The storage {request.want.id} was written, but differs, because another user changed storage.cfg at"
+                f" the same time. Check it and run this again."
+            )
+        return _result(host, change, _states(host.session, change, resources), findings, request.accept)
+    raise AssertionError("unreachable")
+
+
+def _look(session: Session, request: ZfsStorageRequest) -> tuple[StorageChange, list[Mapping[str, Any]]]:
+    rows = list(session.get("/storage") or ())
+    row = next((item for item in rows if item.get("storage") == request.want.id), None)
+    if row is None:
+        # A storage that the user must not see would seem to be missing.
+        require(read_rights(session), ["zfs_storage"], f"to see whether {request.want.id} exists and to write it")
+    try:
+        return plan(row, request.want, request.absent), rows
+    except Fixed as fixed:
+        raise _explained(request.want, fixed) from None
+
+
+def _may(session: Session, request: ZfsStorageRequest, change: StorageChange, resources: Resources) -> None:
+    """:raises PermissionDenied: to write, or to see pools of added nodes or guests of nodes that lose something."""
+    names = [node.name for node in resources.nodes]
+    uses = ["zfs_storage"]
+    if nodes_of(change.after, names) - nodes_of(change.before, names):
+        uses.append("zfs_storage.gain")
+    if request.preflight != "skip" and losing(change, names):
+        uses.append("zfs_storage.lose")
+    require(read_rights(session), uses, f"to check {change.id} on its nodes and to write it")
+
+
+def _explained(want: ZfsDefinition, fixed: Fixed) -> Unsupported:
+    """Return the error for a change of the dataset or the type, with the alternative."""
+    if fixed.key == "type":
+        how = f"{want.id} is a storage of type {fixed.found}, and the type cannot be changed: use another ID"
+    else:
+        how = (
+            f"{want.id} is on {fixed.found}, and the pool of a storage cannot be changed: create another storage on"
+            f" {fixed.wanted}, move the disks there (move_disk), and remove {want.id} when it is empty"
+        )
+    return Unsupported(f"{how}. Nothing was changed.", key=fixed.key, found=fixed.found, wanted=fixed.wanted)
+
+
+def _states(session: Session, change: StorageChange, resources: Resources) -> tuple[StorageOnNode, ...]:
+    dataset = (change.after or change.before or {}).get("pool", "")
+    with Reader(session) as reader:
+        return on_nodes(read_nodes(reader, resources), change.id, dataset)
+
+
+def _judge(
+    session: Session,
+    request: ZfsStorageRequest,
+    change: StorageChange,
+    states: Sequence[StorageOnNode],
+    resources: Resources,
+    rows: Sequence[Mapping[str, Any]],
+) -> list[Finding]:
+    """:raises Blocked: by what was found and not accepted."""
+    if request.preflight == "skip":
+        return []
+    lost = losing(change, [item.node for item in states])
+    concerned = [item for item in states if item.node in lost]
+    guests = {guest.vmid: guest for guest in resources.guests}
+    defined = [storage(row) for row in rows]
+    with Reader(session) as reader:
+        volumes: Volumes = read_volumes(reader, change.id, [item.node for item in concerned if item.active])
+        unseen = _unseen(reader, change, concerned)
+        ids = same_backing(defined, change.id)
+        if len(ids) > 1:
+            volumes = _needed(reader, change, ids, volumes, guests)
+    findings = judge(change, states, volumes, guests, defined, unseen)
+    verb = "removed" if change.removes else "created" if change.creates else "changed"
+    refuse_blocking(f"The storage {change.id} cannot be {verb}", findings, request.accept, request.preflight)
+    return findings
+
+
+def _needed(
+    reader: Reader, change: StorageChange, ids: frozenset[str], volumes: Volumes, guests: Mapping[int, Guest]
+) -> Volumes:
+    """Leave out volumes that guests only use by another ID of the same storage (``ids``)."""
+    owners = {item.vmid or 0 for found in volumes.values() for item in found} & guests.keys()
+    named: set[str] = set()
+    for guest, config in read_configs(reader, [guests[vmid] for vmid in owners]):
+        held = snapshot_configs(reader.session(), guest).values() if config.snapshot else ()
+        named.update(*map(volids, (config, *held)))
+    others = {
+        f"{change.id}:{volid.partition(':')[2]}" for volid in named if volid.partition(":")[0] in ids - {change.id}
+    } - named
+    return {node: [item for item in found if item.volid not in others] for node, found in volumes.items()}
+
+
+def _unseen(reader: Reader, change: StorageChange, losing: Iterable[StorageOnNode]) -> dict[str, str]:
+    """Return the nodes that lose something and could not list their volumes, with the reason."""
+    found = reader.reasons(VOLUMES)
+    for item in losing:
+        if item.node not in found and not item.active and item.dataset is not False:
+            # Without the dataset there is nothing to lose. Otherwise guests may still use their disks.
+            found[item.node] = item.why or f"{change.id} is not active there, but its dataset is there"
+    return found
+
+
+def _write(host: Newest, change: StorageChange) -> None:
+    """:raises Modified: the file has changed since it was read."""
+    try:
+        if change.creates:
+            host.session.post("/storage", {"storage": change.id, "type": "zfspool", **(change.after or {})})
+        elif change.removes:
+            digest = {"digest": change.digest} if host.release >= DIGEST_OF_DELETE else {}
+            host.session.delete(f"/storage/{change.id}", digest)
+        else:
+            params: dict[str, Any] = {**change.put, "digest": change.digest}
+            if change.delete:
+                params["delete"] = ",".join(change.delete)
+            host.session.put(f"/storage/{change.id}", params)
+    except NotActivated as refused:
+        pool = (change.after or {}).get("pool", "").partition("/")[0]
+        remedy = "or put a node that has it first in api_host. Nothing was changed."
+        if refused.details["kept"]:
+            remedy = "or leave the node out of nodes. The storage is defined, because someone changed or used it."
+        raise NotActivated(
+            f"{host.session.host}, which took the request, could not activate {change.id}: the pool {pool} is not"
+            f" imported there ({refused.reason}). Import it, {remedy}",
+            status=refused.status,
+            reason=refused.reason,
+            kept=refused.details["kept"],
+        ) from None
+    except MaybeSent:
+        # The answer was lost; the file is read again next.
+        return
+
+
+def _result(
+    host: Newest,
+    change: StorageChange,
+    states: Sequence[StorageOnNode],
+    findings: Sequence[Finding],
+    accept: frozenset[str] = frozenset(),
+) -> dict[str, Any]:
+    return {
+        "changed": change.changed,
+        "storage": {"storage": change.id, "type": "zfspool", **change.after} if change.after is not None else None,
+        "nodes": [plain(item) | {"capacity": item.capacity} for item in states],
+        "updated": [] if change.removes else sorted(change.put),
+        "removed": [] if change.removes or change.creates else change.delete,
+        "findings": [item.as_dict() for item in findings],
+        "through": {"host": host.session.host, "release": text(host.release)},
+        "warnings": warnings_of([item for item in findings if item.id not in accept]),
+        "diff": file_diff(STORAGE.name, change.lines(change.before), change.lines(change.after)),
+    }

@@ -1,0 +1,155 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Read ZFS on a node with its own commands. Releases without ``-p`` or a column are asked again more modestly."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from ...api.errors import Invalid
+from ...model.codec import plain
+from ...model.zfs_owner import Owner
+from . import output as zfs_output
+from .other_tools import (
+    FILES,
+    PROPERTIES,
+    ZSYNC_CRON,
+    ZSYNC_STATE,
+    Marker,
+    bookmark_markers,
+    config_snapshots,
+    property_markers,
+    sanoid_markers,
+    zrepl_markers,
+    zsync_jobs,
+)
+
+Run = Callable[[Sequence[str]], tuple[int, str, str]]
+"""Runs a command: exit code, output, errors."""
+
+_AT_A_TIME = 200
+"""Maximum number of snapshots in one command."""
+_NODE = re.compile(r"[A-Za-z0-9][A-Za-z0-9-]*")
+_KEPT = re.compile(
+    r"^(?:(?:ide|sata|scsi|virtio|unused|mp|net|hostpci|usb|serial|parallel|virtiofs|dev)\d+"
+    r"|efidisk0|tpmstate0|rootfs|ivshmem|hookscript|machine|cpu|cores|sockets|memory)$"
+)
+
+
+def read_zfs(run: Run, root: Path, pools: Sequence[str] = (), listed: str = "foreign") -> dict[str, Any]:
+    """Return the result of ``zfs_info``.
+
+    :param pools: only these; all for none. :param root: where ``etc`` and ``var`` are.
+    :param listed: snapshots to list: ``foreign``, ``all`` or ``none``.
+    :raises Invalid: a command of ZFS fails, or a pool does not exist.
+    """
+    listing = _ask(run, ["zpool", "list", "-H", "-o", ",".join(zfs_output.POOL_COLUMNS)], pools)
+    markers = set(_files(root))
+    result = {
+        "pools": zfs_output.pools(listing, run(["zpool", "status", *pools])[1]),
+        "datasets": [],
+        "snapshots": [],
+        "pve_zsync_jobs": zsync_jobs(_text(root / ZSYNC_CRON), _text(root / ZSYNC_STATE)),
+    }
+    if result["pools"]:
+        names = ",".join(PROPERTIES)
+        show = ["zfs", "get", "-H", "-r", "-s", "local,received", "-o", "name,property,value", names, *pools]
+        markers |= {*property_markers(run(show)[1])}
+        markers |= {*bookmark_markers(run(["zfs", "list", "-H", "-r", "-t", "bookmark", "-o", "name", *pools])[1])}
+        snapshots = _snapshots(run, root, pools)
+        counts: dict[str, Counter[str]] = {}
+        for item in snapshots:
+            counts.setdefault(item["dataset"], Counter())[item["owner"]] += 1
+        result["datasets"] = [row | {"snapshots": dict(counts.get(row["name"], {}))} for row in _datasets(run, pools)]
+        result["snapshots"] = [item for item in snapshots if listed == "all" or _stands_out(item)]
+    if listed == "none":
+        del result["snapshots"]
+    return result | {"tools": plain(sorted(markers))}
+
+
+def _stands_out(snapshot: Mapping[str, Any]) -> bool:
+    owner = Owner(snapshot["owner"])
+    return owner.foreign or snapshot["held"] or owner is Owner.MIGRATION
+
+
+def _ask(run: Run, command: list[str], names: Sequence[str]) -> str:
+    """Exact numbers where the release can give them."""
+    code, output, _errors = run([*command[:3], "-p", *command[3:], *names])
+    if code != 0:
+        code, output, errors = run([*command, *names])
+        if code != 0:
+            raise Invalid(
+                f"{command[0]} {command[1]} failed on this node: {' '.join(errors.split()) or f'exit {code}'}."
+            )
+    return output
+
+
+def _datasets(run: Run, pools: Sequence[str]) -> list[zfs_output.Row]:
+    command = ["zfs", "list", "-H", "-r", "-t", "filesystem,volume", "-o"]
+    columns = (*zfs_output.DATASET_COLUMNS, *zfs_output.MORE_COLUMNS)
+    code, output, _errors = run([*command[:3], "-p", *command[3:], ",".join(columns), *pools])
+    if code == 0:
+        return zfs_output.datasets(output, columns)
+    return zfs_output.datasets(_ask(run, [*command, ",".join(zfs_output.DATASET_COLUMNS)], pools))
+
+
+def _snapshots(run: Run, root: Path, pools: Sequence[str]) -> list[zfs_output.Row]:
+    columns = ",".join(zfs_output.SNAPSHOT_COLUMNS)
+    listing = _ask(run, ["zfs", "list", "-H", "-r", "-t", "snapshot", "-s", "creation", "-o", columns], pools)
+    # Those of all nodes, because replicas belong to guests that are elsewhere.
+    in_configs = {vmid: config_snapshots(text) for vmid, _type, text in _guest_files(root, "*")}
+    found = zfs_output.snapshots(listing, in_configs)
+    held = {f"{item['dataset']}@{item['name']}": item for item in found if item["held"]}
+    for start in range(0, len(held), _AT_A_TIME):
+        names = list(held)[start : start + _AT_A_TIME]
+        tags = zfs_output.holds(run(["zfs", "holds", "-H", *names])[1])
+        for name in names:
+            held[name]["holds"] = tags.get(name, [])
+    return found
+
+
+def _files(root: Path) -> Iterator[Marker]:
+    for pattern, tool in FILES.items():
+        for path in root.glob(pattern):
+            yield Marker(tool, "file", f"/{path.relative_to(root)}")
+    yield from sanoid_markers(_text(root / "etc/sanoid/sanoid.conf"))
+    yield from zrepl_markers(_text(root / "etc/zrepl/zrepl.yml"))
+
+
+def _guest_files(root: Path, node: str) -> Iterator[tuple[int, str, str]]:
+    """Return ID, type and configuration file of each guest of a node, or of all nodes (``*``)."""
+    for folder, kind in (("qemu-server", "qemu"), ("lxc", "lxc")):
+        for path in sorted(root.glob(f"etc/pve/nodes/{node}/{folder}/*.conf")):
+            if path.stem.isdecimal():
+                yield int(path.stem), kind, _text(path)
+
+
+def read_guests(root: Path, nodes: Sequence[str]) -> list[dict[str, Any]]:
+    """Return the volumes of guests. Every node has the configurations of all nodes, including offline ones.
+
+    Only lines that say where a guest can start are kept: others may hold passwords.
+
+    :raises Invalid: not the name of a node.
+    """
+    found = []
+    for node in nodes:
+        if not _NODE.fullmatch(node):
+            raise Invalid(f"guests_of: '{node}' is not the name of a node.")
+        for vmid, kind, text in _guest_files(root, node):
+            # Snapshots and pending changes follow in sections of their own.
+            lines = (line.partition(": ") for line in text.partition("\n[")[0].splitlines())
+            config = {key: value for key, _colon, value in lines if _KEPT.match(key)}
+            found.append({"vmid": vmid, "type": kind, "node": node, "config": config})
+    return found
+
+
+def _text(path: Path) -> str:
+    """Empty when it is not there: guests move while their files are read."""
+    try:
+        return path.read_text(encoding="utf-8", errors="replace")
+    except OSError:
+        return ""

@@ -1,0 +1,99 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Whether a guest could start on another node after its own has failed."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+
+from ...checks.judge import judge_start
+from ...checks.replication import replicated
+from ...model.cluster import Guest
+from ...model.guest_config import GuestConfig
+from ...model.move import Mode
+from ...model.state import ClusterState
+from ..placement.moves import Movers
+from ..preflight.request import Options
+
+PARTS = frozenset({"nodes", "guests", "guest_configs", "node_facts", "storages", "network", "mappings", "ha"})
+"""What has to be known of the cluster."""
+
+
+@dataclass(frozen=True, slots=True)
+class Contents:
+    """Volumes that are known to be in a copy, or not to be. ``complete``: there are no others than those."""
+
+    held: frozenset[str] = frozenset()
+    lacking: frozenset[str] = frozenset()
+    complete: bool = False
+
+    def has(self, volid: str) -> bool | None:
+        """Return whether the copy has a volume, None if unknown."""
+        if volid in self.held:
+            return True
+        return False if self.complete or volid in self.lacking else None
+
+
+NOTHING = Contents()
+
+
+@dataclass(frozen=True, slots=True)
+class Start:
+    """Whether a guest can start on a node.
+
+    :ivar missing: keys of replicated disks that the copy lacks. :ivar unsure: those that it may lack.
+    :ivar hindrances: what else prevents the start. :ivar unknown: what would have to be known.
+    """
+
+    missing: tuple[str, ...] = ()
+    unsure: tuple[str, ...] = ()
+    hindrances: tuple[str, ...] = ()
+    unknown: tuple[str, ...] = ()
+
+    @property
+    def ok(self) -> bool:
+        return not self.problems
+
+    @property
+    def problems(self) -> tuple[str, ...]:
+        found = [f"it lacks {', '.join(self.missing)} until the next run of its job"] if self.missing else []
+        found += [f"it is unknown whether it has {', '.join(self.unsure)}"] if self.unsure else []
+        return (*found, *self.hindrances, *self.unknown)
+
+
+class Starts:
+    """Judges starts by one snapshot of the cluster."""
+
+    def __init__(self, state: ClusterState, movers: Movers | None = None) -> None:
+        """:param movers: of the same snapshot, which may have worked out a part already."""
+        self._state = state
+        self._movers = Movers(state, Options(), movers.foreseen if movers is not None else {})
+
+    def on(self, guest: Guest, name: str, contents: Contents = NOTHING) -> Start:
+        """Judge the start on a node. :param contents: of the copy there."""
+        config, node = self._state.config(guest.vmid), self._state.node(name)
+        if config is None or node is None:
+            return Start(unknown=(f"{guest.node} does not report which disks and devices {guest.label} has",))
+        disks = [disk for disk in replicated(self._state, guest.vmid) if disk.attached]
+        has = {disk.key: contents.has(disk.volid) for disk in disks}
+        move = self._movers.move(replace(guest, status="stopped"), node, Mode.RESTART)
+        # Nothing is moved, so what the HA manager would do with a move does not matter; its rules do.
+        hindrances = [item.message for item in judge_start(replace(move, ha=None))]
+        if node.maintenance and move.managed:
+            hindrances.append(f"{name} is in maintenance mode, so the HA manager starts nothing there")
+        return Start(
+            tuple(key for key, there in has.items() if there is False),
+            unsure=tuple(key for key, there in has.items() if there is None),
+            hindrances=tuple(hindrances),
+            unknown=tuple(self._unseen(config, name)),
+        )
+
+    def _unseen(self, config: GuestConfig, node: str) -> Iterator[str]:
+        """Return what the judgement needs but could not be read."""
+        kinds = {"hostpci": "pci", "usb": "usb", "virtiofs": "dir"}
+        mapped = {f"mappings.{kinds[item.kind]}" for item in config.devices if item.mapping and item.kind in kinds}
+        bridged = {"node_facts.interfaces"} if config.nics else set()
+        for part in sorted({"storages", "ha"} | mapped | bridged):
+            if not self._state.knows(part, node):
+                yield f"{part} of {node} could not be read"

@@ -1,0 +1,135 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Failover drills: the temporary guest that boots from a clone of a replica (docs/proxmox-ve.md §6.9)."""
+
+from __future__ import annotations
+
+import re
+import shlex
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from ...model.cluster import Guest
+from ...model.errors import Invalid
+from ...model.guest_config import GuestConfig, Nic, guest_config
+from ...model.propstring import properties, whole
+from ...model.storage import Storage
+
+_KEPT = {
+    "qemu": re.compile(
+        r"acpi|agent|arch|balloon|bios|cores|cpu|kvm|localtime|machine|memory|numa\d*|ostype|scsihw|sockets|tablet"
+        r"|vcpus|vga"
+    ),
+    "lxc": re.compile(r"arch|cmode|console|cores|cpulimit|features|memory|ostype|swap|tty|unprivileged"),
+}
+"""What decides whether a guest boots. Everything else stays away: devices, hooks, protection, start at boot."""
+LAST = 10**9
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StandIn:
+    """A temporary guest.
+
+    :ivar vmid: its own number. :ivar settings: its configuration without disks. :ivar disks: those, by key, as clones.
+    :ivar clones: the dataset of each clone, by that of the replica. :ivar left_out: disks and devices of the original
+        that it does not have. :ivar order: guests with a lower one boot first. :ivar memory: bytes.
+    :ivar bridges: those of the original.
+    """
+
+    guest: Guest
+    vmid: int
+    node: str
+    settings: Mapping[str, str]
+    disks: Mapping[str, str]
+    clones: Mapping[str, str]
+    left_out: tuple[str, ...]
+    order: int
+    memory: int
+    agent: bool
+    bridges: frozenset[str]
+
+    @property
+    def path(self) -> str:
+        return f"/nodes/{self.node}/{self.guest.type}/{self.vmid}"
+
+    def cloning(self, snapshot: str) -> str:
+        """Return the command that clones the disks, all or none.
+
+        It also writes the configuration of a container, which the API only creates from a template or a backup.
+        """
+        names = {f"{old}@{snapshot}": new for old, new in self.clones.items()}
+        commands = [f"zfs list -H -o name -t snapshot {shlex.join(names)}"]
+        if self.guest.type == "lxc":
+            rows = {**self.settings, **self.disks}
+            lines = [f"#{rows.pop('description')}", *(f"{key}: {value}" for key, value in rows.items()), ""]
+            file = f"/etc/pve/nodes/{self.node}/lxc/{self.vmid}.conf"
+            commands.append(f"printf %s {shlex.quote(chr(10).join(lines))} | tee {file}")
+        return " && ".join([*commands, *(f"zfs clone {shlex.join(both)}" for both in names.items())])
+
+
+def mark(vmid: int) -> str:
+    """Return what the description of a temporary guest says, and that of no other, not even of a copy of it."""
+    return f"Temporary guest {vmid} of pve.mobility.failover_drill"
+
+
+def stand_in(
+    guest: Guest, row: Mapping[str, Any], *, vmid: int, node: str, storages: Iterable[Storage], bridge: str | None
+) -> StandIn:
+    """Return the temporary guest.
+
+    :param row: the configuration of the original, as the API returns it. :param bridge: for its network devices;
+        without one they have no link. :raises Invalid: the replica has no disk to boot from.
+    """
+    config = guest_config(guest.vmid, guest.type, guest.node, row)
+    pools = {item.id: item.where for item in storages if item.type == "zfspool"}
+    disks, clones = {}, {}
+    left_out = [item.key for item in config.devices if item.bound] + ["lxc"] * bool(row.get("lxc"))
+    for disk in (disk for disk in config.disks if disk.attached and not disk.empty):
+        if not disk.replicable or disk.storage not in pools:
+            left_out.append(disk.key)
+            continue
+        name = disk.volid.rpartition(":")[2].rpartition("/")[2]
+        clone = name.replace(f"-{guest.vmid}-", f"-{vmid}-", 1)
+        clones[f"{pools[disk.storage]}/{name}"] = f"{pools[disk.storage]}/{clone}"
+        disks[disk.key] = str(row[disk.key]).replace(disk.volid, f"{disk.storage}:{clone}", 1)
+    boot = [key for key in _boots_from(guest, row, config) if key in disks]
+    if not boot:
+        raise Invalid(f"No disk from which {guest.label} boots is replicated, so a drill cannot start it.")
+    settings = {key: str(value) for key, value in row.items() if _KEPT[guest.type].fullmatch(key)}
+    settings |= {item.key: item.value for item in config.devices if item.kind == "serial" and not item.bound}
+    settings |= {nic.key: _network(nic, str(row[nic.key]), bridge) for nic in config.nics if nic.bridge}
+    settings["description"] = f"{mark(vmid)}: {guest.label} from its replica"
+    if guest.type == "qemu":
+        settings["name"] = f"drill-{guest.vmid}"
+        disks["boot"] = f"order={';'.join(boot)}"
+    else:
+        settings["hostname"] = f"drill-{guest.vmid}"
+    return StandIn(
+        guest=guest,
+        vmid=vmid,
+        node=node,
+        settings=settings,
+        disks=disks,
+        clones=clones,
+        left_out=tuple(left_out),
+        order=whole(properties(str(row.get("startup") or ""), "order"), "order", LAST),
+        memory=config.memory,
+        agent=config.agent,
+        bridges=frozenset(nic.bridge for nic in config.nics if nic.bridge),
+    )
+
+
+def _boots_from(guest: Guest, row: Mapping[str, Any], config: GuestConfig) -> list[str]:
+    """Return keys of disks, and perhaps of other devices."""
+    if guest.type == "lxc":
+        return ["rootfs"]
+    order = properties(str(row.get("boot") or "")).get("order", "").split(";")
+    return [*filter(None, order)] or [str(row.get("bootdisk") or next((disk.key for disk in config.disks), ""))]
+
+
+def _network(nic: Nic, value: str, bridge: str | None) -> str:
+    """Return a network device without the address of the original, and without its way to others."""
+    gone = {"hwaddr", "macaddr", "bridge", "link_down", *(("tag", "trunks", "mtu") if bridge else ())}
+    kept = [part for part in value.replace(f"={nic.mac}", "", 1).split(",") if part.partition("=")[0] not in gone]
+    return ",".join([*kept, f"bridge={bridge or nic.bridge}", *([] if bridge else ["link_down=1"])])

@@ -1,0 +1,298 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What each guest would lose if its node failed now, and whether it could start elsewhere.
+
+The HA manager recovers guests without looking at copies or their age.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from ...checks.replication import ZFS, replicated
+from ...model.cluster import Guest
+from ...model.disk import Disk, DiskKind
+from ...model.guest_config import GuestConfig
+from ...model.ha_config import allowed_nodes
+from ...model.quantity import duration
+from ...model.state import ClusterState
+from .copies import Contents, Start, Starts
+
+_SNAPSHOT = re.compile(r"^__replicate_(\d+)-\d+_(\d+)__$")
+_NO_DATA = frozenset({DiskKind.CDROM, DiskKind.CLOUDINIT, DiskKind.UNUSED})
+"""Nothing of the guest is lost with them; a medium may still prevent its start."""
+
+
+@dataclass(frozen=True, slots=True)
+class Copy:
+    """A node that has, or should have, the data. ``last_sync``: Unix time, 0 for never, None when it is unknown.
+
+    :ivar witness: the source: ``job`` (the guest's node), ``snapshot`` (ZFS on the target), ``previous`` (an earlier
+        look; the copy is at least as fresh). :ivar start: whether the guest could start from it.
+    """
+
+    node: str
+    online: bool
+    job: str
+    last_sync: int | None
+    start: Start
+    witness: str = "job"
+    failing: bool = False
+    disabled: bool = False
+
+    @property
+    def problem(self) -> str | None:
+        """Why it does not help."""
+        if not self.online:
+            return f"{self.node}, which has the copy, is offline" if self.last_sync != 0 else f"{self.node} is offline"
+        if self.last_sync is None:
+            return f"the age of the copy on {self.node} is unknown: set node_facts or previous"
+        if not self.last_sync:
+            return f"no copy on {self.node} is complete yet"
+        return f"copy on {self.node}: {'; '.join(self.start.problems)}" if self.start.problems else None
+
+    def maybe(self) -> bool:
+        """Nothing is known that prevents a start from it, but not all could be read."""
+        return self.online and bool(self.last_sync) and not self.start.missing and not self.start.hindrances
+
+
+@dataclass(frozen=True, slots=True)
+class HaView:
+    """What the HA manager may do with the guest. ``nodes`` None: any node.
+
+    :ivar starts: it starts the guest elsewhere when its node fails; otherwise somebody has to.
+    """
+
+    managed: bool = False
+    nodes: list[str] | None = None
+    ok: bool = True
+    starts: bool = False
+
+
+@dataclass(slots=True)
+class Outlook:
+    """What happens to a guest if its node fails.
+
+    :ivar data: ``shared``, ``copied``, ``local`` (only on its node) or ``unknown``. :ivar rpo: seconds of work that it
+        may lose. :ivar backup: Unix time of the newest visible one. :ivar planned: a backup job includes it.
+    :ivar lost: disks that no job copies. :ivar best: the node on which it starts with the least loss.
+    :ivar loss: in seconds; None if everything is lost, or if that is unknown.
+    :ivar ok: it is known to start elsewhere and to meet the requirements.
+    """
+
+    guest: Guest
+    data: str
+    copies: list[Copy]
+    ha: HaView
+    rpo: int | None
+    backup: int | None
+    planned: bool
+    lost: list[Disk] = field(default_factory=list)
+    best: str | None = None
+    loss: int | None = None
+    ok: bool = True
+    blocks: list[str] = field(default_factory=list)
+    warnings: list[str] = field(default_factory=list)
+
+    @property
+    def nowhere(self) -> str | None:
+        """Why no other node has its data; None if one may."""
+        if self.data == "local":
+            return f"its data is only on {self.guest.node}: all of it would be lost"
+        if self.data == "unknown":
+            return f"{self.guest.node} does not report where its data is, and no job copies it"
+        return None
+
+    def complain(self, text: str) -> None:
+        """Add a reason why it is not ok. It only blocks if there is a requirement."""
+        self.ok = False
+        (self.warnings if self.rpo is None else self.blocks).append(text)
+
+
+@dataclass(frozen=True, slots=True)
+class Demands:
+    """``rpo``: seconds of work that may be lost at most; ``by_tag``: less, or more, for guests with a tag.
+
+    :ivar ha, backup: lacking these blocks too.
+    """
+
+    rpo: int | None = None
+    by_tag: Mapping[str, int] = field(default_factory=dict)
+    ha: bool = False
+    backup: bool = False
+
+    def of(self, guest: Guest) -> int | None:
+        """Return the strictest limit of its tags, or the general one without any."""
+        return min((self.by_tag[tag] for tag in guest.tags if tag in self.by_tag), default=self.rpo)
+
+
+def newest_snapshots(node_facts: Mapping[str, Mapping[str, Any]]) -> dict[tuple[int, str], dict[str, int]]:
+    """Return the newest copy of each dataset by guest and node, from results of ``zfs_info`` with all snapshots."""
+    found: dict[tuple[int, str], dict[str, int]] = {}
+    for node, facts in node_facts.items():
+        for row in facts.get("snapshots") or ():
+            match = _SNAPSHOT.match(str(row.get("name", "")))
+            if match:
+                volumes = found.setdefault((int(match[1]), node), {})
+                name = str(row.get("dataset", ""))
+                volumes[name] = max(volumes.get(name, 0), int(match[2]))
+    return found
+
+
+@dataclass(frozen=True, slots=True)
+class Outlooks:
+    """Judges guests by one snapshot of the cluster, which has their jobs.
+
+    :ivar contents: of the copies that jobs have made, by job. :ivar snapshots: from :func:`newest_snapshots`.
+    :ivar previous: Unix time of the copy by guest and node, from an earlier look. Both help where the guest's node
+        does not answer.
+    """
+
+    state: ClusterState
+    now: int | None
+    starts: Starts
+    contents: Mapping[str, Contents]
+    demands: Demands = field(default_factory=Demands)
+    snapshots: Mapping[tuple[int, str], Mapping[str, int]] = field(default_factory=dict)
+    previous: Mapping[tuple[int, str], int] = field(default_factory=dict)
+
+    def of(self, guest: Guest, backup: int | None) -> Outlook:
+        """Judge one guest. :param backup: Unix time of the newest visible one."""
+        item = self.unjudged(guest, backup)
+        if item.data == "shared":
+            self._from_shared(item)
+        elif item.data == "copied":
+            self._from_copies(item)
+        else:
+            item.complain(item.nowhere or "")
+        self._about_the_rest(item)
+        return item
+
+    def unjudged(self, guest: Guest, backup: int | None = None) -> Outlook:
+        """Return where its data is, and what the HA manager would do."""
+        copies = list(self._copies(guest))
+        data, lost = self._data(self.state.config(guest.vmid), copies)
+        return Outlook(
+            guest=guest,
+            data=data,
+            copies=copies,
+            ha=self._ha(guest, data, copies),
+            rpo=self.demands.of(guest),
+            backup=backup,
+            planned=any(job.covers(guest.vmid, guest.node, guest.pool) for job in self.state.backup_jobs),
+            lost=lost,
+        )
+
+    def _copies(self, guest: Guest) -> Iterator[Copy]:
+        for job in sorted(self.state.jobs_of(guest.vmid), key=lambda job: job.target):
+            if job.removing is not None or job.target == guest.node:
+                continue
+            key = (guest.vmid, job.target)
+            last: int | None = job.last_sync
+            witness, contents = "job", self.contents.get(job.id, Contents())
+            if not job.seen:
+                last, witness = self.previous.get(key), "previous"
+                if key in self.snapshots:
+                    last, contents = self._by_snapshots(guest, self.snapshots[key])
+                    witness = "snapshot"
+            start = self.starts.on(guest, job.target, contents)
+            target = self.state.node(job.target)
+            yield Copy(
+                node=job.target,
+                online=target is not None and target.online,
+                job=job.id,
+                last_sync=last,
+                start=start,
+                witness=witness,
+                failing=job.fail_count > 0,
+                disabled=job.disabled,
+            )
+
+    def _by_snapshots(self, guest: Guest, datasets: Mapping[str, int]) -> tuple[int, Contents]:
+        """Return the age and contents of a copy. Its volumes are only complete together."""
+        held = {
+            f"{storage.id}:{name.rpartition('/')[2]}": when
+            for name, when in datasets.items()
+            for storage in self.state.storages
+            if storage.type == ZFS and storage.where == name.rpartition("/")[0]
+        }
+        needed = {disk.volid for disk in replicated(self.state, guest.vmid)} or held.keys()
+        return min((held[volid] for volid in needed & held.keys()), default=0), Contents(frozenset(held), complete=True)
+
+    def _data(self, config: GuestConfig | None, found: list[Copy]) -> tuple[str, list[Disk]]:
+        """Return where the data is, and the disks that no job copies."""
+        if config is None:
+            return ("copied" if found else "unknown"), []
+        local = [disk for disk in config.disks if disk.kind not in _NO_DATA and self._is_local(disk)]
+        if not local:
+            return "shared", []
+        copied = replicated(self.state, config.vmid)
+        return ("copied", [disk for disk in local if disk not in copied]) if found else ("local", [])
+
+    def _is_local(self, disk: Disk) -> bool:
+        if disk.kind in (DiskKind.BIND, DiskKind.DEVICE):
+            return not disk.shared
+        storage = self.state.storage(disk.storage or "")
+        return storage is not None and not storage.shared
+
+    def _ha(self, guest: Guest, data: str, found: Iterable[Copy]) -> HaView:
+        resource = self.state.ha_resource(guest.sid)
+        if resource is None or resource.state == "ignored":
+            return HaView()
+        disarmed = self.state.ha is not None and self.state.ha.disarm_mode is not None
+        starts = resource.state == "started" and not disarmed and guest.hastate != "error"
+        every = {node.name for node in self.state.nodes}
+        allowed = allowed_nodes(self.state.rules_of(guest.sid), every)
+        holders = {guest.node, *(copy.node for copy in found if copy.last_sync)}
+        nodes = sorted(allowed) if allowed != every else None
+        return HaView(True, nodes=nodes, ok=data == "shared" or allowed <= holders, starts=starts)
+
+    def _from_shared(self, item: Outlook) -> None:
+        problems: dict[str, None] = {}
+        for node in self.state.nodes:
+            if node.online and node.name != item.guest.node:
+                start = self.starts.on(item.guest, node.name)
+                if start.ok:
+                    item.best, item.loss = node.name, 0
+                    return
+                problems |= dict.fromkeys(start.problems)
+        item.complain(f"it cannot start elsewhere: {'; '.join(problems) or 'no other node is online'}")
+
+    def _from_copies(self, item: Outlook) -> None:
+        for disk in item.lost:
+            item.complain(f"{disk.key} ({disk.volid}) is only on {item.guest.node} and is not copied")
+        usable = [copy for copy in item.copies if copy.problem is None]
+        for problem in filter(None, (copy.problem for copy in item.copies)):
+            if usable:
+                item.warnings.append(problem)
+            else:
+                item.complain(problem)
+        best = max(usable or filter(Copy.maybe, item.copies), key=lambda copy: copy.last_sync or 0, default=None)
+        item.best = best.node if best is not None else None
+        if best is None or item.lost:
+            return
+        if self.now is not None:
+            item.loss = max(0, self.now - (best.last_sync or 0))
+        if item.rpo is not None and item.loss is None:
+            item.complain(f"the age of the copy on {best.node} is unknown: no node reports the time")
+        elif item.rpo is not None and item.loss is not None and item.loss > item.rpo:
+            item.complain(f"the copy on {best.node} is {duration(item.loss)} old, more than {duration(item.rpo)}")
+
+    def _about_the_rest(self, item: Outlook) -> None:
+        for copy in item.copies:
+            if copy.failing:
+                item.warnings.append(f"job {copy.job} to {copy.node} fails")
+            if copy.disabled:
+                item.warnings.append(f"job {copy.job} to {copy.node} is disabled: its copy only gets older")
+        if item.ha.managed and not item.ha.ok:
+            words = "on any node" if item.ha.nodes is None else f"on {', '.join(item.ha.nodes)}"
+            (item.blocks if self.demands.ha else item.warnings).append(
+                f"the HA manager may start it {words}, even on nodes without a copy"
+            )
+        if item.backup is None:
+            planned = "though a backup job covers it" if item.planned else "and no backup job covers it"
+            (item.blocks if self.demands.backup else item.warnings).append(f"no backup of it was found, {planned}")
+        item.ok = item.ok and not item.blocks

@@ -1,0 +1,258 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Can any node fail? Where the running guests of each node would start again, and what would be lost.
+
+The HA manager acts first: it places its guests by rules and load, without a look at copies and free memory
+(docs/proxmox-ve.md §7.9). The others are placed as an operator would: on the newest copy, where there is memory.
+"""
+
+from __future__ import annotations
+
+import enum
+from collections import ChainMap, Counter
+from collections.abc import Iterator, MutableMapping
+from dataclasses import dataclass, field, replace
+
+from ...checks.finding import Finding
+from ...checks.node_failure import NO_ROOM, NO_START, UNKNOWN, no_quorum, not_restarted
+from ...checks.replication import replicated
+from ...model.cluster import Guest
+from ...model.ha import HaStatus
+from ...model.ha_config import allowed_nodes
+from ...model.quantity import gib
+from ...model.release import parse_version
+from ..placement.affinity import Affinity, is_running
+from ..placement.capacity import Ledger, ResourceNeed
+from ..placement.moves import Movers
+from .copies import Contents, Starts
+from .loss import Outlook, Outlooks
+
+
+class RestartFate(enum.Enum):
+    """``NO_ROOM``: it could start, but the memory of the node does not suffice for all guests there."""
+
+    STARTS = "starts"
+    NO_ROOM = "no_room"
+    CANNOT_START = "cannot_start"
+    UNKNOWN = "unknown"
+
+
+@dataclass(frozen=True, slots=True)
+class Restart:
+    """A guest after the failure of its node. ``loss``: seconds of work, None if unknown or if it does not start."""
+
+    guest: Guest
+    by_ha: bool
+    fate: RestartFate
+    target: str | None = None
+    loss: int | None = None
+    why: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class NodeFailure:
+    """:ivar quorate: whether the other nodes keep the quorum; None if that takes a QDevice."""
+
+    node: str
+    quorate: bool | None
+    restarts: tuple[Restart, ...]
+
+    def findings(self) -> Iterator[Finding]:
+        """What would not survive."""
+        if self.quorate is not True and self.restarts:
+            yield no_quorum(self.node, certain=self.quorate is False)
+        for fate, kind in (
+            (RestartFate.CANNOT_START, NO_START),
+            (RestartFate.NO_ROOM, NO_ROOM),
+            (RestartFate.UNKNOWN, UNKNOWN),
+        ):
+            found = [(item.guest, item.why) for item in self.restarts if item.fate is fate]
+            if found and self.quorate is not False:
+                yield not_restarted(kind, self.node, found)
+
+
+@dataclass(slots=True)
+class _Cluster:
+    """The other nodes while guests are placed on them. :ivar where: nodes of running guests."""
+
+    online: frozenset[str]
+    ledger: Ledger
+    busy: Counter[str]
+    where: MutableMapping[int, set[str]] = field(default_factory=dict)
+
+    def put(self, guest: Guest, node: str) -> None:
+        self.ledger.take(node, ResourceNeed(guest.maxmem))
+        self.busy[node] += 1
+        self.where[guest.vmid] = {node}
+
+    def take_away(self, guest: Guest, node: str) -> None:
+        self.ledger.give(node, ResourceNeed(guest.maxmem))
+        self.busy[node] -= 1
+
+
+class NodeFailures:
+    """Judges failures by the snapshot of ``movers``."""
+
+    def __init__(self, movers: Movers) -> None:
+        state = self._state = movers.state
+        # The last good run of a job has copied all disks; why another one failed is not known.
+        contents = {
+            job.id: Contents(frozenset(disk.volid for disk in replicated(state, job.guest)))
+            for job in state.replication_jobs
+            if job.last_sync and not job.fail_count
+        }
+        self._outlooks = Outlooks(state, state.collected_at, Starts(state, movers), contents=contents)
+        self._affinity = Affinity.of(state)
+        self._ledger = Ledger.of(state, movers.options.thresholds)
+        self._ledger.relaxed = True
+        self._where = {guest.vmid: {guest.node} for guest in state.guests if is_running(guest)}
+        ha = state.ha or HaStatus()
+        facts = state.facts(ha.master or "")
+        # Since 9.2 the HA manager also counts guests that it does not manage.
+        all_count = parse_version(facts.version if facts is not None else state.version) >= (9, 2)
+        self._busy = Counter(
+            guest.node for guest in state.guests if is_running(guest) and (all_count or state.ha_resource(guest.sid))
+        )
+        self._busy.update(service.target for service in ha.services.values() if service.target)
+
+    def of(self, node: str) -> NodeFailure:
+        """Return what happens to the running guests of a node."""
+        others = [item for item in self._state.nodes if item.online and item.name != node]
+        majority = 2 * len(others) - len(self._state.nodes)
+        items = [self._outlooks.unjudged(guest) for guest in self._state.guests_on(node) if is_running(guest)]
+        if majority < 0:
+            why = "the other nodes have no quorum"
+            lost = (Restart(item.guest, item.ha.starts, RestartFate.CANNOT_START, why=why) for item in items)
+            return NodeFailure(node, False, tuple(lost))
+        cluster = _Cluster(
+            frozenset(item.name for item in others if not item.maintenance),
+            ledger=replace(self._ledger, memory=dict(self._ledger.memory)),
+            busy=Counter(self._busy),
+            where=ChainMap({item.guest.vmid: set() for item in items}, self._where),
+        )
+        managed = sorted((item for item in items if item.ha.starts), key=lambda item: item.guest.sid)
+        found = self._recovered(managed, cluster)
+        # Those that can start on few nodes come first, then the largest.
+        rest = sorted(
+            (item for item in items if not item.ha.starts),
+            key=lambda item: (item.data == "shared", -item.guest.maxmem, item.guest.vmid),
+        )
+        found += [self._started(item, cluster) for item in rest]
+        return NodeFailure(node, True if majority else None, tuple(sorted(found, key=lambda item: item.guest.vmid)))
+
+    # ------------------------------------------------ by the HA manager
+
+    def _recovered(self, items: list[Outlook], cluster: _Cluster) -> list[Restart]:
+        """All get a node, and then those that do not start there get another one, as often as they may."""
+        found: dict[int, Restart] = {}
+        tried: dict[int, list[str]] = {}
+        while items:
+            again = []
+            for item in items:
+                guest, before = item.guest, tried.setdefault(item.guest.vmid, [])
+                node = self._chosen(guest, cluster, before)
+                if node is None:
+                    why = "no HA rule allows another node that is online"
+                    found.setdefault(guest.vmid, Restart(guest, True, RestartFate.CANNOT_START, why=why))
+                    continue
+                if before:
+                    cluster.take_away(guest, before[-1])
+                found[guest.vmid] = self._start(item, node, cluster, by_ha=True)
+                cluster.put(guest, node)
+                before.append(node)
+                resource = self._state.ha_resource(guest.sid)
+                failed = found[guest.vmid].fate is RestartFate.CANNOT_START
+                if failed and resource and len(before) <= resource.max_relocate and self._has_data(item, node):
+                    again.append(item)
+            items = again
+        return list(found.values())
+
+    def _has_data(self, item: Outlook, node: str) -> bool:
+        """Whether a node has the guest's data. Otherwise it cannot be moved on from there either."""
+        if item.data == "copied":
+            return any(copy.node == node and copy.last_sync and not copy.start.missing for copy in item.copies)
+        config = self._state.config(item.guest.vmid)
+        found = [self._state.storage(name) for name in config.storages] if config is not None else []
+        return item.data == "shared" and all(storage is not None and storage.on(node) for storage in found)
+
+    def _chosen(self, guest: Guest, cluster: _Cluster, tried: list[str]) -> str | None:
+        """Return the node that the HA manager chooses: by rules about nodes, then about guests, then by load."""
+        affinity, vmid = self._affinity, guest.vmid
+        allowed = allowed_nodes(self._state.rules_of(guest.sid), cluster.online)
+        first = max((affinity.priority(vmid, node) for node in allowed), default=0)
+        nodes = {node for node in allowed if affinity.priority(vmid, node) == first} - set(tried)
+        nodes = {node for node in nodes if affinity.clash(vmid, cluster.where, node) is None}
+        partners = Counter(
+            node for other in affinity.unit(vmid) for node in cluster.where.get(other, ()) if node in nodes
+        )
+        if partners:
+            nodes = {min(partners, key=lambda node: (-partners[node], node))}
+        basic = self._state.options is None or self._state.options.crs == "basic"
+        need = ResourceNeed(guest.maxmem)
+        return min(
+            nodes,
+            key=lambda node: (cluster.busy[node] if basic else cluster.ledger.load(node, need), node),
+            default=None,
+        )
+
+    # ------------------------------------------------ by an operator
+
+    def _started(self, item: Outlook, cluster: _Cluster) -> Restart:
+        """Return the best node on which it starts and has room; otherwise why there is none."""
+        need = ResourceNeed(item.guest.maxmem)
+        nodes = sorted(cluster.online, key=lambda node: (cluster.ledger.load(node, need), node))
+        if item.copies:
+            copies = sorted(item.copies, key=lambda copy: -(copy.last_sync or 0))
+            nodes = [copy.node for copy in copies if copy.node in cluster.online]
+        elif item.data == "shared":
+            nodes = [node for node in nodes if self._has_data(item, node)] or nodes[:1]
+        fate = RestartFate.UNKNOWN if item.data == "unknown" else RestartFate.CANNOT_START
+        best = Restart(item.guest, False, fate, why=item.nowhere or "no node that could start it is online")
+        for node in nodes if item.nowhere is None else ():
+            if best.fate is RestartFate.NO_ROOM and not cluster.ledger.fits(node, need):
+                # Judging the start on each of many full nodes would take long, and change nothing.
+                continue
+            found = self._start(item, node, cluster, by_ha=False)
+            if found.fate is RestartFate.STARTS:
+                best = found
+                break
+            if found.fate is best.fate is RestartFate.UNKNOWN:
+                # What cannot be read of two nodes can hardly be read of the others.
+                break
+            if not best.target or (best.fate is RestartFate.CANNOT_START and found.fate is not best.fate):
+                best = found
+        if best.fate is RestartFate.STARTS and best.target:
+            cluster.put(item.guest, best.target)
+        return best
+
+    # ------------------------------------------------ on a node
+
+    def _start(self, item: Outlook, node: str, cluster: _Cluster, by_ha: bool) -> Restart:
+        guest, ledger = item.guest, cluster.ledger
+        why, certain, loss = self._problem(item, node)
+        if why:
+            fate = RestartFate.CANNOT_START if certain else RestartFate.UNKNOWN
+        elif ledger.fits(node, ResourceNeed(guest.maxmem)):
+            fate = RestartFate.STARTS
+        else:
+            fate = RestartFate.NO_ROOM
+            left = max(0, ledger.limit(node) - ledger.memory.get(node, 0))
+            why = f"it needs {gib(guest.maxmem)}, but {node} has only {gib(left)} left"
+        return Restart(guest, by_ha, fate, target=node, loss=loss, why=why)
+
+    def _problem(self, item: Outlook, node: str) -> tuple[str, bool, int | None]:
+        """Return why it does not start on a node, whether that is certain, and the seconds of work that are lost."""
+        if item.nowhere is not None:
+            return item.nowhere, item.data == "local", None
+        if item.lost:
+            return f"{item.lost[0].key} is only on {item.guest.node} and is not copied", True, None
+        if item.data == "shared":
+            start = self._outlooks.starts.on(item.guest, node)
+            return "; ".join(start.problems), bool(start.hindrances), 0
+        copy = next((copy for copy in item.copies if copy.node == node), None)
+        if copy is None:
+            return f"{node} has no copy of its disks", True, None
+        now, last = self._state.collected_at, copy.last_sync
+        # The copy can be newer than the snapshot, but what was written since is lost all the same.
+        loss = max(1, now - last) if now and last else None
+        return copy.problem or "", last == 0 or bool(copy.start.missing or copy.start.hindrances), loss

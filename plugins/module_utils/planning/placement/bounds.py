@@ -1,0 +1,70 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What no plan can beat: the fewest moves, the fewest bytes, the shortest time. Never more than the best plan needs."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+
+from ...model.state import ClusterState
+from ..preflight.request import Options
+from .estimate import Rates, estimate_move
+from .moves import Movers
+from .plan import ParallelLimits
+from .schedule import Job
+from .steps import job_of
+
+
+def least_of(state: ClusterState, vmids: Iterable[int], options: Options, rates: Rates) -> dict[int, Job]:
+    """Return the cheapest way for each guest: to a replica if there is one. All other targets cost the same."""
+    movers = Movers(state, options)
+    found: dict[int, Job] = {}
+    for guest in filter(None, map(state.guest, vmids)):
+        others = [node.name for node in state.nodes if node.name != guest.node][:1]
+        targets = filter(None, map(state.node, sorted(state.replicas_of(guest)) or others))
+        ways = [movers.move(guest, target) for target in targets]
+        if ways:
+            found[guest.vmid] = min(
+                (job_of(facts, estimate_move(facts, rates).bytes) for facts in ways), key=lambda job: job.bytes
+            )
+    return found
+
+
+def seconds_at_least(least: Collection[Job], rates: Rates, limits: ParallelLimits) -> float:
+    """For moves that all leave the same node: its link, its slots, the HA manager's workers, the longest move."""
+    if not least:
+        return 0.0
+    slots = min((limit for limit in (limits.source, limits.cluster) if limit), default=len(least))
+    managed = [item.alone(rates.rate) for item in least if item.ha]
+    alone = [item.alone(rates.rate) for item in least]
+    by_link = sum(item.bytes for item in least) / rates.link
+    by_link += min(item.lead for item in least) + min(item.tail for item in least)
+    by_slots = sum(alone) / slots
+    by_manager = sum(managed) / min(slots, rates.workers)
+    return max(by_link, by_slots, by_manager, *alone)
+
+
+def forced_extra(choices: Mapping[tuple[str, frozenset[str]], int], worked: Sequence[str], safe: frozenset[str]) -> int:
+    """Moves beyond one a guest that any order of nodes costs.
+
+    :param choices: (node, nodes where its guests may go) → how many guests. :param worked: nodes that are restarted.
+    :param safe: nodes that never are, or are done already.
+
+    The node that comes first has nowhere to send its guests but to nodes whose turn is still to come. And where two
+    nodes can only send guests to each other, the one that comes first sends them twice.
+    """
+    if not worked:
+        return 0
+    restarted = frozenset(worked)
+    lonely: dict[str, int] = dict.fromkeys(worked, 0)
+    pairs: dict[frozenset[str], dict[str, int]] = {}
+    for (node, nodes), count in choices.items():
+        if node not in restarted or nodes & safe:
+            continue
+        lonely[node] += count
+        inside = nodes & restarted
+        if len(inside) == 1:
+            pair = frozenset((node, *inside))
+            pairs.setdefault(pair, {})[node] = pairs.get(pair, {}).get(node, 0) + count
+    by_pairs = sum(min(pair.get(node, 0) for node in nodes) for nodes, pair in pairs.items())
+    return max(min(lonely.values()), by_pairs)

@@ -1,0 +1,127 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""How much a move copies and how long that takes: what it copies at the speed of the link, and what each move takes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+
+from ...model.cluster import Guest
+from ...model.history import fastest, summary
+from ...model.move import Mode, MoveFacts
+from ...model.state import ClusterState
+from ...model.thresholds import Thresholds
+
+_BESIDE = {Mode.ONLINE: 3.0, Mode.RESTART: 3.0, Mode.OFFLINE: 0.7}
+"""Seconds before copying, and again after it: connecting, starting the guest on the target, cleaning up."""
+
+_REPLICA = 4.0
+"""Seconds that a move to a replica takes more, before and after copying: snapshots, a run of the job, NBD."""
+
+HA_OVERHEAD = 15.0
+"""Seconds until the HA manager has acted and has noticed the end (docs/proxmox-ve.md §16)."""
+
+_LIVE_DOWNTIME_MS = 100.0
+"""What Proxmox VE allows a VM's pause to be, unless memory changes too quickly."""
+
+_ENCRYPTED = 700e6
+"""Bytes a second of one encrypted connection, which keeps one core busy."""
+
+_CHANGE = 0.002
+"""Part of the memory in use that a guest changes each second, roughly; it is sent again."""
+
+_AGAIN = 0.6
+"""Part that is sent again at most: a guest that changes memory faster than it is sent is slowed down."""
+
+
+@dataclass(frozen=True, slots=True)
+class Estimate:
+    """``bytes`` over the network; ``seconds``; ``downtime_ms`` of the guest that pauses longest, None when none runs.
+
+    :ivar full_copy: a local disk is sent whole, rather than the difference to a replica. :ivar rate: bytes a second
+        that were assumed. :ivar observed: the rate comes from migrations that the cluster has seen.
+    """
+
+    bytes: int = 0
+    seconds: float = 0.0
+    downtime_ms: float | None = None
+    full_copy: bool = False
+    rate: float = 0.0
+    observed: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Rates:
+    """What to expect of this cluster: bytes a second of one move, and of all moves from or to a node (``link``).
+
+    :ivar workers: moves that the HA manager's part on a node carries out at once.
+    """
+
+    rate: float
+    link: float
+    observed: bool
+    downtime_ms: float
+    workers: int
+
+    @classmethod
+    def of(cls, state: ClusterState, thresholds: Thresholds) -> Rates:
+        """Use the fastest observed rate, otherwise the link speed; never more than the bandwidth limit."""
+        rate, link = fastest(state.history)
+        observed = rate > 0
+        if not observed:
+            rate = link = thresholds.link_mbit * 125_000
+            if state.options is None or state.options.migration_type == "secure":
+                rate = min(rate, _ENCRYPTED)
+        limits = state.options.bwlimit if state.options is not None else {}
+        limit = limits.get("migration", limits.get("default", 0.0))
+        if limit:
+            rate = min(rate, limit * 1024)
+        return cls(
+            rate,
+            link,
+            observed,
+            downtime_ms=summary(state.history).downtime_ms or _LIVE_DOWNTIME_MS,
+            workers=max(1, state.options.max_workers if state.options is not None else 4),
+        )
+
+
+def beside(mode: Mode, replica: bool) -> float:
+    """Return the seconds that a move takes before it copies. After it takes as many. Without HA."""
+    return _BESIDE[mode] + (_REPLICA if replica else 0.0)
+
+
+def _memory(guest: Guest, rate: float) -> int:
+    """Return the bytes that a live migration sends: the memory in use, then what changed meanwhile."""
+    used = guest.memory_in_use
+    return int(used * (1 + min(_AGAIN, _CHANGE * used / rate)))
+
+
+def estimate_move(facts: MoveFacts, rates: Rates) -> Estimate:
+    """Estimate one move. Data that a replica has costs nothing; changes since then are unknown."""
+    disks = sum(volume.full_copy for volume in facts.volumes)
+    sent = disks + (_memory(facts.guest, rates.rate) if facts.live else 0)
+    around = 2 * beside(facts.mode, any(volume.replica for volume in facts.volumes))
+    seconds = sent / rates.rate + around + (HA_OVERHEAD if facts.managed else 0.0)
+    downtime: float | None = None
+    if facts.mode is Mode.ONLINE:
+        downtime = rates.downtime_ms
+    elif facts.mode is Mode.RESTART:
+        downtime = 1000 * (disks / rates.rate + around)
+    return Estimate(
+        bytes=sent, seconds=seconds, downtime_ms=downtime, full_copy=disks > 0, rate=rates.rate, observed=rates.observed
+    )
+
+
+def total(moves: Iterable[Estimate], seconds: float) -> Estimate:
+    """:param seconds: from the start of the first move to the end of the last one."""
+    known = list(moves)
+    pauses = [move.downtime_ms for move in known if move.downtime_ms is not None]
+    return Estimate(
+        bytes=sum(move.bytes for move in known),
+        seconds=seconds,
+        downtime_ms=max(pauses, default=None),
+        full_copy=any(move.full_copy for move in known),
+        rate=known[0].rate if known else 0.0,
+        observed=known[0].observed if known else False,
+    )

@@ -1,0 +1,147 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Explains why no node can take a guest: the reasons by node, and the node that comes closest."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+
+from ...checks.finding import Finding, Severity
+from ...checks.pinned import NO_TARGET
+from ...model.cluster import Guest, Node
+from ...model.quantity import gib
+from .capacity import Ledger
+
+ROOM = frozenset({"no-memory", "no-storage", "memory", "space"})
+"""Reasons that are gone when there is room."""
+_PASSING = ROOM | {
+    "ha-rule", "ha-partner", "ha-partner-stuck", "ha-busy", "older-release", "target-too-old",
+    "version-backwards", "guest-locked", "guest-in-transition", "task-running", "backup-running",
+}  # fmt: skip
+"""Reasons that may be gone when other guests have moved and other nodes are upgraded."""
+_CHOICE = "ha-choice"
+
+
+@dataclass(slots=True)
+class Why:
+    """``reasons`` by node; the last ones of a node count. Their ids are those of findings, or the planner's own.
+
+    :ivar near: nodes that hold replicas: what keeps the guest off these is what matters.
+    """
+
+    unit: tuple[Guest, ...]
+    near: frozenset[str] = frozenset()
+    reasons: dict[str, tuple[Finding, ...]] = field(default_factory=dict)
+
+    @property
+    def room(self) -> bool:
+        """Some node would take the guest if there were room."""
+        return any(map(self.crowded, self.reasons))
+
+    def crowded(self, node: str) -> bool:
+        """There is no room on a node; nothing else is known about it."""
+        found = self.reasons.get(node, ())
+        return bool(found) and all(reason.id in ROOM for reason in found)
+
+    @property
+    def later(self) -> bool:
+        """Whether there may be a place when others have moved. HA's own choice does not depend on them."""
+        found = self.reasons.values()
+        return _CHOICE not in self.ids and any(all(reason.id in _PASSING for reason in item) for item in found)
+
+    @property
+    def ids(self) -> tuple[str, ...]:
+        return tuple(sorted({reason.id for found in self.reasons.values() for reason in found}))
+
+    @property
+    def ranked(self) -> dict[str, tuple[Finding, ...]]:
+        """Reasons by node, the closest node first: fewest reasons, room rather than rules."""
+        return dict(sorted(self.reasons.items(), key=self._closeness))
+
+    @property
+    def first(self) -> Finding:
+        """Return the cause on the best target."""
+        for found in self.ranked.values():
+            return found[0]
+        return NO_TARGET.found("no other node is online and takes guests")
+
+    def widest(self, causes: Iterable[Finding]) -> Finding | None:
+        """Return the cause that excludes the most nodes."""
+        seen = [reason.id for found in self.reasons.values() for reason in found]
+        return max(causes, key=lambda cause: seen.count(cause.id), default=None)
+
+    def _closeness(self, item: tuple[str, tuple[Finding, ...]]) -> tuple[bool, bool, int, int, str]:
+        node, reasons = item
+        return (reasons[0].id != _CHOICE, node not in self.near, len(reasons), _rank(reasons[0].id), node)
+
+    def rule(self, node: str) -> None:
+        self._add(
+            node, "ha-node-affinity", f"an HA rule keeps it off {node}", "change the rule, or choose other targets"
+        )
+
+    def older(self, node: str) -> None:
+        self._add(
+            node,
+            "older-release",
+            f"{node} runs an older release than {self.unit[0].node}",
+            "upgrade another node first: guests go from older to newer releases only",
+        )
+
+    def partner(self, node: str, other: int) -> None:
+        self._add(
+            node,
+            "ha-partner",
+            f"guest {other}, which must not run on the same node, is on {node} (negative resource affinity)",
+            "move that guest first, or change the rule",
+        )
+
+    def elsewhere(self, node: str, guest: Guest) -> None:
+        self._add(
+            node,
+            "ha-partner",
+            f"guest {guest.label}, which has to move with it, is on {guest.node}, which is not available",
+            "bring that node back, or change the rule",
+        )
+
+    def memory(self, node: str, need: int, ledger: Ledger) -> None:
+        free = max(0, ledger.limit(node) - ledger.memory.get(node, 0))
+        self._add(
+            node,
+            "no-memory",
+            f"{node} has {gib(free)} of memory available, and {gib(need)} are needed",
+            "stop guests that are not needed, or add memory",
+        )
+
+    def storage(self, node: str, disks: Mapping[str, int], ledger: Ledger) -> None:
+        for storage, size in sorted(disks.items()):
+            free = ledger.free.get((storage, node), size)
+            if free < size:
+                self._add(
+                    node,
+                    "no-storage",
+                    f"{storage} has {gib(max(0, free))} available on {node}, and {gib(size)} are needed",
+                    "free space there, or replicate the guest to a node first",
+                )
+
+    def blocked(self, node: str, findings: Sequence[Finding]) -> None:
+        self.reasons[node] = tuple(findings)
+
+    def choice(self, nodes: Iterable[Node], why: str) -> None:
+        """Note that the HA manager would choose among these nodes itself."""
+        for node in nodes:
+            self._add(
+                node.name,
+                _CHOICE,
+                f"an HA rule prefers {self.unit[0].node}, so the HA manager chooses where the guest goes, and {why}",
+                "disable failback for the resource during maintenance, or list only nodes with replicas in a strict"
+                " rule",
+            )
+
+    def _add(self, node: str, finding: str, message: str, remedy: str) -> None:
+        self.reasons[node] = (Finding(finding, severity=Severity.BLOCK, message=message, remedy=remedy),)
+
+
+def _rank(finding: str) -> int:
+    order = ("no-memory", "no-storage", "ha-partner")
+    return order.index(finding) if finding in order else len(order) + (finding in ("older-release", "ha-node-affinity"))

@@ -1,0 +1,316 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The parts of a plan: steps, moves, guests that stay, and the proof that there is enough room. Also as JSON.
+
+Times are seconds since the plan began, to the millisecond; memory and disks are bytes. A plan is data: carrying it out
+means to judge each move again when its turn comes.
+"""
+
+from __future__ import annotations
+
+import enum
+import hashlib
+import json
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from ...model.cluster import Guest
+from ...model.codec import Malformed, built, plain
+from ...model.errors import Invalid
+from ...model.move import Mode
+from ...model.quantity import and_more
+from ...model.state import ClusterState
+
+VERSION = 1
+"""Of the shape. It grows when a reader of the old shape would misunderstand the new one."""
+
+
+class How(enum.Enum):
+    """What starts a move.
+
+    ``request``: it is asked for, as for any guest. ``along``: nobody asks; the HA manager takes the guest along with
+    ``Move.along`` (positive resource affinity). ``maintenance``: asking would not last, because an HA rule prefers the
+    source; the HA manager moves the guest when its node enters maintenance mode, and chooses the target by its rules.
+    ``failback``: the HA manager brings the guest back by itself when the node is out of maintenance mode.
+    """
+
+    REQUEST = "request"
+    ALONG = "along"
+    MAINTENANCE = "maintenance"
+    FAILBACK = "failback"
+
+
+class StepKind(enum.Enum):
+    """What a step is for. ``drain``: a node is emptied. ``upgrade``: emptied, upgraded, restarted. ``install``:
+    upgraded in place, because nothing has to be restarted. ``home``: guests go back to where they were."""
+
+    DRAIN = "drain"
+    UPGRADE = "upgrade"
+    INSTALL = "install"
+    HOME = "home"
+
+
+class Fate(enum.Enum):
+    """What happens to a guest that does not move. ``stays``: it does not run, so that it may stay where it is.
+    ``stop``: it is shut down before its node restarts, and started afterwards. ``holds``: it keeps its node from being
+    emptied."""
+
+    STAYS = "stays"
+    STOP = "stop"
+    HOLDS = "holds"
+
+
+@dataclass(frozen=True, slots=True)
+class Move:
+    """One guest from ``source`` to ``target``.
+
+    :ivar id: unique in the plan; moves are listed by it, in the order in which they begin. :ivar step: number of its
+        step. :ivar bytes: sent over the network. :ivar start: when it begins at the earliest. :ivar after: ids of moves
+        that must have ended before. :ivar replica: only the difference to a replica is sent. :ivar sync: replicate once
+        before. :ivar ha: the HA manager carries it out. :ivar memory: that it takes on the target from its start on.
+    :ivar disks: bytes that it takes on storages of the target, replicas not counted. :ivar warnings: ids of findings
+        that do not block. :ivar others: targets to try when this one fails, best first.
+    """
+
+    id: int
+    step: int
+    guest: int
+    name: str
+    type: str
+    source: str
+    target: str
+    mode: Mode
+    bytes: int = 0
+    seconds: float = 0.0
+    start: float = 0.0
+    after: tuple[int, ...] = ()
+    replica: bool = False
+    sync: bool = False
+    ha: bool = False
+    how: How = How.REQUEST
+    along: int | None = None
+    memory: int = 0
+    disks: Mapping[str, int] = field(default_factory=dict)
+    warnings: tuple[str, ...] = ()
+    others: tuple[str, ...] = ()
+
+    @property
+    def end(self) -> float:
+        return round(self.start + self.seconds, 3)
+
+    @property
+    def label(self) -> str:
+        return f"{self.guest} {self.name}" if self.name else str(self.guest)
+
+
+@dataclass(frozen=True, slots=True)
+class Stay:
+    """A guest that does not leave its node in a step, and why. ``findings``: ids of what blocks it, none when it may
+    stay. ``remedy`` is for people."""
+
+    step: int
+    guest: int
+    name: str
+    node: str
+    fate: Fate
+    why: str
+    findings: tuple[str, ...] = ()
+    remedy: str = ""
+
+    @classmethod
+    def of(cls, guest: Guest, step: int, why: str) -> Stay:
+        """Return a guest that may stay."""
+        return cls(step=step, guest=guest.vmid, name=guest.name, node=guest.node, fate=Fate.STAYS, why=why)
+
+    @property
+    def label(self) -> str:
+        return f"{self.guest} {self.name}" if self.name else str(self.guest)
+
+
+@dataclass(frozen=True, slots=True)
+class Left:
+    """A node that the plan leaves alone, and why."""
+
+    node: str
+    why: str
+
+
+@dataclass(frozen=True, slots=True)
+class Step:
+    """Work on one node, or going home (``node`` empty).
+
+    :ivar moves: ids. :ivar start: of its first move; ``seconds`` until its last move ends. ``work``: seconds for
+        upgrading and restarting after that. :ivar at_least: seconds below which the moves cannot be done.
+        :ivar maintenance: the node has to be in HA maintenance mode while it is worked on.
+        :ivar skipped: it is not carried out, because a guest holds the node. :ivar before: releases, as far as known.
+    """
+
+    number: int
+    node: str
+    kind: StepKind
+    moves: tuple[int, ...] = ()
+    start: float = 0.0
+    seconds: float = 0.0
+    work: float = 0.0
+    at_least: float = 0.0
+    bytes: int = 0
+    maintenance: bool = False
+    skipped: bool = False
+    before: str | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Bounds:
+    """Lower bounds of any plan for the same work: moves, bytes, and seconds of moving."""
+
+    moves: int = 0
+    bytes: int = 0
+    seconds: float = 0.0
+
+
+@dataclass(frozen=True, slots=True)
+class Room:
+    """Memory or a storage of one node in one step: the most that is taken at any moment of it, of what may be taken.
+
+    :ivar storage: empty for memory. :ivar before: at the beginning of the step. :ivar after: at its end.
+    """
+
+    step: int
+    node: str
+    storage: str
+    before: int
+    peak: int
+    after: int
+    limit: int
+    at: float = 0.0
+
+
+@dataclass(frozen=True, slots=True)
+class Proof:
+    """``rooms``: those that a step touches. ``broken``: sentences, one for each thing that would not hold."""
+
+    rooms: tuple[Room, ...] = ()
+    broken: tuple[str, ...] = ()
+
+    @property
+    def holds(self) -> bool:
+        return not self.broken
+
+
+@dataclass(frozen=True, slots=True)
+class ParallelLimits:
+    """Moves at the same time: from one node, to one node, in the cluster; 0 for no limit."""
+
+    source: int = 4
+    target: int = 4
+    cluster: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class Plan:
+    """:ivar kind: ``drain`` or ``upgrade``. :ivar fingerprint: of the cluster that it was made for.
+
+    :ivar ca_fingerprint: of that cluster; another one may have the same name.
+    :ivar nodes: in the order in which they are worked on. :ivar blind_bytes: that the same moves would send without
+        replicas. :ivar goal: version that nodes are brought to, as far as it is known.
+    :ivar problems: why it must not be carried out; empty when it can be.
+    """
+
+    kind: str
+    fingerprint: str
+    version: int = VERSION
+    cluster: str | None = None
+    ca_fingerprint: str | None = None
+    made_at: int | None = None
+    nodes: tuple[str, ...] = ()
+    steps: tuple[Step, ...] = ()
+    moves: tuple[Move, ...] = ()
+    stays: tuple[Stay, ...] = ()
+    left: tuple[Left, ...] = ()
+    bounds: Bounds = field(default_factory=Bounds)
+    proof: Proof = field(default_factory=Proof)
+    limits: ParallelLimits = field(default_factory=ParallelLimits)
+    rate: float = 0.0
+    observed: bool = False
+    bytes: int = 0
+    blind_bytes: int = 0
+    seconds: float = 0.0
+    moving_seconds: float = 0.0
+    pinned: str = "fail"
+    homing: str = "never"
+    goal: str | None = None
+    problems: tuple[str, ...] = ()
+
+    @property
+    def ok(self) -> bool:
+        return not self.problems
+
+    @property
+    def refusal(self) -> str:
+        """Why it must not be carried out, and how it could be, in a sentence or two."""
+        held = self.pinned == "fail" and any(stay.fate is Fate.HOLDS for stay in self.stays)
+        way = "Set pinned=stop to shut down guests that cannot move, or pinned=skip to leave them running."
+        return f"{self.problems[0].rstrip('.')}{and_more(len(self.problems) - 1)}.{f' {way}' if held else ''}"
+
+    def moves_of(self, step: Step) -> tuple[Move, ...]:
+        """Return the moves of a step in the order in which they start."""
+        wanted = set(step.moves)
+        return tuple(move for move in self.moves if move.id in wanted)
+
+    def as_dict(self) -> dict[str, Any]:
+        """Values that JSON knows."""
+        found: dict[str, Any] = plain(self)
+        return found
+
+    def as_json(self) -> str:
+        """Return the plan as text. The same plan gives the same text, so that plans can be compared by line."""
+        return json.dumps(self.as_dict(), indent=2, sort_keys=True, ensure_ascii=False) + "\n"
+
+
+def plan_from(value: Any) -> Plan:
+    """Read a plan from its plain form. :raises Invalid: it is not a plan, or has another version."""
+    if not isinstance(value, Mapping) or "fingerprint" not in value:
+        raise Invalid("This is not a plan of upgrade_plan or drain: it has no fingerprint.")
+    if value.get("version") != VERSION:
+        raise Invalid(
+            f"This plan has version {value.get('version')}, and only {VERSION} is supported: create it again."
+        )
+    try:
+        return built(Plan, value)
+    except Malformed as problem:
+        raise Invalid(f"The plan cannot be read, {problem}: create it again.") from None
+
+
+def plan_from_json(text: str) -> Plan:
+    """:raises Invalid: it is not JSON, or not a plan."""
+    try:
+        return plan_from(json.loads(text))
+    except json.JSONDecodeError as problem:
+        raise Invalid(f"The plan is not valid JSON (line {problem.lineno}: {problem.msg}): recreate it.") from None
+
+
+def fingerprint(state: ClusterState) -> str:
+    """Return a hash of what a plan depends on: where guests are and what nodes run, not load, times or free space.
+
+    A guest's replicas are the set of nodes that hold its data, so that a move to a replica leaves them as they are.
+    """
+    replicas: dict[int, set[str]] = {}
+    for job in state.replication_jobs:
+        if job.removing is None:
+            replicas.setdefault(job.guest, {job.source}).add(job.target)
+    shape: dict[str, Any] = {
+        "name": state.name,
+        "nodes": sorted((node.name, node.maxmem) for node in state.nodes),
+        "versions": sorted((facts.name, facts.version) for facts in state.node_facts),
+        "guests": sorted((guest.vmid, guest.type, guest.node, guest.running, guest.maxmem) for guest in state.guests),
+        "replicas": sorted((vmid, sorted(nodes)) for vmid, nodes in replicas.items()),
+        "resources": sorted((item.sid, item.state, item.failback) for item in state.ha_resources),
+        "rules": sorted(
+            (rule.id, rule.type, rule.positive, rule.strict, rule.active, rule.sids, sorted(rule.nodes.items()))
+            for rule in state.ha_rules
+        ),
+        "storages": sorted((item.id, item.type, item.shared, item.disabled, item.nodes) for item in state.storages),
+    }
+    text = json.dumps(shape, sort_keys=True, ensure_ascii=False)
+    return hashlib.sha256(text.encode()).hexdigest()[:16]

@@ -1,0 +1,135 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The cluster as it will be when moves are done and nodes are upgraded: what later steps of a plan are judged by."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Mapping
+from dataclasses import replace
+
+from ...model.cluster import Node
+from ...model.disk import Disk
+from ...model.guest_config import GuestConfig
+from ...model.ha import HaStatus
+from ...model.node_facts import NodeFacts
+from ...model.state import ClusterState
+from ...model.storage import StorageStatus
+from ...model.travel import travelling
+
+Mapped = Mapping[str, str]
+
+
+def after_moves(state: ClusterState, moves: Mapping[int, str], storage_map: Mapped | None = None) -> ClusterState:
+    """:param moves: vmid → node where it will be. :param storage_map: as in :class:`Options`; not for HA guests."""
+    moves = {vmid: node for vmid, node in moves.items() if (guest := state.guest(vmid)) and guest.node != node}
+    if not moves:
+        return state
+    mapping = storage_map or {}
+    return replace(
+        state,
+        nodes=_memory(state, moves),
+        guests=tuple(
+            replace(guest, node=moves[guest.vmid]) if guest.vmid in moves else guest for guest in state.guests
+        ),
+        guest_configs=tuple(
+            _config(state, item, moves[item.vmid], mapping) if item.vmid in moves else item
+            for item in state.guest_configs
+        ),
+        running=tuple(replace(item, node=moves[item.vmid]) if item.vmid in moves else item for item in state.running),
+        replication_jobs=tuple(
+            item.moved(moves[item.guest]) if item.guest in moves else item for item in state.replication_jobs
+        ),
+        storage_status=_storage(state, moves, mapping),
+        ha=_ha(state, moves),
+    )
+
+
+def after_upgrade(state: ClusterState, node: str, version: str | None) -> ClusterState:
+    """:param version: that the node will have, such as ``9.2.11``; None when it is not known.
+
+    Packages and machine types are those of a node that has this version already, if there is one.
+    """
+    model = next((item for item in state.node_facts if version and item.version == version and item.packages), None)
+    return replace(
+        state,
+        node_facts=tuple(_upgraded(item, version, model) if item.name == node else item for item in state.node_facts),
+    )
+
+
+def _config(state: ClusterState, config: GuestConfig, node: str, mapping: Mapped) -> GuestConfig:
+    config = replace(config, node=node, identified=config.identified or node not in state.outdated)
+    guest = state.guest(config.vmid)
+    if not mapping or guest is None or state.managed(guest):
+        return config
+    return replace(config, disks=tuple(_disk(state, disk, mapping) for disk in config.disks))
+
+
+def _disk(state: ClusterState, disk: Disk, mapping: Mapped) -> Disk:
+    storage = state.storage(disk.storage) if disk.storage else None
+    if storage is None or storage.shared:
+        return disk
+    to = mapping.get(storage.id, mapping.get("", storage.id))
+    return replace(disk, storage=to, volid=f"{to}:{disk.volid.partition(':')[2]}")
+
+
+def _memory(state: ClusterState, moves: Mapping[int, str]) -> tuple[Node, ...]:
+    """Move the memory that a guest uses to its new node. Other memory in use stays."""
+    change: dict[str, int] = defaultdict(int)
+    for vmid, target in moves.items():
+        guest = state.guest(vmid)
+        if guest is not None and guest.running:
+            used = min(guest.mem, guest.maxmem)
+            change[guest.node] -= used
+            change[target] += used
+    return tuple(
+        replace(node, mem=max(0, node.mem + change[node.name])) if change.get(node.name) else node
+        for node in state.nodes
+    )
+
+
+def _storage(state: ClusterState, moves: Mapping[int, str], mapping: Mapped) -> tuple[StorageStatus, ...]:
+    change: dict[tuple[str, str], int] = defaultdict(int)
+    for vmid, target in moves.items():
+        guest, config = state.guest(vmid), state.config(vmid)
+        if guest is None or config is None:
+            continue
+        for volume in travelling(state, config, target, {} if state.managed(guest) else mapping):
+            if volume.full_copy and volume.storage is not None:
+                change[volume.to, target] += volume.full_copy
+                change[volume.storage.id, guest.node] -= volume.full_copy
+    if not change:
+        return state.storage_status
+    return tuple(
+        _filled(item, change[item.storage, item.node]) if (item.storage, item.node) in change else item
+        for item in state.storage_status
+    )
+
+
+def _filled(status: StorageStatus, more: int) -> StorageStatus:
+    if not status.total:
+        return status
+    return replace(status, used=max(0, status.used + more), avail=min(status.total, max(0, status.avail - more)))
+
+
+def _ha(state: ClusterState, moves: Mapping[int, str]) -> HaStatus | None:
+    if state.ha is None:
+        return None
+    moved = {guest.sid: node for vmid, node in moves.items() if (guest := state.guest(vmid)) is not None}
+    services = {
+        sid: replace(service, node=moved[sid]) if sid in moved else service
+        for sid, service in state.ha.services.items()
+    }
+    return replace(state.ha, services=services)
+
+
+def _upgraded(facts: NodeFacts, version: str | None, model: NodeFacts | None) -> NodeFacts:
+    found = replace(facts, version=version, release=".".join(version.split(".")[:2]) if version else None)
+    if model is None or model is facts:
+        return found
+    return replace(
+        found,
+        kernel=model.kernel,
+        packages={**facts.packages, **model.packages},
+        machines=tuple(sorted({*facts.machines, *model.machines})),
+    )

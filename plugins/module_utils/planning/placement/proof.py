@@ -1,0 +1,211 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Replays a plan step by step, and checks it with the snapshot alone.
+
+Nothing is taken from the planner's own books: sizes, rules and replicas are read from the cluster's state again. Guests
+take room on both nodes while they move. Memory is what running guests are promised: it never exceeds what a node has.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+
+from ...model.cluster import Guest
+from ...model.grouped import grouped
+from ...model.move import Mode
+from ...model.quantity import gib
+from ...model.release import Version, parse_version
+from ...model.state import ClusterState
+from ...model.travel import travelling
+from .affinity import Affinity
+from .plan import Fate, Move, Proof, Room, Stay, Step, StepKind
+from .policy import Policy
+from .versions import beyond, levels
+
+Place = tuple[str, str]
+"""A node, and a storage on it; the storage is empty for memory."""
+
+
+@dataclass(slots=True)
+class _Replay:
+    state: ClusterState
+    policy: Policy
+    where: dict[int, str]
+    affinity: Affinity
+    moving: dict[int, str] = field(default_factory=dict)
+    """vmid → target, while it moves."""
+    data: dict[int, set[str]] = field(default_factory=dict)
+    """vmid → nodes that hold its data, for replicated guests."""
+    used: dict[Place, int] = field(default_factory=dict)
+    limit: dict[Place, int] = field(default_factory=dict)
+    known: dict[str, Version] = field(default_factory=dict)
+    broken: list[str] = field(default_factory=list)
+    touched: dict[Place, tuple[int, float]] = field(default_factory=dict)
+    """The most that is taken in the present step, and when."""
+
+    def say(self, sentence: str) -> None:
+        if sentence not in self.broken:
+            self.broken.append(sentence)
+
+
+def prove(
+    state: ClusterState,
+    moves: Sequence[Move],
+    steps: Sequence[Step],
+    policy: Policy,
+    stays: Iterable[Stay] = (),
+    releases_only: bool = False,
+) -> Proof:
+    """:param releases_only: 9.2.4 and 9.2.11 count as the same. :returns: rooms that are touched, and what breaks."""
+    replay = _begin(state, policy, releases_only)
+    stopped = grouped((stay.step, stay.guest) for stay in stays if stay.fate is Fate.STOP)
+    by_step = grouped((move.step, move) for move in moves)
+    rooms: list[Room] = []
+    newest = beyond(replay.known)
+    for step in steps:
+        replay.touched = {}
+        before = dict(replay.used)
+        own = by_step.get(step.number, [])
+        # What a failback brings back moves after the node was worked on.
+        out = [move for move in own if move.target != step.node]
+        _carry(replay, out)
+        if step.kind is StepKind.UPGRADE and not step.skipped:
+            _empty(replay, step, stopped.get(step.number, ()))
+        if step.kind in (StepKind.UPGRADE, StepKind.INSTALL) and not step.skipped and policy.upgrades(step.node):
+            replay.known[step.node] = parse_version(policy.goal) if policy.goal else newest
+        _carry(replay, [move for move in own if move not in out])
+        rooms += _rooms(replay, step.number, before)
+    return Proof(tuple(rooms), tuple(replay.broken))
+
+
+def _begin(state: ClusterState, policy: Policy, releases_only: bool) -> _Replay:
+    where = {guest.vmid: guest.node for guest in state.guests}
+    replay = _Replay(state, policy, where, affinity=Affinity.of(state))
+    replay.known = levels(state, releases_only)
+    for job in state.replication_jobs:
+        if job.removing is None:
+            replay.data.setdefault(job.guest, set()).update((job.source, job.target))
+    thresholds = policy.judge.thresholds
+    for node in state.nodes:
+        replay.used[node.name, ""] = state.loads[node.name].memory
+        replay.limit[node.name, ""] = node.maxmem
+    for item in state.storage_status:
+        if item.active and item.total:
+            place = (item.node, item.storage)
+            replay.used[place] = item.total - item.avail
+            replay.limit[place] = int(item.total - item.total * thresholds.storage_headroom / 100)
+    return replay
+
+
+def _carry(replay: _Replay, moves: Sequence[Move]) -> None:
+    """Begin and end moves in the order of time; at the same moment those that end go first."""
+    moments = sorted(
+        [(move.start, 1, move.id, move) for move in moves] + [(move.end, 0, move.id, move) for move in moves],
+        key=lambda item: item[:3],
+    )
+    ended: set[int] = set()
+    for moment, begins, _number, move in moments:
+        if begins:
+            for other in move.after:
+                if other not in ended and any(item.id == other for item in moves):
+                    replay.say(f"{move.label} would start before a move that it waits for has ended.")
+            _start(replay, move, moment)
+        else:
+            _finish(replay, move)
+            ended.add(move.id)
+
+
+def _start(replay: _Replay, move: Move, moment: float) -> None:
+    guest = replay.state.guest(move.guest)
+    if guest is None or replay.where.get(move.guest) != move.source:
+        replay.say(f"{move.label} is not on {move.source} when its move starts.")
+        return
+    if replay.known.get(move.target, ()) < replay.known.get(move.source, ()):
+        replay.say(f"{move.label} would go from {move.source} to an older release on {move.target}.")
+    if guest.vmid in replay.moving:
+        replay.say(f"{move.label} would be in two moves at the same time.")
+    replay.moving[guest.vmid] = move.target
+    _rules(replay, guest, move)
+    for place, size in _room(replay, guest, move, move.target).items():
+        _add(replay, place, size, moment, move)
+
+
+def _rules(replay: _Replay, guest: Guest, move: Move) -> None:
+    holders = replay.data.get(guest.vmid)
+    if holders and move.mode is Mode.ONLINE and move.target not in holders:
+        replay.say(f"{move.label} would go to {move.target}, which holds no replica of it.")
+    for other in sorted(replay.affinity.apart.get(guest.vmid, ())):
+        if move.target in (replay.where.get(other), replay.moving.get(other)):
+            replay.say(f"{move.label} would be on {move.target} with guest {other}, which a rule forbids.")
+    for rule in replay.affinity.places.get(guest.vmid, ()):
+        inside = move.target in rule.nodes
+        if (rule.positive and rule.strict and not inside) or (not rule.positive and inside):
+            replay.say(f"{move.label} would go to {move.target} against rule {rule.id}.")
+
+
+def _room(replay: _Replay, guest: Guest, move: Move, node: str) -> Counter[Place]:
+    """Return what the guest takes on the source or on the target, in full; replicas are there already."""
+    found = Counter({(node, ""): guest.maxmem}) if guest.running else Counter[Place]()
+    config = replay.state.config(guest.vmid)
+    replicated = move.target in replay.data.get(guest.vmid, ())
+    mapping = {} if move.ha or node == move.source else replay.policy.judge.storage_map
+    for volume in travelling(replay.state, config, move.target, mapping) if config is not None else ():
+        storage = volume.storage
+        if not volume.copied or storage is None:
+            continue
+        if not (replicated and volume.disk.replicate and storage.type == "zfspool" and volume.to == storage.id):
+            found[node, volume.to] += volume.disk.size or 0
+    return found
+
+
+def _add(replay: _Replay, place: Place, size: int, moment: float, move: Move) -> None:
+    if place not in replay.used or not size:
+        return
+    replay.used[place] = now = replay.used[place] + size
+    if place not in replay.touched or now > replay.touched[place][0]:
+        replay.touched[place] = (now, moment)
+    limit = replay.limit[place]
+    if limit and now > limit:
+        node, storage = place
+        what = f"storage {storage}" if storage else "memory"
+        replay.say(f"{move.label} would fill the {what} of {node}: {gib(now)} of {gib(limit)}.")
+
+
+def _finish(replay: _Replay, move: Move) -> None:
+    guest = replay.state.guest(move.guest)
+    if guest is None or replay.moving.pop(move.guest, None) is None:
+        return
+    for place, size in _room(replay, guest, move, move.source).items():
+        if place in replay.used:
+            replay.touched.setdefault(place, (replay.used[place], move.end))
+            replay.used[place] -= size
+    holders = replay.data.get(guest.vmid)
+    if holders is not None and move.target not in holders:
+        # Its data goes along, and the place that it leaves is no replica.
+        holders.discard(move.source)
+        holders.add(move.target)
+    replay.where[guest.vmid] = move.target
+
+
+def _empty(replay: _Replay, step: Step, stopped: Collection[int]) -> None:
+    for guest in replay.state.guests:
+        if guest.running and replay.where[guest.vmid] == step.node and guest.vmid not in stopped:
+            replay.say(f"{guest.label} would still run on {step.node} when it restarts.")
+
+
+def _rooms(replay: _Replay, step: int, before: Mapping[Place, int]) -> list[Room]:
+    return [
+        Room(
+            step=step,
+            node=place[0],
+            storage=place[1],
+            before=before[place],
+            peak=max(peak, before[place]),
+            after=replay.used[place],
+            limit=replay.limit[place],
+            at=moment,
+        )
+        for place, (peak, moment) in sorted(replay.touched.items())
+    ]

@@ -1,0 +1,227 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Calculates when each move starts and ends, with limits and shared links.
+
+Moves that are copying share the link of their source and that of their target; a move starts as soon as the limits,
+what it waits for and the room on its target let it.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict, deque
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, field
+
+from ...model.state import ClusterState
+from ...model.thresholds import Thresholds
+from .affinity import Affinity
+from .capacity import Ledger, ResourceNeed
+from .estimate import Rates
+from .plan import ParallelLimits
+
+_MOMENT = 1e-6
+
+
+@dataclass(frozen=True, slots=True)
+class Job:
+    """One move. ``lead`` and ``tail``: seconds before and after its bytes are sent.
+
+    :ivar after: ids that must have ended. :ivar beside: id of a move that takes this one along: it begins no sooner.
+    """
+
+    id: int
+    source: str
+    target: str
+    bytes: int
+    lead: float
+    tail: float
+    ha: bool = False
+    after: tuple[int, ...] = ()
+    beside: int | None = None
+    need: ResourceNeed = field(default_factory=ResourceNeed)
+
+    def alone(self, rate: float) -> float:
+        """Return its seconds when nothing else is sent."""
+        return self.lead + self.tail + self.bytes / rate
+
+
+class Gate:
+    """Lets moves begin when their target has room, and nobody is there who must not be beside them.
+
+    A unit is a move with those that it takes along: room is taken for all of them at once.
+    """
+
+    def __init__(self, state: ClusterState, affinity: Affinity, thresholds: Thresholds) -> None:
+        self.affinity = affinity
+        self.where = {guest.vmid: {guest.node} for guest in state.guests}
+        self.ledger = Ledger.of(state, thresholds)
+        self.waits: dict[int, tuple[int, ...]] = {}
+        """What each move must wait for, in case others take longer than planned."""
+        self.certain = Ledger.of(state, thresholds)
+        """Room that is there from the start is given away first, then that of departures for which arrivals wait."""
+        self.gone: dict[str, list[Job]] = defaultdict(list)
+        self.awaited = Counter[str]()
+
+    def may(self, unit: Sequence[Job]) -> bool:
+        target = unit[0].target
+        return self.ledger.fits(target, ResourceNeed.total(job.need for job in unit)) and all(
+            self.affinity.clash(job.id, self.where, target) is None for job in unit
+        )
+
+    def began(self, unit: Sequence[Job]) -> None:
+        target, need = unit[0].target, ResourceNeed.total(job.need for job in unit)
+        self.ledger.take(target, need)
+        gone = self.gone[target]
+        while not self.certain.fits(target, need) and self.awaited[target] < len(gone):
+            self.certain.give(target, gone[self.awaited[target]].need)
+            self.awaited[target] += 1
+        self.certain.take(target, need)
+        apart = frozenset[int]().union(*(self.affinity.apart.get(job.id, ()) for job in unit))
+        waits = [job.id for number, job in enumerate(gone) if number < self.awaited[target] or job.id in apart]
+        for job in unit:
+            self.where[job.id].add(target)
+            self.waits[job.id] = tuple(waits)
+
+    def ended(self, job: Job) -> None:
+        self.ledger.give(job.source, job.need)
+        self.where[job.id] = {job.target}
+        self.gone[job.source].append(job)
+
+
+@dataclass(slots=True)
+class _Running:
+    job: Job
+    start: float
+    until: float
+    """End of the present phase; while bytes are sent it is not known before the rates are."""
+    left: float
+    phase: int = 0
+    rate: float = 0.0
+
+
+def schedule(
+    jobs: Sequence[Job], rates: Rates, limits: ParallelLimits, start: float, gate: Gate | None = None
+) -> dict[int, tuple[float, float]]:
+    """Return when each move begins and ends, in seconds. Those that never can begin are left out.
+
+    :param jobs: in the order in which they begin where nothing else decides.
+    """
+    return _Schedule(rates, limits=limits, gate=gate, start=start).run(jobs)
+
+
+class _Schedule:
+    def __init__(self, rates: Rates, limits: ParallelLimits, gate: Gate | None, start: float) -> None:
+        self.rates, self.limits, self.gate, self.now = rates, limits, gate, start
+        self.units: dict[int, list[Job]] = defaultdict(list)
+        self.running: list[_Running] = []
+        self.slots: dict[int, tuple[float, float]] = {}
+        self.started: set[int] = set()
+        self.out, self.into, self.managed = Counter[str](), Counter[str](), Counter[str]()
+        self.queues: dict[tuple[str, str], deque[tuple[int, Job]]] = {}
+        self.waiting = 0
+
+    def run(self, jobs: Sequence[Job]) -> dict[int, tuple[float, float]]:
+        for rank, job in enumerate(jobs):
+            self.queues.setdefault((job.source, job.target), deque()).append((rank, job))
+            self.units[job.id if job.beside is None else job.beside].append(job)
+        self.waiting = len(jobs)
+        self._begin(self.queues)
+        while self.running:
+            touched = self._advance()
+            if self.waiting:
+                self._begin([key for key in self.queues if key[0] in touched or key[1] in touched])
+                if not self.running:
+                    self._begin(self.queues)
+            if not self.running and self.waiting:
+                self._unblock()
+        return self.slots
+
+    def _begin(self, keys: Iterable[tuple[str, str]]) -> None:
+        """Start what can start, in the order of the jobs."""
+        keys = list(keys)
+        while True:
+            heads = sorted((self.queues[key][0][0], key) for key in keys if self.queues[key])
+            started = False
+            for _rank, key in heads:
+                job = self.queues[key][0][1]
+                if self._may(job):
+                    self.queues[key].popleft()
+                    self._start(job)
+                    started = True
+            if not started:
+                return
+
+    def _unblock(self) -> None:
+        """Nothing runs and no head of a queue may: look behind the heads, and give up on what cannot."""
+        for queue in self.queues.values():
+            for item in queue:
+                if self._may(item[1]):
+                    queue.remove(item)
+                    self._start(item[1])
+                    return
+        self.waiting = 0
+
+    def _may(self, job: Job) -> bool:
+        limits = self.limits
+        if limits.cluster and len(self.running) >= limits.cluster:
+            return False
+        if limits.source and self.out[job.source] >= limits.source:
+            return False
+        if limits.target and self.into[job.target] >= limits.target:
+            return False
+        if job.ha and self.managed[job.source] >= self.rates.workers:
+            return False
+        if any(item not in self.slots for item in job.after):
+            return False
+        if job.beside is not None:
+            return job.beside in self.started
+        return self.gate is None or self.gate.may(self.units[job.id])
+
+    def _start(self, job: Job) -> None:
+        self.running.append(_Running(job, start=self.now, until=self.now + job.lead, left=float(job.bytes)))
+        self.started.add(job.id)
+        self.out[job.source] += 1
+        self.into[job.target] += 1
+        self.managed[job.source] += job.ha
+        self.waiting -= 1
+        if self.gate is not None and job.beside is None:
+            self.gate.began(self.units[job.id])
+
+    def _advance(self) -> set[str]:
+        """Go to the next moment at which something changes. Return the nodes at which a move has ended."""
+        self._share()
+        moment = min(item.until for item in self.running)
+        passed = moment - self.now
+        self.now = moment
+        touched: set[str] = set()
+        for item in list(self.running):
+            if item.phase == 1:
+                item.left -= item.rate * passed
+            if item.until - moment > _MOMENT:
+                continue
+            item.phase += 1
+            if item.phase < 3:
+                item.until = moment + (item.job.tail if item.phase == 2 else 0.0)
+            else:
+                self._end(item)
+                touched |= {item.job.source, item.job.target}
+        return touched
+
+    def _share(self) -> None:
+        copying = [item for item in self.running if item.phase == 1]
+        out = Counter(item.job.source for item in copying)
+        into = Counter(item.job.target for item in copying)
+        for item in copying:
+            link = self.rates.link
+            item.rate = min(self.rates.rate, link / out[item.job.source], link / into[item.job.target])
+            item.until = self.now + max(0.0, item.left) / item.rate
+
+    def _end(self, item: _Running) -> None:
+        job = item.job
+        self.running.remove(item)
+        self.slots[job.id] = (item.start, self.now)
+        self.out[job.source] -= 1
+        self.into[job.target] -= 1
+        self.managed[job.source] -= job.ha
+        if self.gate is not None:
+            self.gate.ended(job)

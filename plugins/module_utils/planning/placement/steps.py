@@ -1,0 +1,147 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Turns targets into moves with an order, sizes and times."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from itertools import chain
+
+from ...model.grouped import grouped
+from ...model.move import MoveFacts
+from .estimate import HA_OVERHEAD, Rates, beside, estimate_move
+from .plan import How, Move, ParallelLimits
+from .schedule import Gate, Job, schedule
+from .targets import Placed
+
+_HA_LEAD = 2 / 3
+"""The HA manager takes most of its time to begin."""
+LAST = 8
+"""Moves that are kept for the end, the shortest last, so that all places are used until then."""
+
+
+@dataclass(frozen=True, slots=True)
+class Timed:
+    """Moves with ids from ``first`` on, in the order in which they begin; ``end`` of the last one."""
+
+    moves: tuple[Move, ...]
+    end: float
+    blind_bytes: int
+    stuck: tuple[Placed, ...] = ()
+
+
+def job_of(facts: MoveFacts, size: int) -> Job:
+    """:param size: bytes that it sends."""
+    each = beside(facts.mode, any(volume.replica for volume in facts.volumes))
+    ha = HA_OVERHEAD if facts.managed else 0.0
+    return Job(
+        facts.guest.vmid,
+        source=facts.guest.node,
+        target=facts.target.name,
+        bytes=size,
+        lead=each + ha * _HA_LEAD,
+        tail=each + ha * (1 - _HA_LEAD),
+        ha=facts.managed,
+    )
+
+
+def _replicas(facts: MoveFacts) -> int:
+    """Return the bytes that the move would also send without any replica."""
+    return sum(volume.disk.size or 0 for volume in facts.volumes if volume.replica)
+
+
+def in_order(placed: Iterable[Placed], seconds_of: Mapping[int, float]) -> list[Placed]:
+    """Replicas first, because their copies are fresh; then those under HA, so that the HA manager is waited for once;
+    then all others, the shortest last.
+
+    Guests that are taken along follow the one that takes them.
+    """
+    longest_first = sorted(placed, key=lambda item: (-seconds_of[item.guest.vmid], item.guest.vmid))
+    kinds = grouped(
+        ((not item.replica, not item.judged.facts.managed), item) for item in longest_first if item.along is None
+    )
+    behind = grouped((item.along, item) for item in longest_first if item.along is not None)
+    *others, last = [kinds[key] for key in sorted(kinds)] or [[]]
+    middle = max(0, len(last) - LAST)
+    found: list[Placed] = []
+    for item in [*chain.from_iterable(map(mixed, others)), *mixed(last[:middle]), *last[middle:]]:
+        found.append(item)
+        found += sorted(behind.pop(item.guest.vmid, ()), key=lambda other: other.guest.vmid)
+    for left in behind.values():
+        found += left
+    return found
+
+
+def mixed(items: Sequence[Placed]) -> list[Placed]:
+    """Spread sorted moves so that neighbours differ: moves that are alike would all send at once, and then none.
+
+    Steps of the golden ratio visit all of a range evenly.
+    """
+    order = sorted(range(len(items)), key=lambda number: number * 0.618034 % 1)
+    return [items[number] for number in order]
+
+
+def timed(
+    placed: Iterable[Placed],
+    rates: Rates,
+    limits: ParallelLimits,
+    step: int = 1,
+    first: int = 1,
+    start: float = 0.0,
+    gate: Gate | None = None,
+) -> Timed:
+    """:param first: id of the first move."""
+    items = list(placed)
+    estimates = {item.guest.vmid: estimate_move(item.judged.facts, rates) for item in items}
+    ordered = in_order(items, {vmid: found.seconds for vmid, found in estimates.items()})
+    jobs = [
+        replace(
+            job_of(item.judged.facts, estimates[item.guest.vmid].bytes),
+            after=tuple(other for other in item.after if other in estimates),
+            beside=item.along if item.along in estimates else None,
+            need=item.need,
+        )
+        for item in ordered
+    ]
+    slots = schedule(jobs, rates, limits, start, gate)
+    began = [item for item in ordered if item.guest.vmid in slots]
+    began.sort(key=lambda item: slots[item.guest.vmid][0])
+    ids = {item.guest.vmid: number for number, item in enumerate(began, first)}
+    waits = gate.waits if gate is not None else {}
+
+    def move(item: Placed) -> Move:
+        facts, guest = item.judged.facts, item.guest
+        begins, ends = (round(moment, 3) for moment in slots[guest.vmid])
+        return Move(
+            id=ids[guest.vmid],
+            step=step,
+            guest=guest.vmid,
+            name=guest.name,
+            type=guest.type,
+            source=guest.node,
+            target=item.target,
+            mode=facts.mode,
+            bytes=estimates[guest.vmid].bytes,
+            seconds=round(ends - begins, 3),
+            start=begins,
+            after=tuple(sorted(ids[vmid] for vmid in {*item.after, *waits.get(guest.vmid, ())} if vmid in ids)),
+            replica=item.replica,
+            sync=item.replica and item.how is How.REQUEST,
+            ha=facts.managed,
+            how=item.how,
+            along=item.along,
+            memory=item.need.memory,
+            disks=dict(item.need.disks),
+            warnings=tuple(
+                sorted({finding.id for finding in item.judged.findings if finding not in item.judged.blocking})
+            ),
+            others=item.others,
+        )
+
+    return Timed(
+        tuple(move(item) for item in began),
+        end=round(max((end for _start, end in slots.values()), default=start), 3),
+        blind_bytes=sum(estimates[item.guest.vmid].bytes + _replicas(item.judged.facts) for item in began),
+        stuck=tuple(item for item in ordered if item.guest.vmid not in slots),
+    )

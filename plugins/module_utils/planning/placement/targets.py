@@ -1,0 +1,371 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Chooses targets for all guests of a node: replicas first, then by load. No check may block."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import dataclass, field, replace
+
+from ...model.cluster import Guest, Node
+from ...model.release import Version
+from ...model.state import ClusterState
+from .affinity import Affinity, is_running
+from .capacity import Ledger, ResourceNeed, need_of
+from .explain import ROOM, Why
+from .moves import Judged, Movers, check_storages
+from .plan import How, Stay
+from .policy import Pinned, Policy
+
+ENOUGH = 2
+"""Targets of the same worth that pass and are compared, before the one with the fewest warnings is taken."""
+EJECTIONS = 24
+"""Guests that are asked to make room for one that finds none, before it is given up."""
+
+
+@dataclass(frozen=True, slots=True)
+class Placed:
+    """A guest with a target. ``along``: vmid of the guest that takes it along. ``others``: next best targets.
+
+    :ivar after: vmids of guests that have to leave the target before.
+    """
+
+    judged: Judged
+    need: ResourceNeed
+    how: How
+    along: int | None = None
+    others: tuple[str, ...] = ()
+    after: tuple[int, ...] = ()
+
+    @property
+    def guest(self) -> Guest:
+        return self.judged.facts.guest
+
+    @property
+    def target(self) -> str:
+        return self.judged.facts.target.name
+
+    @property
+    def replica(self) -> bool:
+        return any(volume.replica for volume in self.judged.facts.volumes)
+
+
+@dataclass(frozen=True, slots=True)
+class Held:
+    """A guest that cannot leave."""
+
+    guest: Guest
+    why: Why
+
+
+@dataclass(slots=True)
+class Placing:
+    """Empties ``source``. ``ledger`` is used up as guests are placed.
+
+    :ivar levels: guests go to nodes of the same level or a higher one. :ivar worse: nodes that had better not be used.
+    """
+
+    state: ClusterState
+    source: str
+    affinity: Affinity
+    policy: Policy
+    levels: Mapping[str, Version]
+    worse: Collection[str]
+    placed: dict[int, Placed] = field(default_factory=dict)
+    held: dict[int, Held] = field(default_factory=dict)
+    arriving: dict[str, frozenset[int]] = field(default_factory=dict)
+    ledger: Ledger = field(init=False)
+    movers: Movers = field(init=False)
+    open_nodes: tuple[Node, ...] = field(init=False)
+    staying: frozenset[str] = field(init=False)
+    """Nodes that HA may use while the source is in maintenance mode."""
+    freed: dict[str, tuple[int, ...]] = field(default_factory=dict)
+    """Node → guests that leave it to make room; whoever is placed there afterwards waits for them."""
+
+    def __post_init__(self) -> None:
+        to = self.policy.to
+        if self.policy.pinned is Pinned.STOP:
+            # Guests that a misspelt storage keeps on the node would be shut down.
+            check_storages(self.state, self.policy.judge.storage_map.values())
+        self.ledger = Ledger.of(self.state, self.policy.judge.thresholds)
+        self.movers = Movers(self.state, self.policy.judge)
+        self.staying = frozenset(
+            node.name for node in self.state.nodes if node.online and not node.maintenance and node.name != self.source
+        )
+        self.open_nodes = tuple(
+            node for node in self.state.nodes if node.name in self.staying and (to is None or node.name in to)
+        )
+
+    def has_to_leave(self, guest: Guest) -> bool:
+        return is_running(guest) or (self.policy.stopped and guest.vmid not in self.policy.off)
+
+    def place(self) -> None:
+        """Place the guests that have to leave; what HA takes along comes by itself."""
+        units: dict[int, tuple[Guest, ...]] = {}
+        for guest in filter(self.has_to_leave, self.state.guests_on(self.source)):
+            unit = tuple(filter(None, map(self.state.guest, self.affinity.unit(guest.vmid))))
+            units.setdefault(unit[0].vmid, unit)
+        for unit in sorted(units.values(), key=self._urgency):
+            hindrance = self._settle(unit)
+            if hindrance is not None and hindrance.room:
+                hindrance = self._squeeze(unit, hindrance)
+            if hindrance is not None:
+                for guest in unit:
+                    if guest.node == self.source:
+                        self.held[guest.vmid] = Held(guest, hindrance)
+        self.held = dict(sorted(self.held.items()))
+
+    def stays(self, step: int) -> list[Stay]:
+        """Return the guests that may stay, because they do not run and nobody takes them along."""
+        return [
+            Stay.of(
+                guest,
+                step,
+                f"it is {'a template' if guest.template else guest.condition.value}, so it does not have to move",
+            )
+            for guest in self.state.guests_on(self.source)
+            if not self.has_to_leave(guest) and guest.vmid not in self.placed
+        ]
+
+    def _squeeze(self, unit: tuple[Guest, ...], hindrance: Why) -> Why | None:
+        """Make room: move other guests away, and if that is not enough, use the headroom."""
+        if self._make_room(unit) or self._evict(unit):
+            return None
+        self.ledger.relaxed = True
+        done = self._settle(unit) is None or self._make_room(unit) or self._evict(unit)
+        self.ledger.relaxed = False
+        return None if done else hindrance
+
+    def _urgency(self, unit: tuple[Guest, ...]) -> tuple[int, int, int, int]:
+        """Sort by the number of possible nodes, fewest first, then by memory, largest first."""
+        memory = sum(guest.maxmem for guest in unit if guest.running)
+        choices = len(self.open_nodes)
+        for guest in unit:
+            replicas = self.state.replicas_of(guest)
+            if replicas:
+                choices = min(choices, len(replicas))
+            choices = min(choices, len(self.affinity.lasting(guest.vmid, self.staying)))
+        bound = not any(guest.vmid in self.affinity.apart for guest in unit)
+        return (choices, bound, -memory, unit[0].vmid)
+
+    def _how(self, unit: tuple[Guest, ...]) -> How:
+        """Choose maintenance mode if HA would bring the guest back from every other node."""
+        everywhere = self.staying | {self.source}
+        returns = any(self.affinity.lasting(guest.vmid, everywhere) <= {self.source} for guest in unit)
+        return How.MAINTENANCE if returns else How.REQUEST
+
+    def candidates(self, unit: tuple[Guest, ...], how: How, why: Why) -> list[Node]:
+        """Nodes that rules and directions allow, best first."""
+        nodes = self.staying if how is How.MAINTENANCE else self.staying | {self.source}
+        allowed = nodes.intersection(*(self.affinity.lasting(guest.vmid, nodes) for guest in unit))
+        found = []
+        for node in self.open_nodes:
+            if node.name not in allowed:
+                why.rule(node.name)
+            elif any(self.levels[node.name] < self.levels[guest.node] for guest in unit):
+                why.older(node.name)
+            elif (other := self._clash(unit, node.name)) is not None:
+                why.partner(node.name, other)
+            else:
+                found.append(node)
+        return sorted(found, key=lambda node: self._worth(unit, node))
+
+    def _clash(self, unit: tuple[Guest, ...], node: str) -> int | None:
+        """Return a guest on the node, or moving there, that must not run beside one of the unit."""
+        for guest in unit:
+            for other in sorted(self.affinity.apart.get(guest.vmid, ())):
+                placed, there = self.placed.get(other), self.state.guest(other)
+                if (placed is not None and placed.target == node) or (there is not None and there.node == node):
+                    return other
+        return None
+
+    def _grade(self, unit: tuple[Guest, ...], node: str) -> tuple[int, int]:
+        """Count the guests that miss an existing replica, and rate how soon they will have to move on."""
+        missing = sum(
+            bool(replicas) and node not in replicas for guest in unit for replicas in (self.state.replicas_of(guest),)
+        )
+        return (missing, node in self.worse)
+
+    def _worth(self, unit: tuple[Guest, ...], node: Node) -> tuple[tuple[int, int], int, float, str]:
+        memory = sum(guest.maxmem for guest in unit if guest.running and guest.node != node.name)
+        priority = max(self.affinity.priority(guest.vmid, node.name) for guest in unit)
+        return (self._grade(unit, node.name), -priority, self.ledger.load(node.name, ResourceNeed(memory)), node.name)
+
+    def _settle(self, unit: tuple[Guest, ...], avoid: str | None = None) -> Why | None:
+        """Place a unit on the best node that takes it; otherwise why there is none."""
+        why = Why(unit, frozenset().union(*(self.state.replicas_of(guest) for guest in unit)))
+        how = self._how(unit)
+        nodes = self.candidates(unit, how, why)
+        if how is How.MAINTENANCE and not self._blindly(unit, nodes, why):
+            return why
+        best: list[tuple[int, list[Placed]]] = []
+        grade: tuple[int, int] | None = None
+        for node in nodes:
+            if node.name == avoid:
+                continue
+            if best and self._grade(unit, node.name) != grade:
+                break
+            tried = self._try(unit, node, how, why)
+            if tried is None:
+                continue
+            grade = self._grade(unit, node.name)
+            warnings = sum(item.judged.warnings for item in tried)
+            best.append((warnings, tried))
+            if not warnings or len(best) >= ENOUGH:
+                break
+        if not best:
+            self._look_behind(unit, nodes, how, why)
+            return why
+        chosen = min(best, key=lambda item: item[0])[1]
+        others = tuple(node.name for node in nodes if node.name not in (chosen[0].target, avoid))[:3]
+        self._take(chosen, others)
+        return None
+
+    def _look_behind(self, unit: tuple[Guest, ...], nodes: list[Node], how: How, why: Why) -> None:
+        """Add what would keep the guest even if there were room, because that is the cause to report."""
+        crowded = [node for node in nodes if why.crowded(node.name)]
+        seen: list[tuple[str, ...]] = []
+        for node in crowded:
+            judged = (self.movers.judge(self.movers.move(guest, node)) for guest in unit)
+            found = [finding for item in judged for finding in item.blocking if finding.id not in ROOM]
+            if found:
+                why.blocked(node.name, found)
+            seen.append(tuple(sorted(item.id for item in found)))
+            if len(seen) >= ENOUGH and len(set(seen)) == 1:
+                # What two nodes have in common lies with the guest.
+                if found:
+                    for other in crowded:
+                        why.blocked(other.name, found)
+                return
+
+    def _blindly(self, unit: tuple[Guest, ...], nodes: list[Node], why: Why) -> bool:
+        """Whether the HA manager may choose among the nodes: it knows nothing of replicas and releases (§7.9, §8)."""
+        free = self.staying.intersection(*(self.affinity.lasting(guest.vmid, self.staying) for guest in unit))
+        if any(self.levels[name] < self.levels[self.source] for name in free):
+            why.choice(nodes, "it might choose a node with an older release")
+            return False
+        for guest in unit:
+            replicas = self.state.replicas_of(guest)
+            if replicas and not free <= replicas:
+                why.choice(nodes, "it might choose a node without a replica")
+                return False
+        return True
+
+    def _try(self, unit: tuple[Guest, ...], node: Node, how: How, why: Why) -> list[Placed] | None:
+        found: list[Placed] = []
+        disks = Counter[str]()
+        arriving = self.arriving.get(node.name, frozenset())
+        leaving = frozenset(self.freed.get(node.name, ()))
+        leader = next((guest.vmid for guest in unit if guest.node == self.source), unit[0].vmid)
+        moving = [guest for guest in unit if guest.node != node.name]
+        for guest in moving:
+            if guest.node not in self.staying and guest.node != self.source:
+                why.elsewhere(node.name, guest)
+                return None
+        memory = sum(guest.maxmem for guest in moving if guest.running)
+        if not self.ledger.fits(node.name, ResourceNeed(memory)):
+            why.memory(node.name, memory, self.ledger)
+            return None
+        for guest in moving:
+            together = arriving.union(other.vmid for other in moving if other is not guest)
+            facts = self.movers.move(guest, node, arriving=together, leaving=leaving)
+            need = need_of(facts)
+            disks.update(need.disks)
+            if disks and not self.ledger.fits(node.name, ResourceNeed(0, disks)):
+                why.storage(node.name, disks, self.ledger)
+                return None
+            judged = self.movers.judge(facts)
+            # A rule that prefers the source does not count once the source is in maintenance mode.
+            off = "node-affinity" if how is How.MAINTENANCE else None
+            if blocking := [item for item in judged.blocking if not off or item.evidence.get("cause") != off]:
+                why.blocked(node.name, blocking)
+                return None
+            along = leader if guest.vmid != leader else None
+            kind = How.ALONG if along and how is How.REQUEST else how
+            found.append(Placed(judged, need, how=kind, along=along))
+        return found
+
+    def _take(self, found: list[Placed], others: tuple[str, ...]) -> None:
+        for item in found:
+            more = others if item.how is How.REQUEST else ()
+            self.placed[item.guest.vmid] = replace(item, others=more, after=self.freed.get(item.target, ()))
+            self.ledger.take(item.target, item.need)
+            self.arriving[item.target] = self.arriving.get(item.target, frozenset()) | {item.guest.vmid}
+
+    def _give(self, vmid: int) -> Placed:
+        item = self.placed.pop(vmid)
+        self.ledger.give(item.target, item.need)
+        self.arriving[item.target] = self.arriving[item.target] - {vmid}
+        return item
+
+    def _make_room(self, unit: tuple[Guest, ...]) -> bool:
+        """Let one guest that is placed already go elsewhere, so that this unit finds room."""
+        tried = 0
+        for node in self.candidates(unit, self._how(unit), Why(unit)):
+            there = [self.placed[vmid] for vmid in self.arriving.get(node.name, ()) if self._alone(self.placed[vmid])]
+            for item in sorted(there, key=lambda item: (-item.need.memory, item.guest.vmid)):
+                if tried >= EJECTIONS:
+                    return False
+                tried += 1
+                old = self._give(item.guest.vmid)
+                if self._try(unit, node, self._how(unit), Why(unit)) is not None:
+                    taken = self._settle((item.guest,), avoid=node.name) is None
+                    if taken and self._settle(unit) is None:
+                        return True
+                    if taken:
+                        self._give(item.guest.vmid)
+                self._take([old], old.others)
+        return False
+
+    def _evict(self, unit: tuple[Guest, ...]) -> bool:
+        """Let a guest that lives on a target go elsewhere, so that this unit finds room: one move more."""
+        how, tried = self._how(unit), 0
+        for node in self.candidates(unit, how, Why(unit)):
+            need = sum(guest.maxmem for guest in unit if guest.running and guest.node != node.name)
+            lack = self.ledger.memory.get(node.name, 0) + need - self.ledger.limit(node.name)
+            for guest in sorted(self._residents(node.name, lack), key=lambda item: (item.maxmem, item.vmid)):
+                if tried >= EJECTIONS:
+                    return False
+                tried += 1
+                gone = self._elsewhere(guest, node.name)
+                if gone is None:
+                    continue
+                freed = self.freed.get(node.name, ())
+                self._take(gone, ())
+                self.ledger.give(node.name, ResourceNeed(guest.maxmem))
+                self.freed[node.name] = (*freed, guest.vmid)
+                found = self._try(unit, node, how, Why(unit))
+                if found is not None:
+                    self._take(found, ())
+                    return True
+                self.freed[node.name] = freed
+                self.ledger.take(node.name, ResourceNeed(guest.maxmem))
+                self._give(guest.vmid)
+        return False
+
+    def _residents(self, node: str, lack: int) -> Iterable[Guest]:
+        """Guests of a node of which one alone makes enough room."""
+        if lack <= 0:
+            return ()
+        return (
+            guest
+            for guest in self.state.guests_on(node)
+            if guest.running
+            and guest.maxmem >= lack
+            and guest.vmid not in self.placed
+            and len(self.affinity.unit(guest.vmid)) == 1
+        )
+
+    def _elsewhere(self, guest: Guest, node: str) -> list[Placed] | None:
+        """Return the best other node for a guest that is not on the node to be emptied."""
+        for target in self.candidates((guest,), How.REQUEST, Why((guest,))):
+            if target.name != node:
+                found = self._try((guest,), target, How.REQUEST, Why((guest,)))
+                if found is not None:
+                    return found
+        return None
+
+    def _alone(self, item: Placed) -> bool:
+        unit = self.affinity.unit(item.guest.vmid)
+        return item.along is None and item.guest.node == self.source and len(unit) == 1

@@ -1,0 +1,75 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What can be asked of a judgement: one move, the drain of a node, or the whole cluster."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from ...checks.finding import Finding, Severity
+from ...model.errors import Invalid
+from ...model.thresholds import Thresholds
+from ...model.zfs_facts import ZfsFacts
+
+
+@dataclass(frozen=True, slots=True)
+class Options:
+    """What all judgements take.
+
+    :ivar accept: ids of findings that do not count as blocking. :ivar storage_map: source to target storage, the key
+        ``""`` for all others. :ivar isolated: the migration network is one that nobody else can listen to.
+    """
+
+    accept: frozenset[str] = frozenset()
+    thresholds: Thresholds = field(default_factory=Thresholds)
+    zfs: Mapping[str, ZfsFacts] = field(default_factory=dict)
+    with_local_disks: bool = True
+    storage_map: Mapping[str, str] = field(default_factory=dict)
+    isolated: bool = False
+
+    def blocking(self, findings: Iterable[Finding]) -> tuple[Finding, ...]:
+        """Return the findings that block and were not accepted."""
+        return tuple(item for item in findings if item.severity is Severity.BLOCK and item.id not in self.accept)
+
+
+def thresholds(given: Mapping[str, Any] | None) -> Thresholds:
+    """Return the given thresholds, and defaults for the others.
+
+    :raises Invalid: one is negative, or a share of more than everything.
+    """
+    limits = {name: float(value) for name, value in (given or {}).items() if value is not None}
+    for name, value in limits.items():
+        if not 0 <= value <= (100 if name.endswith("headroom") else math.inf):
+            unit = "a percentage from 0 to 100" if name.endswith("headroom") else "0 or more"
+            raise Invalid(f"thresholds: {name} is {value:g}, but must be {unit}.")
+    return Thresholds(**limits)
+
+
+def storage_map(value: Any, option: str = "target_storage") -> dict[str, str]:
+    """``target_storage``: a storage, a mapping source → target, or Proxmox VE's own ``a:b,c``; the default is ``""``.
+
+    Its ``1`` says that every disk keeps its storage, as without the option.
+
+    :param option: its name in messages. :raises Invalid: two defaults, a source twice, an empty name, or something
+    else.
+    """
+    if not value or str(value).strip() == "1":
+        return {}
+    if isinstance(value, Mapping):
+        pairs = [(str(source).strip(), str(target).strip()) for source, target in value.items()]
+    elif isinstance(value, str):
+        parts = [part.strip().rpartition(":") for part in value.split(",")]
+        pairs = [(source.strip(), target.strip()) for source, _colon, target in parts]
+    else:
+        raise Invalid(f"{option} is neither a storage nor a mapping of source to target storages.")
+    result: dict[str, str] = {}
+    for source, target in pairs:
+        if not target:
+            raise Invalid(f"{option}: no target storage is given for {source or 'the default'}.")
+        if source in result:
+            raise Invalid(f"{option}: {source or 'the default'} is mapped twice.")
+        result[source] = target
+    return result

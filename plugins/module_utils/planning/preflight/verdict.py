@@ -1,0 +1,159 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Is it safe? A move, the drain of a node, or the whole cluster, judged before anything is touched."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass, field, replace
+
+from ...checks.finding import Finding, Severity
+from ...checks.pinned import pinned
+from ...model.cluster import Guest
+from ...model.quantity import count
+from ...model.state import ClusterState
+from ..drain import judge_drain
+from ..failover.node_failure import NodeFailure, NodeFailures
+from ..placement.estimate import Estimate, Rates, estimate_move, total
+from ..placement.moves import Movers, find_guest, find_mode, find_node, judge_around
+from ..placement.plan import Plan
+from ..placement.policy import Policy
+from .request import Options
+
+
+@dataclass(frozen=True, slots=True)
+class TargetProposal:
+    """Where a guest would go. ``target`` None: nowhere as it is now."""
+
+    guest: Guest
+    target: str | None
+    estimate: Estimate = field(default_factory=Estimate)
+
+
+@dataclass(frozen=True, slots=True)
+class PreflightVerdict:
+    """``title`` says what was judged. ``ok``: nothing blocks that was not accepted. ``plan``: of a drain.
+
+    :ivar node_failures: of a cluster: what would happen to the guests of each online node.
+    """
+
+    title: str
+    findings: tuple[Finding, ...]
+    proposals: tuple[TargetProposal, ...] = ()
+    estimate: Estimate = field(default_factory=Estimate)
+    accept: frozenset[str] = frozenset()
+    plan: Plan | None = None
+    node_failures: tuple[NodeFailure, ...] = ()
+
+    @property
+    def ok(self) -> bool:
+        return not any(self.blocks(item) for item in self.findings)
+
+    def blocks(self, finding: Finding) -> bool:
+        return self.counts(finding, frozenset({Severity.BLOCK}))
+
+    def counts(self, finding: Finding, severities: frozenset[Severity]) -> bool:
+        """Whether a finding is that bad, and was not accepted."""
+        return finding.severity in severities and finding.id not in self.accept
+
+    def with_more(self, findings: Iterable[Finding]) -> PreflightVerdict:
+        """Return the same verdict with further findings."""
+        return replace(self, findings=_ordered([*self.findings, *findings]))
+
+    @property
+    def accepted(self) -> tuple[Finding, ...]:
+        return tuple(item for item in self.findings if item.id in self.accept)
+
+    def count(self, severity: Severity) -> int:
+        """Count the findings that were not accepted."""
+        return sum(item.severity is severity and item.id not in self.accept for item in self.findings)
+
+
+_USUAL = Options()
+
+
+def check_move(
+    state: ClusterState, wanted: int | str, to: str, mode: str = "auto", options: Options = _USUAL
+) -> PreflightVerdict:
+    """Judge the move of a guest, given by number or name. :raises Invalid: the guest or node is not there."""
+    guest, target = find_guest(state, wanted), find_node(state, to)
+    title = f"Moving {guest.label} from {guest.node} to {target.name}"
+    if guest.node == target.name:
+        return PreflightVerdict(f"{guest.label} is already on {target.name}", (), accept=options.accept)
+    movers = Movers(state, options)
+    judged = movers.judge(movers.move(guest, target, find_mode(guest, mode, guest.running)))
+    around = judge_around(state, options, {guest.node, target.name}, [guest])
+    estimate = estimate_move(judged.facts, Rates.of(state, options.thresholds))
+    return PreflightVerdict(
+        title,
+        findings=_ordered([*judged.findings, *around]),
+        proposals=(TargetProposal(guest, target.name if not judged.blocking else None, estimate),),
+        estimate=estimate,
+        accept=options.accept,
+    )
+
+
+def check_drain(
+    state: ClusterState, node: str, to: tuple[str, ...] | None = None, options: Options = _USUAL
+) -> PreflightVerdict:
+    """Judge the plan by which the module ``drain`` would empty a node. :raises Invalid: there is no such node.
+
+    :param to: the only nodes that may take guests; None for all.
+    """
+    judged = judge_drain(state, node, Policy(options, to=to))
+    plan, rates = judged.plan, Rates.of(state, options.thresholds)
+    targets = {move.guest: move for move in plan.moves}
+    proposals = []
+    for guest in filter(None, map(state.guest, sorted({*targets, *(stay.guest for stay in plan.stays)}))):
+        move = targets.get(guest.vmid)
+        if move is None:
+            proposals.append(TargetProposal(guest, None))
+        else:
+            estimate = replace(estimate_move(judged.facts[guest.vmid], rates), seconds=move.seconds)
+            proposals.append(TargetProposal(guest, move.target, estimate))
+    return PreflightVerdict(
+        title=f"Draining {node}: {count(len(state.guests_on(node)), 'guest')}",
+        findings=_ordered(judged.findings),
+        proposals=tuple(proposals),
+        estimate=total((item.estimate for item in proposals if item.target is not None), plan.seconds),
+        accept=options.accept,
+        plan=plan,
+    )
+
+
+def check_cluster(state: ClusterState, options: Options = _USUAL) -> PreflightVerdict:
+    """Judge the whole cluster, whether each guest could leave its node, and whether each node may fail."""
+    movers = Movers(state, options)
+    findings = judge_around(state, options, None, None)
+    nodes = sorted((node for node in state.nodes if node.online), key=lambda node: node.mem - node.maxmem)
+    for guest in state.guests:
+        # Where its data is and where there is memory, the first look mostly is enough.
+        replicas = {job.target for job in state.jobs_of(guest.vmid)}
+        others = sorted((node for node in nodes if node.name != guest.node), key=lambda node: node.name not in replicas)
+        if blocking := movers.obstacles(guest, others):
+            findings.append(pinned(guest, blocking))
+    judge = NodeFailures(movers)
+    failures = tuple(judge.of(node.name) for node in state.nodes if node.online and len(state.nodes) > 1)
+    findings += [item for failure in failures for item in failure.findings()]
+    name = f" {state.name}" if state.name else ""
+    return PreflightVerdict(
+        f"Cluster{name}: {count(len(state.nodes), 'node')}, {count(len(state.guests), 'guest')}",
+        _ordered(findings),
+        accept=options.accept,
+        node_failures=failures,
+    )
+
+
+def _ordered(findings: Iterable[Finding]) -> tuple[Finding, ...]:
+    """Sort by severity, then by guest. Identical sentences about a guest appear once."""
+    seen: dict[tuple[str, int | None, str], Finding] = {}
+    for item in findings:
+        seen.setdefault((item.id, item.guest, item.message), item)
+    return tuple(
+        sorted(
+            seen.values(),
+            key=lambda item: (
+                item.severity.rank, item.guest is None, item.guest or 0, item.node or "", item.storage or "", item.id
+            ),
+        )
+    )  # fmt: skip

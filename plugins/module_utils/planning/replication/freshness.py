@@ -1,0 +1,170 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""How fresh copies are: age, lag, what would be lost now, what could be lost at worst.
+
+The time of a copy is when its run began. A node runs its jobs one after the other, starts nothing new while a round is
+running, tries a failed job again after 5, 10, 15 and then every 30 minutes, and not at all while its target is off.
+"""
+
+from __future__ import annotations
+
+import enum
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+
+from ...model.replication import ReplicationJob
+
+MINUTE = 60
+REMEMBERED = 20
+"""Runs whose duration is kept from one look to the next."""
+MISSED_RUNS = 2
+"""Runs that may be missed, beyond the worst case, until it is critical."""
+
+
+class JobState(enum.Enum):
+    """How a job is; the worst comes last. ``pending``: it is new, and its first run is due or in progress."""
+
+    OK = "ok"
+    PENDING = "pending"
+    WARN = "warn"
+    UNKNOWN = "unknown"
+    NEVER = "never"
+    FAILING = "failing"
+    CRIT = "crit"
+
+
+def worst(states: Iterable[JobState]) -> JobState:
+    return max(states, key=list(JobState).index, default=JobState.OK)
+
+
+@dataclass(frozen=True, slots=True)
+class Run:
+    """``at``: Unix time of its snapshot."""
+
+    at: int
+    duration_s: float
+
+
+@dataclass(frozen=True, slots=True)
+class AgeLimits:
+    """Seconds of age; None: by the schedule of each job."""
+
+    warn: int | None = None
+    crit: int | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Freshness:
+    """A job and how fresh its copy is, in seconds; None where that is not known.
+
+    :ivar interval: the longest pause that the schedule makes. :ivar lag: by how much the copy is older than that.
+    :ivar queue: how long the job may wait for others of its node. :ivar backoff: until a failed one is tried again.
+    :ivar worst: the age that the copy has at worst before the next one is there.
+    """
+
+    job: ReplicationJob
+    state: JobState
+    age: int | None
+    interval: int | None
+    lag: int | None
+    queue: float
+    backoff: int
+    worst: float | None
+    runs: tuple[Run, ...]
+    trend: str | None
+
+
+def backoff(fails: int) -> int:
+    """Return the seconds from a failed try to the next."""
+    if fails <= 0:
+        return 0
+    return 5 * MINUTE * fails if fails <= 3 else 30 * MINUTE
+
+
+def freshness(
+    jobs: Iterable[ReplicationJob],
+    now: int | None,
+    intervals: Mapping[str, int | None],
+    limits: AgeLimits,
+    remembered: Mapping[tuple[int, str], Sequence[Run]],
+) -> list[Freshness]:
+    """Judge jobs.
+
+    :param intervals: longest pause by schedule. :param remembered: runs of earlier looks by guest and target.
+    """
+    known = [job for job in jobs if job.removing is None]
+    busy: dict[str, float] = defaultdict(float)
+    for job in known:
+        busy[job.source] += 0 if job.disabled else job.duration
+    found = []
+    for job in known:
+        interval = intervals.get(job.schedule)
+        age = max(0, now - job.last_sync) if now is not None and job.last_sync and job.seen else None
+        queue = busy[job.source] - (0 if job.disabled else job.duration)
+        wait = backoff(job.fail_count)
+        endless = interval is None or job.disabled or job.waits_for_target
+        runs = _runs(job, remembered.get((job.guest, job.target), ()))
+        found.append(
+            Freshness(
+                job=job,
+                state=_state(job, age, interval, queue, limits),
+                age=age,
+                interval=interval,
+                lag=None if age is None or interval is None else max(0, age - interval),
+                queue=max(0.0, round(queue, 1)),
+                backoff=wait,
+                worst=None if endless else round(max((interval or 0) + job.duration + queue + wait, age or 0), 1),
+                runs=runs,
+                trend=trend(runs),
+            )
+        )
+    return found
+
+
+def _state(job: ReplicationJob, age: int | None, interval: int | None, queue: float, limits: AgeLimits) -> JobState:
+    if not job.seen:
+        return JobState.UNKNOWN
+    if not job.last_sync:
+        if job.fail_count:
+            return JobState.FAILING
+        return JobState.NEVER if job.disabled or (job.last_try and not job.running) else JobState.PENDING
+    if age is None:
+        return JobState.FAILING if job.fail_count else JobState.UNKNOWN
+    usual = None if interval is None else interval + job.duration + queue + MINUTE
+    warn = limits.warn if limits.warn is not None else usual
+    crit = limits.crit
+    if crit is None and usual is not None and interval is not None:
+        crit = round(max(usual, limits.warn or 0) + MISSED_RUNS * interval)
+    return by_age(age, warn, crit, failing=job.fail_count > 0)
+
+
+def by_age(age: int, warn: float | None, crit: float | None, *, failing: bool) -> JobState:
+    """Return the state of a copy from its age and the limits for it, in seconds."""
+    if crit is not None and age > crit:
+        return JobState.CRIT
+    if failing:
+        return JobState.FAILING
+    return JobState.WARN if warn is not None and age > warn else JobState.OK
+
+
+def _runs(job: ReplicationJob, before: Sequence[Run]) -> tuple[Run, ...]:
+    """Return the last known runs. The duration of a job is that of its last try, which may have failed."""
+    runs = {run.at: run for run in before}
+    if job.last_sync and not job.running and not job.fail_count and job.duration:
+        runs[job.last_sync] = Run(job.last_sync, job.duration)
+    return tuple(runs[at] for at in sorted(runs))[-REMEMBERED:]
+
+
+def trend(runs: Sequence[Run]) -> str | None:
+    """Compare the last third of the runs with the first. None with fewer than six runs."""
+    third = len(runs) // 3
+    if third < 2:
+        return None
+    first = sum(run.duration_s for run in runs[:third]) / third
+    last = sum(run.duration_s for run in runs[-third:]) / third
+    if last > 1.25 * first and last - first > 1:
+        return "growing"
+    if first > 1.25 * last and first - last > 1:
+        return "shrinking"
+    return "steady"

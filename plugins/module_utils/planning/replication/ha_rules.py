@@ -1,0 +1,98 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""HA rules that keep guests on the nodes with their replicas, because the HA manager knows nothing of replicas.
+
+A recovered guest cannot start on a node without a copy. A strict node affinity rule prevents that.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
+
+from ...model.ha_config import HaResource, HaRule
+
+PREFIX = "replicas-"
+LONGEST = 60
+
+
+@dataclass(frozen=True, slots=True)
+class RuleProposal:
+    """A rule as it should be. :ivar added: resources that are not in it yet. :ivar exists: it has to be changed."""
+
+    rule: str
+    nodes: list[str]
+    resources: list[str]
+    added: list[str]
+    exists: bool
+
+
+@dataclass(frozen=True, slots=True)
+class Contradiction:
+    """A rule of somebody else that lets a resource start without a copy."""
+
+    rule: str
+    resource: str
+    why: str
+    remedy: str
+
+
+@dataclass(slots=True)
+class HaJudgement:
+    """:ivar fine: resources that only run on nodes with copies. :ivar rest: what remains in rules that lose some."""
+
+    proposals: list[RuleProposal] = field(default_factory=list)
+    contradictions: list[Contradiction] = field(default_factory=list)
+    fine: list[str] = field(default_factory=list)
+    rest: dict[str, list[str]] = field(default_factory=dict)
+
+
+def judge(
+    holders: Mapping[str, tuple[str, ...]], resources: Iterable[HaResource], rules: Iterable[HaRule]
+) -> HaJudgement:
+    """Compare HA rules with replicas. :param holders: nodes with the data, by resource ID."""
+    rules = list(rules)
+    disabled = {rule.id for rule in rules if rule.disabled}
+    by_id = {rule.id: rule for rule in rules if rule.type == "node-affinity" and not rule.disabled}
+    of_sid = {sid: rule for rule in by_id.values() for sid in rule.sids}
+    found = HaJudgement()
+    lacking: dict[tuple[str, ...], list[str]] = {}
+    for sid in sorted({item.sid for item in resources if item.state != "ignored"} & holders.keys()):
+        nodes, rule = holders[sid], of_sid.get(sid)
+        if rule is None:
+            lacking.setdefault(nodes, []).append(sid)
+        elif rule.active and rule.positive and rule.strict and rule.nodes.keys() <= set(nodes):
+            found.fine.append(sid)
+        elif rule.id.startswith(PREFIX):
+            lacking.setdefault(nodes, []).append(sid)
+            found.rest[rule.id] = [item for item in found.rest.get(rule.id, rule.sids) if item != sid]
+        else:
+            found.contradictions.append(_contradiction(sid, rule, nodes))
+    for nodes, sids in sorted(lacking.items()):
+        name = rule_name(nodes)
+        if name in disabled:
+            # It is created again.
+            found.rest[name] = []
+        present = by_id.get(name)
+        kept = found.rest.get(name, present.sids) if present is not None else ()
+        exists = present is not None and bool(kept)
+        found.proposals.append(
+            RuleProposal(name, nodes=list(nodes), resources=sorted({*kept, *sids}), added=sids, exists=exists)
+        )
+    return found
+
+
+def rule_name(nodes: Iterable[str]) -> str:
+    """Return the name of the rule that guests on these nodes share."""
+    name = PREFIX + "-".join(sorted(nodes))
+    return name if len(name) <= LONGEST else PREFIX + hashlib.sha256(name.encode()).hexdigest()[:16]
+
+
+def _contradiction(sid: str, rule: HaRule, nodes: tuple[str, ...]) -> Contradiction:
+    why = f"HA rule {rule.id} does not keep {sid} from nodes without a copy"
+    if rule.strict and rule.positive:
+        why = f"HA rule {rule.id} lets {sid} start on {', '.join(sorted(set(rule.nodes) - set(nodes)))}, which"
+        why += " holds no copy"
+    remedy = f"make the nodes of {rule.id} {', '.join(nodes)} and strict, or replicate to all of its nodes"
+    return Contradiction(rule.id, resource=sid, why=why, remedy=remedy)

@@ -1,0 +1,249 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The replication jobs of a guest as they are and as they should be.
+
+A job is identified by its guest and target: Proxmox VE allows one for each, the number is arbitrary, and a migration
+to a replica reverses the job. So the numbers only matter when a job is created.
+"""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import dataclass, replace
+from typing import cast
+
+from ...model.cluster import Guest, Node
+from ...model.replication import ReplicationJob
+from ...model.schedule import same
+
+MIGRATING = "migrate"
+
+
+@dataclass(frozen=True, slots=True)
+class Settings:
+    """Settings of jobs; None leaves them as they are. ``rate`` in MB/s, 0 for no limit."""
+
+    schedule: str | None = None
+    rate: float | None = None
+    comment: str | None = None
+    enabled: bool | None = True
+
+    def applied(self, job: ReplicationJob) -> ReplicationJob:
+        """Return the job as it should be. A schedule that means the same keeps its spelling."""
+        return replace(
+            job,
+            schedule=job.schedule if self.schedule is None or same(job.schedule, self.schedule) else self.schedule,
+            rate=job.rate if self.rate is None else self.rate or None,
+            comment=job.comment if self.comment is None else self.comment or None,
+            disabled=job.disabled if self.enabled is None else not self.enabled,
+            removing=None,
+        )
+
+
+@dataclass(frozen=True, slots=True)
+class JobChange:
+    """A job before (None: it is created) and after (None: it is removed)."""
+
+    before: ReplicationJob | None
+    after: ReplicationJob | None
+
+    @property
+    def job(self) -> ReplicationJob:
+        return cast(ReplicationJob, self.after or self.before)
+
+
+@dataclass(frozen=True, slots=True)
+class GuestPlan:
+    """The jobs of a guest by ID, as they are and as they should be.
+
+    :ivar replicas: nodes that should have its data, including its own; empty if nothing is declared.
+    :ivar nodes: all nodes of the cluster.
+    """
+
+    guest: Guest
+    replicas: tuple[str, ...]
+    before: Mapping[str, ReplicationJob]
+    after: Mapping[str, ReplicationJob]
+    nodes: Mapping[str, Node]
+
+    @property
+    def targets(self) -> tuple[str, ...]:
+        """Declared nodes other than the guest's own."""
+        return tuple(name for name in self.replicas if name != self.guest.node)
+
+    @property
+    def kept(self) -> list[ReplicationJob]:
+        """Existing jobs to declared nodes."""
+        return [job for job in self.before.values() if job.target in self.targets]
+
+    @property
+    def superfluous(self) -> list[ReplicationJob]:
+        """Jobs that go away, including those that are already being removed."""
+        return [job for id, job in self.before.items() if id not in self.after]
+
+    @property
+    def created(self) -> list[ReplicationJob]:
+        return [job for id, job in self.after.items() if id not in self.before]
+
+    @property
+    def removed(self) -> list[ReplicationJob]:
+        return [job for job in self.superfluous if job.removing is None]
+
+    @property
+    def changes(self) -> list[JobChange]:
+        """Return everything to write. New jobs come first, so that copies exist before others are removed."""
+        changed = [JobChange(job, self.after[id]) for id, job in self.before.items() if self.after.get(id, job) != job]
+        return [
+            *(JobChange(None, job) for job in self.created),
+            *changed,
+            *(JobChange(job, None) for job in self.removed),
+        ]
+
+    @property
+    def due(self) -> list[JobChange]:
+        """Return the changes that need not wait for a copy."""
+        return [change for change in self.changes if change.after is not None or not self.wait_before_removal]
+
+    @property
+    def wait_before_removal(self) -> bool:
+        """Whether superfluous copies must stay until a declared one is complete.
+
+        Not if a declared copy is usable, if there is no copy to lose, or if none is declared. A job whose state is
+        unknown may have a copy.
+        """
+        copies = any(job.last_sync or not job.seen for job in self.removed)
+        return bool(self.targets) and copies and not any(self.usable(job) for job in self.kept)
+
+    @property
+    def migrating(self) -> bool:
+        """Whether its jobs may be reversed soon, so that nothing should be changed before."""
+        return self.guest.lock == MIGRATING
+
+    def online(self, node: str) -> bool:
+        return node in self.nodes and self.nodes[node].online
+
+    def usable(self, job: ReplicationJob) -> bool:
+        """Whether the copy of a job is complete, up to date, and on a node that is online."""
+        return bool(job.last_sync) and not job.fail_count and self.online(job.target)
+
+    def missing_for_removal(self, job: ReplicationJob, cleanup: str) -> str | None:
+        """Return the offline node without which a job cannot be removed."""
+        needed = [self.guest.node, *([job.target] if cleanup == "full" else [])]
+        return next((name for name in needed if not self.online(name)), None)
+
+    def cleanup(self, job: ReplicationJob, wanted: str = "full") -> str:
+        """Return how a job can be removed: ``force`` without its guest, ``keep`` if its target left the cluster."""
+        if not self.guest.node:
+            return "force"
+        return "keep" if wanted == "full" and job.target not in self.nodes else wanted
+
+
+def plan(
+    guest: Guest,
+    replicas: Iterable[str],
+    jobs: Iterable[ReplicationJob],
+    settings: Settings,
+    nodes: Mapping[str, Node],
+    *,
+    remove: Collection[str] | None = None,
+    refused: frozenset[str] = frozenset(),
+) -> GuestPlan:
+    """Plan the jobs that copy a guest to all of its replicas.
+
+    :param remove: nodes to which other jobs are removed; None: all. :param refused: nodes that get no new jobs.
+    """
+    before = {job.id: job for job in effective(jobs, guest.node)}
+    found = GuestPlan(guest, replicas=tuple(dict.fromkeys(replicas)), before=before, after={}, nodes=nodes)
+    after = {
+        job.id: settings.applied(job) if job.target in found.targets else job
+        for job in before.values()
+        if job.target in found.targets or (remove is not None and job.target not in remove)
+    }
+    present = {job.target for job in before.values()}
+    taken = {job.number for job in before.values()}
+    # Whether a guest can be frozen does not depend on the target.
+    skip_freeze = any(job.skip_freeze for job in before.values())
+    free = (number for number in itertools.count() if number not in taken)
+    for target in found.targets:
+        if target not in present | refused:
+            job = ReplicationJob(
+                f"{guest.vmid}-{next(free)}", guest=guest.vmid, source=guest.node, target=target, seen=False
+            )
+            after[job.id] = replace(settings.applied(job), skip_freeze=skip_freeze)
+    return replace(found, after=after)
+
+
+def effective(jobs: Iterable[ReplicationJob], node: str) -> list[ReplicationJob]:
+    """Return the jobs as they are once the guest's node has looked at them.
+
+    When the HA manager recovers a guest on its replica, the job leads to the guest's own node until the first status
+    call there reverses it.
+    """
+    return [
+        job.moved(node) if job.target == node and job.source not in ("", node) else job
+        for job in sorted(jobs, key=lambda job: (job.number, job.id))
+    ]
+
+
+def listed(changes: Iterable[JobChange]) -> dict[str, list[str]]:
+    """Return the IDs of created, updated and removed jobs."""
+    found: dict[str, list[str]] = {"created": [], "updated": [], "removed": []}
+    for change in sorted(changes, key=lambda change: (change.job.guest, change.job.number)):
+        kind = "created" if change.before is None else "removed" if change.after is None else "updated"
+        found[kind].append(change.job.id)
+    return found
+
+
+def diff(plans: Iterable[GuestPlan], *, wait: bool = False) -> dict[str, dict[str, str]]:
+    """Return the jobs that change, one line each. :param wait: also for copies that replace others."""
+    changes = [
+        (f"{item.guest.label} to {change.job.target}", change)
+        for item in plans
+        for change in (item.changes if wait else item.due)
+    ]
+    return {
+        "before": {name: _described(change.before) for name, change in changes if change.before is not None},
+        "after": {name: _described(change.after) for name, change in changes if change.after is not None},
+    }
+
+
+def warnings(plans: Iterable[GuestPlan]) -> list[str]:
+    """Return what users should know: what is special about guests, and what has to wait."""
+    found: list[str] = []
+    late: dict[str, list[str]] = {}
+    for item in plans:
+        guest = item.guest
+        if item.replicas and guest.node not in item.replicas:
+            found.append(
+                f"{guest.label} runs on {guest.node}, which is not one of its replicas ({', '.join(item.replicas)}):"
+                " all of them get a copy. Move it back, or declare the node."
+            )
+        if item.migrating and item.changes:
+            found.append(f"{guest.label} is migrating: its jobs can only be changed when it has arrived.")
+        for job in item.removed if not guest.node else ():
+            found.append(
+                f"{guest.label} no longer exists, so its job {job.id} was removed immediately. If a copy is left on"
+                f" {job.target}, remove it there manually."
+            )
+        for job in item.created:
+            if not item.online(job.target):
+                late.setdefault(f"{job.target} is {item.nodes[job.target].status}", []).append(guest.label)
+    for why, labels in late.items():
+        whose = labels[0] if len(labels) == 1 else f"{len(labels)} guests"
+        found.append(
+            f"{why}: its storages could not be checked, and the first copy of {whose} is made when it is back."
+        )
+    return found
+
+
+def marked(job: ReplicationJob, node: str) -> str:
+    """Return the warning that a removal has to wait for an offline node."""
+    return f"Replication job {job.id} is marked for removal. Proxmox VE removes it when {node} is back."
+
+
+def _described(job: ReplicationJob) -> str:
+    parts = [job.schedule, f"{job.rate:g} MB/s" if job.rate else "no limit"]
+    parts += ["disabled"] if job.disabled else []
+    parts += ["being removed"] if job.removing else []
+    return ", ".join([*parts, *([job.comment] if job.comment else [])])

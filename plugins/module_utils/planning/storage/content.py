@@ -1,0 +1,190 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Classify everything on a storage: a disk in use, a replica, an orphan, an image.
+
+A replica on another node looks exactly like an orphan. So each volume is compared with the configurations, snapshots
+and replication jobs of all guests.
+"""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
+
+from ...model.cluster import Guest
+from ...model.disk import Disk
+from ...model.disk_move import StoragePlace, StoredVolume
+from ...model.guest_config import GuestConfig
+from ...model.state import ClusterState
+from ...model.storage import DISKS, same_backing
+
+
+class What(enum.Enum):
+    """What a volume is."""
+
+    DISK = "disk"
+    OTHER_ID = "other-id"
+    """A disk in use that its guest has under another ID of the same storage."""
+    SNAPSHOT = "snapshot"
+    """Only snapshots of its guest use it."""
+    REPLICA = "replica"
+    ORPHAN = "orphan"
+    """Its guest does not use it."""
+    STRANGER = "stranger"
+    """Its guest does not exist."""
+    UNKNOWN = "unknown"
+    """A guest whose configuration could not be read may use it."""
+    FILE = "file"
+    """An image, template, backup or the like."""
+    MISSING = "missing"
+    """A configuration refers to it, but it does not exist."""
+
+
+@dataclass(frozen=True, slots=True)
+class Inventory:
+    """What was read of one storage.
+
+    :ivar places: storages as each node sees them, by node and ID. :ivar volumes: by node; of shared storage only from
+        the first node that answered. :ivar snapshots: configurations of guests' snapshots by vmid and name.
+    :ivar unseen: nodes that could not be checked, with the reason.
+    """
+
+    storage: str
+    shared: bool
+    places: Mapping[str, Mapping[str, StoragePlace]]
+    volumes: Mapping[str, tuple[StoredVolume, ...]]
+    snapshots: Mapping[int, Mapping[str, GuestConfig]] = field(default_factory=dict)
+    unseen: Mapping[str, str] = field(default_factory=dict)
+
+    def place_on(self, node: str) -> StoragePlace | None:
+        """Return the storage as the node sees it."""
+        return self.places.get(node, {}).get(self.storage)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Found:
+    """One volume. :ivar node: where it is, for shared storage where it was seen.
+
+    :ivar guest: the one that uses it, or else the one that it belongs to by name.
+    :ivar holders: snapshots and jobs that need it, other guests that use it, or nodes whose guests may use it.
+    """
+
+    what: What
+    volid: str
+    node: str
+    volume: StoredVolume | None = None
+    guest: Guest | None = None
+    holders: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FoundDisk(Found):
+    """A volume that is in the configuration of a guest. :ivar disk: as it is there."""
+
+    guest: Guest
+    disk: Disk
+
+    @property
+    def label(self) -> str:
+        """``scsi0 of 104 billing-db``."""
+        return f"{self.disk.key} of {self.guest.label}"
+
+
+def classify(state: ClusterState, inventory: Inventory) -> list[Found]:
+    """Return the volumes of the storage by node and name, then those that configurations refer to but do not exist."""
+    ids = same_backing(state.storages, inventory.storage)
+    users = _users(state, inventory, ids)
+    held = _held(inventory, ids)
+    unread = sorted({guest.node for guest in state.guests if state.config(guest.vmid) is None})
+    found = [
+        _one(state, inventory, node, volume, users, held, unread)
+        for node in sorted(inventory.volumes)
+        for volume in sorted(inventory.volumes[node], key=lambda item: item.volid)
+    ]
+    return [*found, *_missing(inventory, users)]
+
+
+_Users = dict[tuple[str, str], list[tuple[Guest, Disk]]]
+
+
+def _name(volid: str) -> str:
+    """Return the volume's name on its storage, which is the same for each ID of the storage."""
+    return volid.partition(":")[2]
+
+
+def _users(state: ClusterState, inventory: Inventory, ids: frozenset[str]) -> _Users:
+    """Return the disks of all guests on the storage, by node (empty for shared storage) and name."""
+    users: _Users = {}
+    for config in state.guest_configs:
+        guest = state.guest(config.vmid)
+        for disk in config.disks:
+            if guest is not None and disk.storage in ids and not disk.empty:
+                key = ("" if inventory.shared else guest.node, _name(disk.volid))
+                users.setdefault(key, []).append((guest, disk))
+    return users
+
+
+def _held(inventory: Inventory, ids: frozenset[str]) -> dict[tuple[int, str], list[str]]:
+    """Return the names of the snapshots that need a volume, by vmid and name."""
+    held: dict[tuple[int, str], list[str]] = {}
+    for vmid, snapshots in inventory.snapshots.items():
+        for name in sorted(snapshots):
+            for disk in (disk for disk in snapshots[name].disks if disk.storage in ids):
+                held.setdefault((vmid, _name(disk.volid)), []).append(name)
+    return held
+
+
+def _one(
+    state: ClusterState,
+    inventory: Inventory,
+    node: str,
+    volume: StoredVolume,
+    users: _Users,
+    held: Mapping[tuple[int, str], list[str]],
+    unread: Iterable[str],
+) -> Found:
+    def found(what: What, guest: Guest | None = None, holders: Iterable[str] = ()) -> Found:
+        return Found(what=what, volid=volume.volid, node=node, volume=volume, guest=guest, holders=tuple(holders))
+
+    using = users.get(("" if inventory.shared else node, _name(volume.volid)), [])
+    if volume.content not in DISKS:
+        return found(What.FILE, holders=(guest.label for guest, _disk in using))
+    owner = state.guest(volume.vmid) if volume.vmid is not None else None
+    if using:
+        # The guest that it belongs to by name comes first.
+        using.sort(key=lambda item: (item[1].volid != volume.volid, item[0].vmid != volume.vmid, item[0].vmid))
+        guest, disk = using[0]
+        return FoundDisk(
+            what=What.DISK if disk.volid == volume.volid else What.OTHER_ID,
+            volid=volume.volid,
+            node=node,
+            volume=volume,
+            guest=guest,
+            disk=disk,
+            holders=tuple(dict.fromkeys(item.label for item, _disk in using[1:] if item != guest)),
+        )
+    if owner is not None:
+        names = held.get((owner.vmid, _name(volume.volid)))
+        if names and (inventory.shared or owner.node == node):
+            return found(What.SNAPSHOT, owner, names)
+        jobs = [job.id for job in state.jobs_of(owner.vmid) if job.target == node]
+        if jobs and not inventory.shared and owner.node != node:
+            return found(What.REPLICA, owner, jobs)
+    if unread and (inventory.shared or node in unread):
+        return found(What.UNKNOWN, owner, unread if inventory.shared else [node])
+    return found(What.ORPHAN if owner is not None else What.STRANGER, owner)
+
+
+def _missing(inventory: Inventory, users: _Users) -> Iterator[Found]:
+    """Return the volumes that do not exist, as far as nodes could be checked."""
+    there = {
+        ("" if inventory.shared else node, _name(volume.volid))
+        for node, volumes in inventory.volumes.items()
+        for volume in volumes
+    }
+    looked = {""} if inventory.shared and inventory.volumes else set(inventory.volumes)
+    for (node, name), using in sorted(users.items()):
+        guest, disk = using[0]
+        if node in looked and (node, name) not in there and disk.storage == inventory.storage:
+            yield FoundDisk(what=What.MISSING, volid=disk.volid, node=guest.node, guest=guest, disk=disk)

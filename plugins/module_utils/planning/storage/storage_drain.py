@@ -1,0 +1,358 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Plan how to empty a storage: which volumes can move, where to, in which order, and why others stay.
+
+The same snapshot always gives the same plan.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
+
+from ...checks.disks import judge_disks
+from ...checks.finding import Severity
+from ...model.cluster import Guest
+from ...model.disk import DiskKind
+from ...model.disk_move import DiskMove, StoragePlace
+from ...model.errors import Invalid
+from ...model.quantity import gib
+from ...model.state import ClusterState
+from ...model.storage import DISK_CONTENT, same_volume, takes_disks
+from ..placement.moves import find_node
+from .content import Found, FoundDisk, Inventory, What, classify
+
+
+@dataclass(frozen=True, slots=True)
+class DrainOptions:
+    """:ivar targets: storages, best first; empty to choose from all. :ivar only_nodes: guests on these, None for all.
+
+    :ivar reserve: percent of each target that stays free. :ivar allow_stop: containers may be restarted.
+    :ivar accept: ids of findings that do not keep a volume from moving.
+    """
+
+    targets: tuple[str, ...] = ()
+    only_nodes: frozenset[str] | None = None
+    reserve: float = 5.0
+    allow_stop: bool = False
+    accept: frozenset[str] = frozenset()
+
+
+@dataclass(frozen=True, slots=True)
+class PlannedMove:
+    """Disks of one guest to one storage: one call of ``move_disk``. Bytes: what they need there at most.
+
+    :ivar after: guests with linked clones of these disks, which have to move first.
+    """
+
+    guest: Guest
+    disks: tuple[str, ...]
+    volids: tuple[str, ...]
+    target: str
+    bytes: int
+    stop: bool = False
+    after: tuple[int, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class Stays:
+    """A volume that does not move, why, and what to do about it."""
+
+    found: Found
+    why: str
+    remedy: str
+
+
+@dataclass(frozen=True, slots=True)
+class DrainPlan:
+    """:ivar moves: in the order in which they start. :ivar stays: volumes that cannot move.
+
+    :ivar files: images, backups and the like, which never move. :ivar unseen: see :class:`Inventory`.
+    """
+
+    storage: str
+    moves: tuple[PlannedMove, ...] = ()
+    stays: tuple[Stays, ...] = ()
+    files: tuple[Found, ...] = ()
+    unseen: Mapping[str, str] = field(default_factory=dict)
+
+    @property
+    def bytes(self) -> int:
+        return sum(move.bytes for move in self.moves)
+
+    @property
+    def empty(self) -> bool:
+        """Whether no guest has a disk on it."""
+        return not self.moves and not self.stays and not self.unseen
+
+
+def plan_drain(state: ClusterState, inventory: Inventory, options: DrainOptions) -> DrainPlan:
+    """:raises Invalid: a target or a node that does not exist, or a target that is the storage itself."""
+    _check(state, inventory, options)
+    found = classify(state, inventory)
+    placing = _Placing(state, inventory, options)
+    stays: list[Stays] = []
+    movable: dict[int, list[FoundDisk]] = {}
+    for item in found:
+        if item.what is What.FILE:
+            continue
+        if not isinstance(item, FoundDisk) or item.what is not What.DISK:
+            stays.append(Stays(item, *_kept(inventory, item)))
+        elif hindrance := placing.hindrance(item):
+            stays.append(Stays(item, *hindrance))
+        else:
+            movable.setdefault(item.guest.vmid, []).append(item)
+    moves: list[PlannedMove] = []
+    # Clones first: a template can only move when no other disk depends on it.
+    for items in sorted(
+        movable.values(), key=lambda items: (_template(state, items), -_size(items), items[0].guest.vmid)
+    ):
+        placed, left = placing.place(items)
+        moves += placed
+        stays += left
+    return DrainPlan(
+        inventory.storage,
+        moves=tuple(replace(move, after=_clones_of(move, moves)) for move in moves),
+        stays=tuple(sorted(stays, key=lambda item: (item.found.node, item.found.volid))),
+        files=tuple(item for item in found if item.what is What.FILE),
+        unseen=inventory.unseen,
+    )
+
+
+def _check(state: ClusterState, inventory: Inventory, options: DrainOptions) -> None:
+    for name in sorted(options.only_nodes or ()):
+        find_node(state, name)
+    known = {name for places in inventory.places.values() for name in places}
+    for name in options.targets:
+        if name == inventory.storage:
+            raise Invalid(f"{name} is being emptied, so it cannot be a target. Choose another storage.")
+        if name not in known:
+            listed = ", ".join(sorted(known - {inventory.storage})) or "none that the user can see"
+            raise Invalid(f"There is no storage {name} on any node. Available storages: {listed}.")
+
+
+def _clones_of(base: PlannedMove, moves: Sequence[PlannedMove]) -> tuple[int, ...]:
+    """Return the guests with linked clones of the disks that move too."""
+    starts = tuple(f"{volid}/" for volid in base.volids)
+    found = {move.guest.vmid for move in moves if any(volid.startswith(starts) for volid in move.volids)}
+    return tuple(sorted(found - {base.guest.vmid}))
+
+
+def _template(state: ClusterState, items: Sequence[FoundDisk]) -> bool:
+    config = state.config(items[0].guest.vmid)
+    return config is not None and config.template
+
+
+def _size(items: Sequence[FoundDisk]) -> int:
+    return sum(item.volume.size for item in items if item.volume is not None)
+
+
+def _kept(inventory: Inventory, item: Found) -> tuple[str, str]:
+    """Return why a volume stays that is no disk in use, and how to fix it."""
+    name, free = item.guest.label if item.guest is not None else "", f"(pvesm free {item.volid} on {item.node})"
+    listed = ", ".join(item.holders)
+    match item:
+        case FoundDisk(what=What.OTHER_ID, disk=disk):
+            own, other = inventory.storage, disk.storage
+            why = f"it is {disk.key} of {name}, which has it on {other}: {other} and {own} are two IDs of one storage"
+            return why, f"empty {other} too before the storage is switched off; to remove the ID {own}, do nothing"
+        case FoundDisk(disk=disk):
+            why = f"{disk.key} of {name} refers to it, but it does not exist"
+            return why, f"remove {disk.key} from the configuration if it is not needed"
+        case Found(what=What.SNAPSHOT):
+            return f"only snapshots of {name} hold it ({listed})", f"delete these snapshots: {listed}"
+        case Found(what=What.REPLICA):
+            there = inventory.volumes.get(item.guest.node) if item.guest is not None else None
+            if there is not None and item.volid not in {volume.volid for volume in there}:
+                why = f"it is an old replica: the volume of {name} is no longer on {inventory.storage} (job {listed})"
+                return why, f"delete it if it is still there after the next successful run of the job {free}"
+            why = f"it is the replica of a volume of {name} (job {listed})"
+            return why, "it is deleted together with the original volume, or with the job"
+        case Found(what=What.UNKNOWN):
+            why = f"the configurations of guests on {listed} could not be read, so it may be in use"
+            return why, f"do not delete it; run this again when {listed} can be read"
+        case Found(what=What.STRANGER):
+            return "no guest has this VMID", f"delete it if nothing uses it {free}"
+    return (
+        f"it belongs to {name} according to its name, but the guest does not use it",
+        f"delete it if nothing uses it {free}, or add it as an unused disk (qm rescan or pct rescan)",
+    )
+
+
+@dataclass(slots=True)
+class _Placing:
+    """Finds targets, and remembers the space that is taken and the volumes that move."""
+
+    state: ClusterState
+    inventory: Inventory
+    options: DrainOptions
+    _taken: dict[tuple[str, str], int] = field(default_factory=dict)
+    _going: set[str] = field(default_factory=set)
+
+    def hindrance(self, item: FoundDisk) -> tuple[str, str] | None:
+        """Return why a disk cannot move to any storage, and how to fix it."""
+        guest, disk, what = item.guest, item.disk, item.label
+        snapshots = ", ".join(
+            name
+            for name, config in sorted(self.inventory.snapshots.get(guest.vmid, {}).items())
+            if any(same_volume(self.state.storages, disk.volid, other.volid) for other in config.disks)
+        )
+        if item.holders:
+            return (
+                f"{what} is used by {', '.join(item.holders)} too",
+                "decide which guest keeps it, and detach the others",
+            )
+        if snapshots:
+            return f"{what} is held by snapshots ({snapshots})", f"delete these snapshots: {snapshots}"
+        if disk.kind is DiskKind.CDROM:
+            return f"{what} is a CD drive, which Proxmox VE does not move", f"eject it ({disk.key}: none)"
+        if disk.kind is DiskKind.VMSTATE:
+            return f"{what} is the saved memory of a hibernated VM", "resume the VM"
+        if guest.type == "lxc" and disk.kind is DiskKind.UNUSED:
+            why = f"{what} is not part of the container, and Proxmox VE moves only volumes that are"
+            return why, "attach it as a mount point, or delete it"
+        if guest.type == "lxc" and guest.running and not self.options.allow_stop:
+            return f"{guest.label} is a running container", "stop it, or set allow_stop: true"
+        restarts = self.options.allow_stop and any(self._same(place, guest.node) for place in self._candidates(guest))
+        if guest.running and not restarts and disk.kind in _IN_USE:
+            return f"{what} is the {_IN_USE[disk.kind]} of a running VM", "shut the VM down"
+        nodes = self.options.only_nodes
+        if nodes is not None and guest.node not in nodes:
+            why = f"{what} is on {guest.node}, and only disks on {', '.join(sorted(nodes))} are selected"
+            return why, f"run it for {guest.node} too, or leave nodes out"
+        return None
+
+    def place(self, items: Sequence[FoundDisk]) -> tuple[list[PlannedMove], list[Stays]]:
+        """Place all disks of one guest: together if one storage has space for them, or else separately."""
+        moves: list[PlannedMove] = []
+        going: list[FoundDisk] = []
+        stays: list[Stays] = []
+        for item in items:
+            clones = self._clones_that_stay(item)
+            if clones:
+                why = f"{item.label} is the base of linked clones that stay ({clones})"
+                stays.append(Stays(item, why, "find out why these stay; the base can be moved after them"))
+            else:
+                going.append(item)
+        # scsi2 before scsi10
+        going.sort(key=lambda item: (len(item.disk.key), item.disk.key))
+        together = self._first_fit(going) if going else None
+        if together is not None:
+            return [together], stays
+        for item in sorted(going, key=lambda item: -_size([item])):
+            move = self._first_fit([item])
+            if move is not None:
+                moves.append(move)
+            else:
+                stays.append(Stays(item, *self._nowhere(item)))
+        return moves, stays
+
+    def _clones_that_stay(self, item: FoundDisk) -> str:
+        return ", ".join(
+            volume.volid
+            for volumes in self.inventory.volumes.values()
+            for volume in volumes
+            if volume.volid.startswith(f"{item.volid}/") and volume.volid not in self._going
+        )
+
+    def _candidates(self, guest: Guest) -> list[StoragePlace]:
+        """Return the storages of the guest's node that allow its disks, best first."""
+        wanted = DISK_CONTENT[guest.type]
+        fit = [
+            place
+            for place in self.inventory.places.get(guest.node, {}).values()
+            if place.id != self.inventory.storage
+            and place.enabled
+            and place.active
+            and wanted in takes_disks(place.content)
+        ]
+        targets = self.options.targets
+        if targets:
+            return sorted((place for place in fit if place.id in targets), key=lambda place: targets.index(place.id))
+        source = self.inventory.place_on(guest.node)
+        # Disks on shared storage stay on shared storage, so that live migration stays possible.
+        return sorted(
+            (place for place in fit if not self._same(place, guest.node)),
+            key=lambda place: (
+                place.shared != self.inventory.shared,
+                source is not None and place.type != source.type,
+                -self._free(place, guest.node),
+                place.id,
+            ),
+        )
+
+    def _same(self, place: StoragePlace, node: str) -> bool:
+        """Whether it is another ID of the storage that is being emptied."""
+        source = self.inventory.place_on(node)
+        return source is not None and bool(source.backing & place.backing)
+
+    def _free(self, place: StoragePlace, node: str) -> int:
+        kept = int(place.total * self.options.reserve / 100)
+        return place.avail - kept - self._taken.get(_where(place, node), 0)
+
+    def _first_fit(self, items: Sequence[FoundDisk]) -> PlannedMove | None:
+        """Return the move to the best storage that can take the disks, and reserve the space."""
+        guest = items[0].guest
+        for target in self._candidates(guest):
+            moves = [self._move(item, target) for item in items]
+            if self._obstacle(moves):
+                continue
+            need = sum(move.needs[0] for move in moves)
+            where = _where(target, guest.node)
+            self._taken[where] = self._taken.get(where, 0) + need
+            self._going.update(item.volid for item in items)
+            return PlannedMove(
+                guest=guest,
+                disks=tuple(item.disk.key for item in items),
+                volids=tuple(item.volid for item in items),
+                target=target.id,
+                bytes=need,
+                stop=guest.running and (guest.type == "lxc" or any(move.renamed for move in moves)),
+            )
+        return None
+
+    def _move(self, item: FoundDisk, target: StoragePlace) -> DiskMove:
+        guest = item.guest
+        process = self.state.process(guest.vmid)
+        return DiskMove(
+            guest=guest,
+            disk=item.disk,
+            target=target,
+            format=target.becomes(item.disk.format, None),
+            delete=True,
+            running=guest.running,
+            source=self.inventory.place_on(guest.node),
+            volume=item.volume,
+            machine=process.machine if process is not None else None,
+            jobs=self.state.jobs_of(guest.vmid),
+        )
+
+    def _obstacle(self, moves: Sequence[DiskMove]) -> str:
+        """Return why disks of a guest cannot move to a storage; empty if they can."""
+        guest, target = moves[0].guest, moves[0].target
+        if guest.running and not self.options.allow_stop and any(move.renamed for move in moves):
+            return "another ID of the same storage, which a guest can only switch to while it is off"
+        for found in judge_disks(moves):
+            if found.severity is Severity.BLOCK and found.id not in self.options.accept:
+                return f"{found.message} ({found.id})"
+        need, free = sum(move.needs[0] for move in moves), self._free(target, guest.node)
+        if need and need > free:
+            return f"{gib(need)} needed, {gib(max(0, free))} free after the earlier moves"
+        return ""
+
+    def _nowhere(self, item: FoundDisk) -> tuple[str, str]:
+        """Return why no storage can take a disk, and how to fix it."""
+        reasons = [f"{place.id}: {self._obstacle([self._move(item, place)])}" for place in self._candidates(item.guest)]
+        if reasons:
+            return f"{item.label} fits nowhere: {'; '.join(reasons)}", "choose other targets"
+        named = f" of {', '.join(self.options.targets)}" if self.options.targets else ""
+        why = f"no storage{named} on {item.guest.node} takes {item.label}"
+        return why, "enable a storage with the right content on the node, or choose other targets"
+
+
+_IN_USE = {DiskKind.TPMSTATE: "TPM state", DiskKind.CLOUDINIT: "cloud-init drive"}
+
+
+def _where(place: StoragePlace, node: str) -> tuple[str, str]:
+    """Return what identifies the free space: two IDs of one storage share it, and nodes share a shared storage."""
+    return (min(place.backing, default=place.id), "" if place.shared else node)

@@ -1,0 +1,358 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Compare the ZFS storages of a cluster with a standard: what can be repaired, and which disks have to move.
+
+Replication and plain migrations need the same ID on the same dataset of every node.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+from ...checks.finding import Finding, Severity, block, warn
+from ...model.cluster import Guest
+from ...model.codec import plain
+from ...model.propstring import words
+from ...model.quantity import count
+from ...model.storage import DISK_CONTENT, DISKS, Storage, takes_disks
+from ...model.zfs_storage import CONTENT, Fixed, StorageChange, ZfsDefinition, plan
+from .zfs_storage import StorageOnNode, check_node
+
+UNSET = "not set"
+_WRONG = frozenset({"storage-wrong-pool", "storage-wrong-type"})
+"""An existing storage has the ID, and cannot become the wanted one."""
+
+
+@dataclass(frozen=True, slots=True)
+class Standard:
+    """A storage as it should be. ``row``: its current definition, None if there is none. ``nodes``: every node."""
+
+    wanted: ZfsDefinition
+    row: Mapping[str, Any] | None
+    nodes: tuple[StorageOnNode, ...]
+
+    @property
+    def dataset(self) -> str:
+        return self.wanted.pool or ""
+
+    @property
+    def here(self) -> list[StorageOnNode]:
+        """Return the nodes that should have it."""
+        return [item for item in self.nodes if not self.wanted.nodes or item.node in self.wanted.nodes]
+
+
+@dataclass(frozen=True, slots=True)
+class Stray:
+    """A ZFS storage that is not in the standard, and its state on every node."""
+
+    storage: Storage
+    nodes: tuple[StorageOnNode, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class DiskOn:
+    """A disk of a guest on a stray storage. ``bytes``: what is really used, or the size if that is unknown.
+
+    :ivar stays: why ``move_disk`` cannot move it; empty if it can. :ivar keeps_source: it cannot be deleted yet.
+    """
+
+    guest: Guest
+    disk: str
+    storage: str
+    size: int
+    bytes: int
+    stays: str = ""
+    keeps_source: bool = False
+
+
+@dataclass(slots=True)
+class Audit:
+    """What differs from the standard, and how to fix it.
+
+    :ivar repairs: options for ``zfs_storage``. :ivar create: missing datasets with their node.
+    :ivar moves: disks for ``move_disk``, with the ``bytes`` to copy: 0 to another ID of the same dataset.
+    """
+
+    findings: list[Finding] = field(default_factory=list)
+    repairs: list[dict[str, Any]] = field(default_factory=list)
+    create: list[dict[str, str]] = field(default_factory=list)
+    moves: list[dict[str, Any]] = field(default_factory=list)
+
+
+def audit(standards: Sequence[Standard], strays: Sequence[Stray], disks: Iterable[DiskOn], capacity: int = 80) -> Audit:
+    """:param capacity: percentage of a pool in use from which it is reported as full."""
+    result = Audit()
+    standards = [_with_content(item) for item in standards]
+    possible: list[Standard] = []
+    for standard in standards:
+        found = list(_definition(result, standard))
+        if not _WRONG & {item.id for item in found}:
+            possible.append(standard)
+            found = [*_nodes(standard, capacity), *found]
+        result.findings += [replace(item, storage=standard.wanted.id) for item in found]
+    result.findings += _twice(standards, strays)
+    result.findings += _per_node(strays)
+    _moves(result, possible, strays, disks)
+    return result
+
+
+def _with_content(standard: Standard) -> Standard:
+    """Add the default content, disks of VMs and containers, unless the definition already has it."""
+    there = words((standard.row or {}).get("content"))
+    content = standard.wanted.content or (tuple(sorted(there)) if takes_disks(there) == DISKS else CONTENT)
+    return replace(standard, wanted=replace(standard.wanted, content=content))
+
+
+# ---------------------------------------------------------------- one storage
+
+
+def _nodes(standard: Standard, capacity: int) -> Iterator[Finding]:
+    """Check the pool and the dataset on each node of the standard."""
+    storage, pool = standard.wanted.id, standard.dataset.partition("/")[0]
+    for item in standard.here:
+        yield from check_node(item, standard.dataset, "pool-missing", Severity.BLOCK)
+        if item.capacity is not None and item.capacity >= capacity:
+            yield warn(
+                "pool-full",
+                f"the pool {pool} of {item.node} is {item.capacity} % full",
+                f"free space, or move guests: ZFS becomes slow above {capacity} %",
+                node=item.node,
+                capacity=item.capacity,
+            )
+        if item.enabled and not item.active and item.dataset:
+            yield block(
+                "storage-inactive",
+                f"{storage} is not active on {item.node}, although the dataset is there",
+                "see zfs mount and the log of pvestatd there",
+                node=item.node,
+            )
+
+
+def _definition(result: Audit, standard: Standard) -> Iterator[Finding]:
+    """Compare the definition, and note what can be repaired."""
+    want = standard.wanted
+    try:
+        change = plan(standard.row, want)
+    except Fixed as fixed:
+        pool = fixed.key == "pool"
+        yield block(
+            "storage-wrong-pool" if pool else "storage-wrong-type",
+            f"{want.id} is {'on' if pool else 'of type'} {fixed.found}, not {fixed.wanted}, and this cannot be changed",
+            f"define another ID on {standard.dataset}"
+            + (f", move the disks there with move_disk, and remove {want.id}" if pool else ""),
+            found=fixed.found,
+            wanted=fixed.wanted,
+        )
+        return
+    missing = [item for item in standard.here if not item.dataset]
+    result.create += [
+        {"node": item.node, "dataset": standard.dataset, "storage": want.id}
+        for item in missing
+        if item.dataset is False and item.health is not None
+    ]
+    if change.changed:
+        yield from _drift(change, [item.node for item in missing])
+        options = _repair(standard, change)
+        result.repairs += [options] if options else []
+
+
+def _drift(change: StorageChange, without: Sequence[str]) -> Iterator[Finding]:
+    """:param without: nodes of the standard that lack the dataset, or may lack it."""
+    if change.creates:
+        yield warn(
+            "storage-undefined",
+            f"there is no storage {change.id}",
+            "the role defines it where its dataset exists",
+        )
+        return
+    for key in sorted({*change.put, *change.delete}):
+        found, wanted = (_shown(key, values or {}) for values in (change.before, change.after))
+        expected = "expected" if UNSET in (found, wanted) else "not"
+        later = key == "nodes" and without
+        yield warn(
+            "storage-drift",
+            f"{'' if key == 'disable' else f'{key} of '}{change.id} is {found}, {expected} {wanted}",
+            f"the role adds {', '.join(without)} when the dataset is there" if later else "the role sets it",
+            key=key,
+            found=found,
+            wanted=wanted,
+        )
+
+
+def _shown(key: str, values: Mapping[str, str]) -> str:
+    if key == "disable":
+        return "disabled" if key in values else "in use"
+    return values.get(key, "all" if key == "nodes" else UNSET)
+
+
+def _repair(standard: Standard, change: StorageChange) -> dict[str, Any]:
+    """Return options for ``zfs_storage``, empty if nothing can be repaired now.
+
+    No node without the dataset is added, and none that has the storage is dropped.
+    """
+    want = standard.wanted
+    good = [item.node for item in standard.here if item.dataset]
+    given = {key: value for key, value in plain(want).items() if value is not None and value != {}}
+    options = {"storage": given.pop("id"), **given}
+    if "disable" not in {*change.put, *change.delete}:
+        options.pop("disable", None)
+    if len(good) == len(standard.here):
+        return options
+    # A storage that is enabled again would be inactive on the nodes without the dataset.
+    if (change.creates and not good) or "disable" in change.delete:
+        return {}
+    options.pop("nodes", None)
+    held = words((change.before or {}).get("nodes"))
+    if standard.row is None or held:
+        # A node that is offline does not report that it has the storage.
+        options["nodes"] = sorted({*good, *(item.node for item in standard.nodes if item.node in held)})
+    nodes = tuple(options["nodes"]) if "nodes" in options else None
+    return options if plan(standard.row, replace(want, nodes=nodes)).changed else {}
+
+
+# ---------------------------------------------------------------- several storages
+
+
+def _twice(standards: Sequence[Standard], strays: Sequence[Stray]) -> Iterator[Finding]:
+    """Report datasets that have several IDs, on one node or on different ones."""
+    defined = [(str(item.row.get("pool")), item.wanted.id, item.nodes) for item in standards if item.row is not None]
+    defined += [(str(item.storage.where), item.storage.id, item.nodes) for item in strays]
+    for dataset in sorted({where for where, _name, _nodes in defined}):
+        nodes = {name: [item.node for item in on if item.enabled] for where, name, on in defined if where == dataset}
+        names = sorted(nodes)
+        everywhere = [node for on in nodes.values() for node in on]
+        shared = sorted({node for node in everywhere if everywhere.count(node) > 1})
+        if shared:
+            yield warn(
+                "storage-twice",
+                f"{dataset} is known as {' and '.join(names)} on {', '.join(shared)}",
+                "move the disks to one of the IDs, which copies nothing, and remove the others",
+                storage=names[0],
+                dataset=dataset,
+                storages=names,
+                nodes=shared,
+            )
+        elif len(names) > 1:
+            yield warn(
+                "storage-per-node",
+                f"{dataset} has a different ID on each node: {', '.join(names)}; replication and plain"
+                " migrations between them are impossible",
+                "use one ID on all of them, and move the disks to it",
+                storage=names[0],
+                dataset=dataset,
+                storages=names,
+            )
+
+
+def _per_node(strays: Sequence[Stray]) -> Iterator[Finding]:
+    """Report IDs that contain the name of their only node, such as ``tank-pve1``, and have different datasets."""
+    groups: dict[str, list[Storage]] = {}
+    for storage in (item.storage for item in strays):
+        node, *others = storage.nodes or ("",)
+        stem = storage.id.replace(node, "").strip("-_.") if node and node in storage.id else ""
+        if stem and not others:
+            groups.setdefault(stem, []).append(storage)
+    for stem, group in sorted(groups.items()):
+        datasets = sorted({str(item.where) for item in group})
+        if len(datasets) > 1:
+            names = sorted(item.id for item in group)
+            yield warn(
+                "storage-per-node",
+                f"{', '.join(names)} look like one storage with a different name on each node, on"
+                f" {', '.join(datasets)}",
+                "give every node a dataset of the same name and use one ID, because an ID has one dataset",
+                storage=names[0],
+                storages=names,
+                stem=stem,
+            )
+
+
+# ---------------------------------------------------------------- moves
+
+
+def _moves(result: Audit, standards: Sequence[Standard], strays: Sequence[Stray], disks: Iterable[DiskOn]) -> None:
+    """Plan a move for each disk, as long as there is space."""
+    where = {stray.storage.id: str(stray.storage.where) for stray in strays}
+    room = {(item.wanted.id, node.node): node.avail for item in standards for node in item.nodes if node.active}
+    for disk in sorted(disks, key=lambda item: (item.guest.vmid, item.disk)):
+        guest, dataset = disk.guest, where.get(disk.storage, "")
+        target = _target(standards, disk, dataset)
+        same = target is not None and target.dataset == dataset
+        if target is None or (disk.stays and not same):
+            why = disk.stays or f"no standard storage works on {guest.node}"
+            result.findings.append(
+                warn(
+                    "disk-not-standard",
+                    f"{disk.disk} of {guest.label} is on {disk.storage}, and {why}",
+                    "fix this, and run the audit again" if disk.stays else "fix the standard storage there first",
+                    guest=guest.vmid,
+                    node=guest.node,
+                    storage=disk.storage,
+                    disk=disk.disk,
+                )
+            )
+            continue
+        storage = target.wanted.id
+        copied = 0 if same else disk.bytes
+        left = room[storage, guest.node] - copied
+        if left < 0:
+            result.findings.append(
+                warn(
+                    "disk-no-space",
+                    f"{disk.disk} of {guest.label} does not fit on {storage} of {guest.node} after the moves"
+                    f" before it: {-left / 2**30:.1f} GiB are missing",
+                    "free space there, or move the guest to another node first",
+                    guest=guest.vmid,
+                    node=guest.node,
+                    storage=storage,
+                    missing=-left,
+                )
+            )
+            continue
+        room[storage, guest.node] = left
+        result.moves.append(
+            {
+                "guest": guest.vmid,
+                "name": guest.name,
+                "node": guest.node,
+                "disk": disk.disk,
+                "from_storage": disk.storage,
+                "storage": storage,
+                "size": disk.size,
+                "bytes": copied,
+                "stop": guest.running and (guest.type == "lxc" or same),
+                "delete": not disk.keeps_source,
+            }
+        )
+    if result.moves:
+        sources = sorted({move["from_storage"] for move in result.moves})
+        result.findings.append(
+            warn(
+                "disks-not-standard",
+                f"{count(len(result.moves), 'disk')} of {count(len({move['guest'] for move in result.moves}), 'guest')}"
+                f" must leave storages that are not in the standard: {', '.join(sources)}",
+                "carry out the plan with move_disk",
+                storages=sources,
+                disks=len(result.moves),
+                bytes=sum(move["bytes"] for move in result.moves),
+            )
+        )
+
+
+def _target(standards: Sequence[Standard], disk: DiskOn, dataset: str) -> Standard | None:
+    """Return the standard storage for a disk: on the same dataset, else in the same pool, else the first that works."""
+    content = DISK_CONTENT[disk.guest.type]
+    fit = (
+        item
+        for item in standards
+        if content in takes_disks(item.wanted.content or CONTENT)
+        and any(node.node == disk.guest.node and node.active for node in item.nodes)
+    )
+
+    def distance(item: Standard) -> tuple[bool, bool, str]:
+        same_pool = item.dataset.partition("/")[0] == dataset.partition("/")[0]
+        return (item.dataset != dataset, not same_pool, item.wanted.id)
+
+    return min(fit, key=distance, default=None)

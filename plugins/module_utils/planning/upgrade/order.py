@@ -1,0 +1,175 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Chooses the order of nodes so that few guests have to move twice.
+
+Older nodes come first, so that guests always find a node that is not older. Among nodes of the same release those come
+first whose guests can then go to nodes that are done; the HA master and the API host in use come last.
+"""
+
+from __future__ import annotations
+
+import functools
+import itertools
+from collections import Counter
+from collections.abc import Container, Mapping, Sequence
+
+from ...model.grouped import grouped
+from ...model.release import Version
+from ...model.state import ClusterState
+from ..placement.affinity import Affinity, is_running
+from ..placement.policy import Policy
+
+Choices = Mapping[tuple[str, frozenset[str]], int]
+"""(node, nodes to which its guests may go) → how many of its guests."""
+
+Weights = Mapping[tuple[int, int], int]
+"""(number of a node, bits of the nodes to which its guests may go) → how many of them depend on the order."""
+
+Class = tuple[int, Version, int]
+"""What decides before anything else: wishes, releases, and who comes last."""
+_PASSES = 3
+"""Times that all places are tried for all nodes."""
+
+
+def choices(state: ClusterState, affinity: Affinity, policy: Policy, only: Container[int] | None = None) -> Choices:
+    """Return possible targets by replicas, rules and storages: quick, never too few. :param only: these guests."""
+    everywhere = frozenset(
+        node.name
+        for node in state.nodes
+        if node.online and not node.maintenance and (policy.to is None or node.name in policy.to)
+    )
+
+    @functools.cache
+    def with_storages(names: frozenset[str]) -> frozenset[str]:
+        used = [storage for storage in map(state.storage, names) if storage is not None]
+        return frozenset(node for node in everywhere if all(storage.on(node) for storage in used))
+
+    counted: Counter[tuple[str, frozenset[str]]] = Counter()
+    for guest in state.guests:
+        if (policy.stopped or is_running(guest)) and (only is None or guest.vmid in only):
+            config = state.config(guest.vmid)
+            allowed = with_storages(config.storages if config is not None else frozenset())
+            if replicas := state.replicas_of(guest):
+                allowed &= replicas
+            allowed &= affinity.lasting(guest.vmid, everywhere)
+            counted[guest.node, allowed - {guest.node}] += 1
+    return dict(counted)
+
+
+def _weighed(names: Sequence[str], found: Choices, safe: frozenset[str]) -> Weights:
+    number = {name: index for index, name in enumerate(names)}
+    weights: Counter[tuple[int, int]] = Counter()
+    for (node, nodes), count in found.items():
+        if node in number and nodes and not nodes & safe:
+            weights[number[node], sum(1 << number[name] for name in nodes if name in number)] += count
+    return weights
+
+
+def _cost(weights: Weights, order: Sequence[int]) -> int:
+    """Guests that find no node that is done when theirs is emptied."""
+    done = [0] * len(order)
+    before = 0
+    for index in order:
+        done[index] = before
+        before |= 1 << index
+    return sum(count for (node, mask), count in weights.items() if not mask & done[node])
+
+
+def orders(
+    state: ClusterState,
+    worked: Sequence[str],
+    safe: frozenset[str],
+    found: Choices,
+    known: Mapping[str, Version],
+    policy: Policy,
+    most: int,
+) -> list[tuple[str, ...]]:
+    """Return up to ``most`` orders, the most promising first. :param safe: nodes that will not restart."""
+    names = sorted(worked)
+    weights = _weighed(names, found, safe)
+    rank = {name: index for index, name in enumerate(policy.order)}
+    last = {name: index for index, name in enumerate((*_busy(state), *policy.last))}
+    classes: dict[int, Class] = {
+        index: (rank.get(name, len(rank)), known[name], last.get(name, -1)) for index, name in enumerate(names)
+    }
+    guests = {index: len(state.guests_on(name)) for index, name in enumerate(names)}
+    memory = {index: _load(state, name) for index, name in enumerate(names)}
+    greedy = _greedy(weights, classes, guests, memory)
+    starts = [_improved(weights, classes, greedy), greedy]
+    first = min(classes.values(), default=None)
+    for index in sorted(classes, key=lambda item: (guests[item], memory[item], item)):
+        if classes[index] == first:
+            starts.append(_improved(weights, classes, _greedy(weights, classes, guests, memory, index)))
+        if len(starts) > 2 * most:
+            break
+    unique = list(dict.fromkeys(starts))
+    head = unique[0]
+    unique.sort(key=lambda order: (_cost(weights, order), order != head))
+    return [tuple(names[index] for index in order) for order in unique[:most]]
+
+
+def _busy(state: ClusterState) -> tuple[str, ...]:
+    """Return the HA master, then the API host: their work has to move when they restart."""
+    found = []
+    if state.ha is not None and state.ha.master and state.ha.master != state.local:
+        found.append(str(state.ha.master))
+    if state.local:
+        found.append(str(state.local))
+    return tuple(found)
+
+
+def _load(state: ClusterState, name: str) -> float:
+    node = state.node(name)
+    return state.loads[name].memory / node.maxmem if node is not None and node.maxmem else 0.0
+
+
+def _greedy(
+    weights: Weights,
+    classes: Mapping[int, Class],
+    guests: Mapping[int, int],
+    memory: Mapping[int, float],
+    first: int | None = None,
+) -> tuple[int, ...]:
+    """Always choose the node from which the fewest guests would have to move on."""
+    left = set(classes)
+    by_node = grouped((node, (mask, count)) for (node, mask), count in weights.items())
+    found: list[int] = []
+    before = 0
+    while left:
+        low = min(classes[index] for index in left)
+        allowed = [index for index in left if classes[index] == low]
+        if first is not None and not found:
+            chosen = first
+        else:
+            chosen = min(
+                allowed,
+                key=lambda index: (
+                    sum(count for mask, count in by_node.get(index, ()) if not mask & before),
+                    memory[index],
+                    guests[index],
+                    index,
+                ),
+            )
+        found.append(chosen)
+        left.discard(chosen)
+        before |= 1 << chosen
+    return tuple(found)
+
+
+def _improved(weights: Weights, classes: Mapping[int, Class], order: Sequence[int]) -> tuple[int, ...]:
+    """Take each node out and put it where it costs least, among nodes of its class."""
+    best, cost = list(order), _cost(weights, order)
+    for _pass in range(_PASSES):
+        before = cost
+        for index in order:
+            rest = [item for item in best if item != index]
+            for place in range(len(best)):
+                tried = [*rest[:place], index, *rest[place:]]
+                if any(classes[a] > classes[b] for a, b in itertools.pairwise(tried)):
+                    continue
+                found = _cost(weights, tried)
+                if found < cost:
+                    best, cost = tried, found
+        if cost == before:
+            break
+    return tuple(best)

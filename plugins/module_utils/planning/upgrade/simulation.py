@@ -1,0 +1,231 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Simulates an upgrade: nodes are emptied, upgraded and filled again, one after the other."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import dataclass, field, replace
+
+from ...model.grouped import grouped
+from ...model.quantity import and_more
+from ...model.release import Version
+from ...model.state import ClusterState
+from ..drain import stay_of, version_of
+from ..placement.affinity import Affinity, is_running
+from ..placement.bounds import least_of, seconds_at_least
+from ..placement.capacity import need_of
+from ..placement.estimate import Rates
+from ..placement.moves import Movers
+from ..placement.plan import Fate, How, Left, Move, Stay, Step, StepKind
+from ..placement.policy import Homing, Pinned, Policy
+from ..placement.projection import after_moves, after_upgrade
+from ..placement.schedule import Gate, Job
+from ..placement.steps import Timed, timed
+from ..placement.targets import Placed, Placing
+
+RETRIES = 2
+"""Times that a node is tried again because others had to go first, before its guests are given up."""
+
+
+@dataclass(slots=True)
+class Course:
+    """:ivar goal: level of a node that is upgraded. :ivar safe: nodes that will not restart (any more)."""
+
+    state: ClusterState
+    affinity: Affinity
+    policy: Policy
+    rates: Rates
+    known: dict[str, Version]
+    goal: Version
+    safe: set[str]
+    moves: list[Move] = field(default_factory=list)
+    steps: list[Step] = field(default_factory=list)
+    stays: list[Stay] = field(default_factory=list)
+    left: list[Left] = field(default_factory=list)
+    problems: list[str] = field(default_factory=list)
+    homes: dict[int, str] = field(default_factory=dict)
+    """vmid → the node that it left first."""
+    time: float = 0.0
+    blind_bytes: int = 0
+    least: dict[int, Job] = field(default_factory=dict)
+    """The cheapest first move of each guest."""
+
+    def run(self, order: tuple[str, ...], installs: tuple[str, ...]) -> None:
+        """:param order: nodes that restart. :param installs: nodes that are upgraded in place, which costs no move."""
+        for node in installs:
+            self._step(node, StepKind.INSTALL, self.policy.install)
+            self._upgraded(node)
+        pending = dict.fromkeys(order, 0)
+        while pending:
+            placing = self._next(pending)
+            del pending[placing.source]
+            self._work_on(placing)
+        if self.policy.homing is Homing.END:
+            self.go_home(self.homes)
+
+    def _next(self, pending: dict[str, int]) -> Placing:
+        """Return the first node that can be emptied; otherwise the first node, with what is possible."""
+        tried: list[Placing] = []
+        for node, tries in pending.items():
+            if tried and tries > RETRIES:
+                continue
+            placing = self._emptied(node)
+            pending[node] += 1
+            if not any(item.why.later and is_running(item.guest) for item in placing.held.values()):
+                return placing
+            tried.append(placing)
+        return tried[0]
+
+    def _emptied(self, node: str) -> Placing:
+        worse = {item.name for item in self.state.nodes} - self.safe
+        placing = Placing(self.state, node, self.affinity, policy=self.policy, levels=self.known, worse=worse)
+        placing.place()
+        return placing
+
+    def _work_on(self, placing: Placing) -> None:
+        node, number = placing.source, len(self.steps) + 1
+        held = [stay_of(item, number, self.policy.pinned) for item in placing.held.values()]
+        self.stays += [*placing.stays(number), *held]
+        leaving = {item.guest.vmid for item in placing.held.values() if placing.has_to_leave(item.guest)}
+        holding = [item for item in held if item.fate is Fate.HOLDS and item.guest in leaving]
+        if holding:
+            self._leave(node, holding[0], len(holding))
+            return
+        placed = placing.placed.values()
+        # Guests that only make room are not counted.
+        fresh = [item.guest.vmid for item in placed if item.guest.vmid not in self.homes and item.guest.node == node]
+        self.least |= least_of(self.state, fresh, self.policy.judge, self.rates)
+        self.homes = {item.guest.vmid: item.guest.node for item in placed} | self.homes
+        found = self._move(placed, number)
+        self._step(node, StepKind.UPGRADE, self.policy.restart, found)
+        self._upgraded(node)
+        self._fail_back(node, [item for item in placed if item.how is How.MAINTENANCE], number)
+        self._home_after(node, placing.placed)
+
+    def _move(self, placed: Iterable[Placed], number: int, gate: Gate | None = None) -> Timed:
+        """Add the moves of a step, and go on with the cluster as it is after them."""
+        found = timed(placed, self.rates, self.policy.limits, number, len(self.moves) + 1, self.time, gate)
+        self.moves += found.moves
+        self.blind_bytes += found.blind_bytes
+        where = {move.guest: move.target for move in found.moves}
+        self.state = after_moves(self.state, where, self.policy.judge.storage_map)
+        return found
+
+    def _home_after(self, node: str, moved: Collection[int] = ()) -> None:
+        """Bring guests home with ``homing: each``: those of this node, and those that made room and whose node is done.
+
+        Who made room before its own home is worked on waits for that, and so moves only once more.
+        """
+        if self.policy.homing is Homing.EACH:
+            wanted = {vmid for vmid in moved if self.homes[vmid] in self.safe}
+            wanted |= {vmid for vmid, home in self.homes.items() if home == node}
+            self.go_home({vmid: self.homes[vmid] for vmid in wanted})
+
+    def _leave(self, node: str, first: Stay, count: int) -> None:
+        """Skip a node that a guest cannot leave. The node is not changed, and can host other guests."""
+        self.left.append(Left(node, f"{first.label} cannot leave it: {first.why}{and_more(count - 1)}"))
+        self.safe.add(node)
+        self._step(node, StepKind.UPGRADE, 0.0, skipped=True)
+        if self.policy.pinned is Pinned.FAIL:
+            self.problems.append(f"{first.label} cannot leave {node}: {first.why}{and_more(count - 1)}.")
+        self._home_after(node)
+
+    def _step(self, node: str, kind: StepKind, work: float, found: Timed | None = None, skipped: bool = False) -> None:
+        moves, end = (found.moves, found.end) if found is not None else ((), self.time)
+        self.steps.append(
+            Step(
+                number=len(self.steps) + 1,
+                node=node,
+                kind=kind,
+                moves=tuple(move.id for move in moves),
+                start=self.time,
+                seconds=end - self.time,
+                work=work,
+                at_least=seconds_at_least(
+                    [self.least[move.guest] for move in moves if move.guest in self.least],
+                    self.rates,
+                    self.policy.limits,
+                ),
+                bytes=sum(move.bytes for move in moves),
+                maintenance=kind is StepKind.UPGRADE and bool(self.state.ha_resources) and not skipped,
+                skipped=skipped,
+                before=version_of(self.state, node) if node else None,
+            )
+        )
+        self.time = end + work
+
+    def _upgraded(self, node: str) -> None:
+        if self.policy.upgrades(node):
+            self.state = after_upgrade(self.state, node, self.policy.goal)
+            self.known[node] = self.goal
+        self.safe.add(node)
+
+    def _fail_back(self, node: str, sent: list[Placed], number: int) -> None:
+        """Plan the return of guests that maintenance mode has sent away."""
+        target = self.state.node(node)
+        if not sent or target is None:
+            return
+        movers = Movers(self.state, self.policy.judge)
+        back: list[Placed] = []
+        for item in sent:
+            guest = self.state.guest(item.guest.vmid)
+            if guest is not None and self.known[guest.node] > self.known[node]:
+                why = f"{node} is only restarted and runs an older version than {guest.node}: it cannot return"
+                self.stays.append(Stay.of(guest, number, why))
+            elif guest is not None and guest.node != node:
+                facts = movers.move(guest, target)
+                back.append(Placed(movers.judge(facts), need_of(facts), how=How.FAILBACK, along=item.along))
+        found = self._move(back, number)
+        self.time = max(self.time, found.end)
+        step = self.steps[-1]
+        self.steps[-1] = replace(
+            step,
+            moves=(*step.moves, *(move.id for move in found.moves)),
+            bytes=step.bytes + sum(move.bytes for move in found.moves),
+        )
+
+    def go_home(self, wanted: Mapping[int, str]) -> None:
+        """Add a step that brings guests back. :param wanted: vmid → the node where it was."""
+        number = len(self.steps) + 1
+        away = {
+            vmid: (guest, node)
+            for vmid, name in sorted(wanted.items())
+            if (guest := self.state.guest(vmid)) and (node := self.state.node(name)) and guest.node != name
+        }
+        arriving = grouped((node.name, vmid) for vmid, (_guest, node) in away.items())
+        leaving = grouped((guest.node, vmid) for vmid, (guest, _node) in away.items())
+        movers = Movers(self.state, self.policy.judge)
+        online = [node.name for node in self.state.nodes if node.online]
+        placed: list[Placed] = []
+        stays: list[Stay] = []
+        for vmid, (guest, node) in away.items():
+            name, unit = node.name, self.affinity.unit(vmid)
+            others, gone = frozenset(arriving[name]) - {vmid}, frozenset(leaving.get(name, ()))
+            judged = movers.judge(movers.move(guest, node, arriving=others, leaving=gone))
+            if not set(unit).issubset(arriving[name]):
+                why = "guests that belong together were on different nodes before"
+            elif self.known[name] < self.known[guest.node]:
+                why = f"{name} runs an older release than {guest.node}; upgrade {name} first"
+            elif vmid in self.affinity.places and name not in self.affinity.lasting(vmid, online):
+                why = f"an HA rule keeps it away from {name}"
+            elif judged.blocking:
+                why = f"{judged.blocking[0].message}; {judged.blocking[0].remedy}"
+            else:
+                along = unit[0] if unit[0] != vmid else None
+                how = How.ALONG if along else How.REQUEST
+                placed.append(Placed(judged, need_of(judged.facts), how=how, along=along))
+                continue
+            stays.append(Stay.of(guest, number, why))
+        able = {item.guest.vmid for item in placed}
+        whole: list[Placed] = []
+        for item in placed:
+            if able.issuperset(self.affinity.unit(item.guest.vmid)):
+                whole.append(item)
+            else:
+                stays.append(Stay.of(item.guest, number, "a guest that belongs with it cannot return"))
+        found = self._move(whole, number, Gate(self.state, self.affinity, self.policy.judge.thresholds))
+        stays += [Stay.of(item.guest, number, f"there is no room for it on {item.target}") for item in found.stuck]
+        self.stays += stays
+        if found.moves or stays:
+            self._step("", StepKind.HOME, 0.0, found)

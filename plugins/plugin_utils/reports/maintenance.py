@@ -1,0 +1,250 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What was done to nodes, as a file: a page for the change ticket, Markdown, JSON.
+
+Both a single drain and a rolling upgrade are a list of nodes, each with its moves, its times, and what was left.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from ...module_utils.api.upid import Upid
+from ...module_utils.model.quantity import count, duration
+from ...module_utils.work.report import label_of
+from ..terminal.progress import size
+from . import page
+
+_ORDER = ("drain", "upgrade", "reboot", "checks", "home")
+"""Of what is done to a node."""
+MADE = {"moved", "there", "maintenance"}
+_DRAINS = {
+    "drained": ("Drain of {}", "{} is not empty", "{} is empty"),
+    "restored": ("Guests started again on {}", "Not all guests run on {} again", "All guests run on {} again"),
+    "returned": ("Guests moved back to {}", "Not all guests are back on {}", "All guests are back on {}"),
+}
+"""By state of ``drain``: the title, and the answer after a failure and after a success."""
+
+
+Facts = Mapping[str, Any]
+
+
+def write(path: str, report: Facts, plan: Facts | None = None, cluster: Facts | None = None) -> None:
+    """:raises Invalid: the type of the file is unknown, or it cannot be written."""
+    page.write(path, "work", values(report, plan, cluster), report)
+
+
+def values(report: Facts, plan: Facts | None, cluster: Facts | None) -> dict[str, Any]:
+    """Return what the page shows.
+
+    :param plan: of an upgrade. :param cluster: its name and version; by default those of the plan and its nodes.
+    """
+    versions = sorted({row["after"] or row["before"] for row in report["nodes"]} - {""})
+    rows = _by_node(report["nodes"], plan["steps"]) if plan else _by_move(report["nodes"])
+    return {
+        **{key: report[key] for key in ("title", "answer")},
+        "mood": "" if report["good"] else "block",
+        "about": page.about(**cluster or {"name": plan and plan["cluster"], "version": ", ".join(versions)}),
+        "report": report,
+        "plan": plan,
+        "timeline": rows,
+        "whole": max((start + took for row in rows for start, took in (row["planned"], *row["actual"])), default=0),
+        "rest": _rest(report),
+    }
+
+
+def _by_node(nodes: Iterable[Mapping[str, Any]], steps: Iterable[Mapping[str, Any]]) -> list[dict[str, Any]]:
+    """Planned and actual work as start and duration. Nodes follow each other, without breaks between runs."""
+    planned = {row["node"] or f"homing {row['number']}": row for row in steps if not row["skipped"]}
+    times = {row["name"]: row["times"] for row in nodes}
+    rows, at = [], 0.0
+    for name in {**times, **planned}:
+        step, actual = planned.get(name), []
+        for seconds in times.get(name, {}).values():
+            actual.append((at, seconds))
+            at += seconds
+        text = ", ".join(f"{what} {duration(seconds)}" for what, seconds in times.get(name, {}).items())
+        plan = (step["start"], step["seconds"] + step["work"]) if step else (0, 0)
+        rows.append({"name": _title(name), "planned": plan, "actual": actual, "text": text or "not started"})
+    return rows
+
+
+def _by_move(nodes: Iterable[Mapping[str, Any]]) -> list[dict[str, Any]]:
+    """Return the same for the moves of nodes, from the start of the first task."""
+    moves = [move for row in nodes for move in row["moves"]]
+    starts = {move["task"]: Upid.parse(move["task"]).start for move in moves if move.get("task")}
+    first, rows = min(starts.values(), default=0), []
+    for move in moves:
+        took, how = move.get("duration_s"), "" if move["state"] == "moved" else f", {move['state']}"
+        rows.append(
+            {
+                "name": label_of(move),
+                "planned": (move.get("planned_start_s", 0), move.get("planned_s", 0)),
+                "actual": [(starts.get(move.get("task"), first) - first, took)] if took else [],
+                "text": f"{move['source']} → {move['target']}{how}",
+            }
+        )
+    return rows
+
+
+def write_drain(path: str, result: Mapping[str, Any]) -> None:
+    """Write the report of a ``drain``. If it failed early, it has few results. :raises Invalid: as ``write``."""
+    name, state = result.get("node") or "a node", str(result.get("state") or "drained")
+    good = result.get("empty") if state == "drained" else not result.get("failed") and not result.get("left")
+    node = {"name": name, "state": "done" if good else "failed", "why": "" if good else result.get("msg") or ""}
+    title, *answers = (text.format(name) for text in _DRAINS.get(state, _DRAINS["drained"]))
+    facts = drained(result)
+    if state == "returned":
+        # They are on other nodes.
+        facts["left"] = [{**row, "node": ""} for row in facts["left"]]
+    report = of_nodes(title, [node | facts])
+    for number, text in enumerate(answers):
+        report["answer"] = report["answer"].replace(f"{number} of 1 node done", text)
+    write(path, report, cluster=result["cluster"])
+
+
+def drained(result: Mapping[str, Any]) -> dict[str, Any]:
+    """Return what the facts of ``drain`` say about its node."""
+    lists = {key: result.get(key) or [] for key in ("moves", "left", "stopped", "misses")}
+    return {"times": {"drain": result.get("duration_s") or 0.0}, **lists}
+
+
+def of_nodes(title: str, nodes: Iterable[Mapping[str, Any]], left: Iterable[Mapping[str, Any]] = ()) -> dict[str, Any]:
+    """:param nodes: that were worked on: ``name``, ``state`` done | failed | open, ``why``, ``before`` and ``after``
+    versions, ``rebooted``, ``times`` in seconds by what was done, ``moves``, ``left``, ``stopped``, ``home``.
+    :param left: nodes that were not touched: ``node`` and ``why``.
+    """
+    rows = [_node(dict(node)) for node in nodes]
+    worked = [row for row in rows if row["title"] == row["name"]]
+    moves = [move for row in rows for move in (*row["moves"], *row["home"])]
+    moved = [move for move in moves if move["state"] == "moved"]
+    failed = [move for move in moves if move["state"] == "failed"]
+    report: dict[str, Any] = {
+        "title": title,
+        "nodes": rows,
+        "left": [dict(item) for item in left],
+        "guests": _guests(moves),
+        "totals": {
+            "nodes": len(worked),
+            "done": sum(row["state"] == "done" for row in worked),
+            "failed": sum(row["state"] == "failed" for row in rows),
+            "rebooted": sum(bool(row["rebooted"]) for row in rows),
+            "moves": len(moved),
+            "failed_moves": len(failed),
+            "bytes": sum(move.get("bytes") or 0 for move in moved),
+            "seconds": round(sum(row["seconds"] for row in rows), 1),
+            "downtime_ms": max((move.get("downtime_ms") or 0 for move in moved), default=0),
+        },
+    }
+    return report | {"answer": answer(report), "good": all(row["state"] == "done" for row in rows)}
+
+
+def left_by(plan: Mapping[str, Any]) -> list[dict[str, Any]]:
+    """Nodes that a plan leaves alone, and those that it skips because a guest holds them."""
+    found = [{"node": item["node"], "why": item["why"]} for item in plan.get("left") or ()]
+    for step in plan.get("steps") or ():
+        if step.get("skipped"):
+            held = [item for item in plan["stays"] if item["step"] == step["number"] and item["fate"] == "holds"]
+            why = "; ".join(f"{item['guest']} {item['name']} cannot leave: {item['why']}" for item in held[:3])
+            found.append({"node": step["node"], "why": why or "a guest cannot leave"})
+    return found
+
+
+def _title(name: str) -> str:
+    """Return the name of a node. A step that moves guests back has none, and is called ``homing 4`` in the journal."""
+    return "guests moved back" if "homing " in name else name
+
+
+def _node(row: dict[str, Any]) -> dict[str, Any]:
+    given = row.get("times") or {}
+    times = {key: float(given[key]) for key in (*_ORDER, *(set(given) - set(_ORDER))) if given.get(key)}
+    base = {"state": "open", "why": "", "before": "", "after": "", "rebooted": False}
+    lists: dict[str, list[Any]] = {
+        key: list(row.get(key) or ()) for key in ("moves", "left", "stopped", "home", "misses")
+    }
+    for move in (*lists["moves"], *lists["home"]):
+        move.setdefault("msg", "")
+    # Who was shut down has not just stayed: it is told of once.
+    why = {item["vmid"]: item for item in lists["left"]}
+    lists["stopped"] = [{"why": "it could not move", **why.get(item["vmid"], {}), **item} for item in lists["stopped"]]
+    off = {item["vmid"] for item in lists["stopped"]}
+    lists["left"] = [item for item in lists["left"] if item["vmid"] not in off]
+    return {**base, **row, **lists, "title": _title(row["name"]), "times": times, "seconds": sum(times.values())}
+
+
+def _guests(moves: Iterable[Mapping[str, Any]]) -> list[dict[str, Any]]:
+    """Return each guest once: number of moves, longest pause, and all bytes sent."""
+    found: dict[int, dict[str, Any]] = {}
+    for move in moves:
+        fresh = {"vmid": move["vmid"], "name": move["name"], "way": [move["source"]], "moves": 0, "bytes": 0}
+        row = found.setdefault(move["vmid"], {**fresh, "pause": None})
+        if move["state"] not in MADE:
+            continue
+        row["way"].append(move["target"])
+        row["moves"] += move["state"] == "moved"
+        row["bytes"] += move.get("bytes") or 0
+        pause = move.get("downtime_ms")
+        if pause is not None:
+            row["pause"] = max(pause, row["pause"] or 0)
+    return [found[vmid] for vmid in sorted(found)]
+
+
+def answer(report: Mapping[str, Any]) -> str:
+    """Return the summary in one or two sentences."""
+    totals = report["totals"]
+    done = f"{totals['done']} of {count(totals['nodes'], 'node')} done"
+    moves = f"{count(totals['moves'], 'move')}, {size(totals['bytes'])}"
+    text = f"{done} in {duration(totals['seconds'])}: {moves}" if totals["seconds"] else done
+    if totals["rebooted"]:
+        text += f", {count(totals['rebooted'], 'reboot')}"
+    if totals["downtime_ms"]:
+        text += f", longest pause of a running VM {totals['downtime_ms']} ms"
+    if any(row["state"] != "done" and row["title"] != row["name"] for row in report["nodes"]):
+        text += ", but not all guests were moved back"
+    wrong = [f"{row['name']}: {row['why']}" for row in report["nodes"] if row["state"] == "failed" and row["why"]]
+    return f"{text}. {' '.join(item.rstrip('.') + '.' for item in wrong)}".rstrip()
+
+
+def lines(report: Mapping[str, Any]) -> list[str]:
+    """For the terminal: the answer, then a line a node."""
+    found = [f"{report['title']}: {report['answer']}"]
+    width = max((len(row["title"]) for row in report["nodes"]), default=0)
+    found += [f"  {row['title']:{width}}  {outcome(row)}" for row in report["nodes"]]
+    found += [f"  {item['node']:{width}}  skipped: {item['why']}" for item in report["left"]]
+    for title, rows in _rest(report):
+        found += [f"  {title}: {label_of(row)} on {row['node']}: {row['why']}" for row in rows[:20]]
+    return found
+
+
+def outcome(row: Mapping[str, Any]) -> str:
+    """``done  9.1.4 → 9.2.11  rebooted  2 moves  drain 2 min``."""
+    version = f"{row['before']} → {row['after']}" if row["after"] else row["before"]
+    moved = sum(move["state"] == "moved" for move in row["moves"])
+    parts = [row["state"], version, "rebooted" if row["rebooted"] else "", count(moved, "move")]
+    parts += [f"{name} {duration(seconds)}" for name, seconds in row["times"].items()]
+    return "  ".join(part for part in parts if part)
+
+
+def _rest(report: Mapping[str, Any]) -> list[tuple[str, list[dict[str, Any]]]]:
+    """Return the problems by kind, without empty ones."""
+    failed = [
+        {"vmid": move["vmid"], "name": move["name"], "node": move["source"], "why": move["msg"]}
+        for row in report["nodes"]
+        for move in (*row["moves"], *row["home"])
+        if move["state"] == "failed"
+    ]
+    stayed = [{"node": row["name"], **item} for row in report["nodes"] for item in row["left"]]
+    stopped = [
+        {**item, "node": row["name"], "why": f"{item['why']} ({item['state']})"}
+        for row in report["nodes"]
+        for item in row["stopped"]
+    ]
+    missed = [
+        {**item, "node": item.get("source", row["name"]), "why": f"the move to {item['target']} failed: {item['why']}"}
+        for row in report["nodes"]
+        for item in row["misses"]
+        if item["vmid"] not in {other["vmid"] for other in failed}
+    ]
+    kinds = (("Failed", failed), ("Failed at first", missed), ("Stayed", stayed), ("Shut down", stopped))
+    return [(title, rows) for title, rows in kinds if rows]

@@ -1,0 +1,125 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Reports as files: an HTML page with everything in it, Markdown or JSON."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Mapping
+from contextlib import suppress
+from datetime import datetime, timezone
+from functools import cache
+from pathlib import Path
+from typing import Any
+
+import yaml
+from ansible import context
+from jinja2 import Environment, FileSystemLoader, StrictUndefined
+
+from ...module_utils.api.clock import Clock
+from ...module_utils.model.errors import Invalid
+from ...module_utils.model.quantity import duration
+from ..terminal.progress import size
+from .markdown import markdown
+
+_PAGES = Path(__file__).parent / "pages"
+_FINDINGS = re.compile(r"^``(\S+)``\n~+\n\n(.+)\n\n\* Severity: .+(?:\n\* Why: (.+))?", re.MULTILINE)
+_PUBLIC = frozenset("auto fail_on goal homing node nodes pinned report rpo state storage targets".split())
+"""Variables whose values are shown."""
+_UNIT = re.compile(r"(?<=\d) (?=(?:[KMGTP]?i?B|ms|s|min|h|%)(?!\w))")
+
+
+def ready(path: str) -> None:
+    """:raises Invalid: the type of the file is unknown, or it cannot be written."""
+    if Path(path).suffix.lower() not in (".html", ".md", ".json"):
+        raise Invalid(f"Unknown report type: {path}. Use .html, .md or .json.")
+    _write(path, None)
+
+
+def write(path: str, page: str, values: Mapping[str, Any], facts: Mapping[str, Any]) -> None:
+    """Write a report in the form that the name of the file asks for.
+
+    :param path: is :func:`ready`. :param page: see :func:`render`. :param facts: what the JSON file has instead.
+    :raises Invalid: it cannot be written.
+    """
+    if path.lower().endswith(".json"):
+        _write(path, json.dumps(dict(facts), indent=2, ensure_ascii=False, sort_keys=True) + "\n")
+    else:
+        html = render(page, values)
+        _write(path, html if path.lower().endswith(".html") else markdown(html))
+
+
+def _write(path: str, text: str | None) -> None:
+    """:param text: None to leave everything as it was, and only see whether it could be written."""
+    file = Path(path)
+    there = file.exists()
+    try:
+        with file.open("a" if text is None else "w", encoding="utf-8") as writer:
+            writer.write(text or "")
+        if text is None and not there:
+            file.unlink()
+    except OSError as problem:
+        raise Invalid(
+            f"The report {path} cannot be written: {problem.strerror}. Create the folder, or choose another path."
+        ) from None
+
+
+def render(page: str, values: Mapping[str, Any]) -> str:
+    """:param page: a template in ``pages``, by its name without suffix."""
+    environment = Environment(
+        loader=FileSystemLoader(_PAGES),
+        autoescape=True,
+        undefined=StrictUndefined,
+        trim_blocks=True,
+        lstrip_blocks=True,
+    )
+    environment.filters.update(size=size, duration=duration)
+    html = environment.get_template(f"{page}.html.j2").render({"command": _command(), **values})
+    return _UNIT.sub("\N{NO-BREAK SPACE}", html)
+
+
+def about(name: str | None, version: str | None, collected_at: float | None = None) -> list[str]:
+    """Return the cluster, the date (by default now) and the versions, which are shown below the answer."""
+    moment = datetime.fromtimestamp(collected_at or Clock().date(), timezone.utc).strftime("%Y-%m-%d %H:%M UTC")
+    parts = [f"Cluster {name}"] if name else []
+    return [*parts, moment, *([f"Proxmox VE {version}"] if version else []), f"pve.mobility {_collection()['version']}"]
+
+
+@cache
+def explanations() -> dict[str, str]:
+    """Return what findings mean and why they matter, from their page in the documentation, by ID."""
+    page = Path(__file__).parents[3] / "docs" / "docsite" / "rst" / "findings.rst"
+    found = _FINDINGS.findall(page.read_text(encoding="utf-8")) if page.is_file() else ()
+    return {name: f"{meaning} {why}".replace("``", "").rstrip() for name, meaning, why in found}
+
+
+def times(rate: float, observed: bool) -> str:
+    """Return what estimated times are based on. :param rate: bytes per second."""
+    source = "observed in recent migrations" if observed else "estimated from the link speed"
+    return f"Times are based on {size(rate)}/s per move, {source}." if rate else ""
+
+
+@cache
+def _collection() -> dict[str, Any]:
+    """Return the metadata of the collection. A checkout has no manifest."""
+    for name in ("MANIFEST.json", "galaxy.yml"):
+        with suppress(OSError):
+            found = yaml.safe_load((Path(__file__).parents[3] / name).read_text(encoding="utf-8"))
+            return dict(found.get("collection_info", found))
+    return {"version": "of unknown version"}
+
+
+def _command() -> str:
+    """Return the command that runs the playbook, without values that may be secrets."""
+    playbooks = context.CLIARGS.get("args")
+    if not isinstance(playbooks, tuple):
+        return ""
+    return " ".join(["ansible-playbook", *playbooks, *map(_variable, context.CLIARGS.get("extra_vars") or ())])
+
+
+def _variable(given: str) -> str:
+    name, _equals, value = given.partition("=")
+    if name.startswith("@") or (name in _PUBLIC and not value.split()[1:]):
+        return f"-e {given}"
+    return f"-e {name}=…" if name.isidentifier() else "-e …"

@@ -1,0 +1,60 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A plan as a file: a page to open, Markdown for a ticket, JSON to carry it out."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from ...module_utils.model.quantity import are, count, duration
+from ...module_utils.model.state import ClusterState
+from ..terminal.plan import steps, title
+from ..terminal.progress import size
+from . import page, plan_picture
+
+_HOW = {
+    "request": "",
+    "along": "the HA manager moves it together with another guest",
+    "maintenance": "the HA manager chooses the target when maintenance mode starts",
+    "failback": "the HA manager moves it back",
+}
+_FATES = {"stop": "is shut down during the upgrade", "holds": "blocks its node"}
+
+
+def values(plan: Mapping[str, Any], state: ClusterState, headroom: float) -> dict[str, Any]:
+    """Return what the page shows. :param headroom: percentage of a node's memory that must stay free."""
+    return {
+        "plan": plan,
+        "title": title(plan),
+        "answer": answer(plan),
+        "mood": "block" if plan["problems"] else "",
+        "about": page.about(state.name, state.version, state.collected_at),
+        "steps": steps(plan),
+        "moves": [{**move, "note": _note(move)} for move in plan["moves"]],
+        "held": [{**stay, "word": _FATES[stay["fate"]]} for stay in plan["stays"] if stay["fate"] != "stays"],
+        "quiet": [stay for stay in plan["stays"] if stay["fate"] == "stays"],
+        "timeline": plan_picture.timeline(plan, [node.name for node in state.nodes]),
+        "memory": plan_picture.memory(plan, state, headroom),
+        "made": f"Fingerprint {plan['fingerprint']}. {page.times(plan['rate'], plan['observed'])}",
+    }
+
+
+def answer(plan: Mapping[str, Any]) -> str:
+    """Return the summary in one sentence."""
+    if plan["problems"]:
+        first, *others = plan["problems"]
+        more = f" There {are(others)} {count(len(others), 'more problem')}." if others else ""
+        return f"The plan cannot be carried out: {first}{more}"
+    if not plan["steps"]:
+        return "Nothing to do: no node needs an upgrade."
+    moves = f"{count(len(plan['moves']), 'move')}, {size(plan['bytes'])}"
+    return f"The plan can be carried out: {moves}, about {duration(plan['seconds'])}."
+
+
+def _note(move: Mapping[str, Any]) -> str:
+    parts = ["only the difference to its replica"] if move["replica"] else []
+    how = _HOW[move["how"]]
+    if how or move["ha"]:
+        parts.append(how or "through the HA manager")
+    return ", ".join(parts + list(move["warnings"]))

@@ -1,0 +1,192 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Plans on the terminal: an upgrade with a line for each node, a drain with one for each move."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Any
+
+from ...module_utils.model.quantity import count, duration, joined
+from .progress import size
+
+ROWS = 30
+"""Moves, guests that stay and problems that are listed; the rest is counted, and is in the result and the report."""
+
+
+def title(plan: Mapping[str, Any]) -> str:
+    """``Rolling upgrade of 5 nodes from 9.1.4 to 9.2.11``."""
+    before = sorted({step["before"] for step in plan["steps"] if step["before"] and not step["skipped"]})
+    text = f"Rolling upgrade of {count(len(plan['nodes']), 'node')}"
+    if before:
+        text += f" from {joined(before)}"
+    return text + (f" to {plan['goal']}" if plan["goal"] else "")
+
+
+def figures(plan: Mapping[str, Any]) -> str:
+    """``212 moves, 318 GiB (without replicas 11.4 TiB), about 1 h 50 min``."""
+    return f"{count(len(plan['moves']), 'move')}, {_sent(plan, plan['bytes'])}, about {duration(plan['seconds'])}"
+
+
+def _sent(plan: Mapping[str, Any], bytes_: int) -> str:
+    saved = plan.get("blind_bytes") or 0
+    return size(bytes_) + (f" (without replicas {size(saved)})" if saved > plan["bytes"] else "")
+
+
+def upgrade_lines(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
+    """Lines and their colours (None: the terminal's own)."""
+    yield f"{title(plan)}: {figures(plan)}" if plan["nodes"] else "No node will be upgraded", None
+    yield "", None
+    rows = steps(plan)
+    width = max((len(row["node"]) for row in rows), default=0)
+    room = max((len(row["targets"]) for row in rows), default=0)
+    yield from (_line(row, width, room) for row in rows)
+    holding = [stay for stay in plan["stays"] if stay["fate"] == "holds"]
+    held = {stay["node"] for stay in holding}
+    for left in plan["left"]:
+        # What holds a node is told with the guest that does.
+        if left["node"] not in held:
+            yield f"  {left['node']} is skipped: {left['why']}", None
+    yield from _stays(plan)
+    problems = untold(plan, holding[:ROWS])
+    for problem in problems[:ROWS]:
+        yield f"  {problem}", "red"
+    if len(problems) > ROWS:
+        yield f"  … and {len(problems) - ROWS} more problems", "red"
+
+
+def peak(plan: Mapping[str, Any], number: int) -> str:
+    """``87 % on pve2``: the node whose memory a step fills most; empty when it fills none."""
+    rooms = [
+        room for room in plan["proof"]["rooms"] if room["step"] == number and not room["storage"] and room["limit"]
+    ]
+    most = max(rooms, key=lambda room: room["peak"] / room["limit"], default=None)
+    return f"{round(100 * most['peak'] / most['limit'])} % on {most['node']}" if most else ""
+
+
+def steps(plan: Mapping[str, Any]) -> list[dict[str, Any]]:
+    """Return a row for each step."""
+    found = []
+    for step in plan["steps"]:
+        moves = [move for move in plan["moves"] if move["step"] == step["number"]]
+        found.append(
+            {
+                **step,
+                "what": _what(step),
+                "count": len(moves),
+                "targets": _targets(moves),
+                "peak": peak(plan, step["number"]),
+            }
+        )
+    return found
+
+
+def _targets(moves: Iterable[Mapping[str, Any]]) -> str:
+    names = sorted({move["target"] for move in moves})
+    return " ".join(names) if len(names) <= 6 else f"{len(names)} nodes"
+
+
+def _what(step: Mapping[str, Any]) -> str:
+    if step["skipped"]:
+        return "skipped"
+    return {
+        "drain": "emptied",
+        "upgrade": "emptied, upgraded, restarted",
+        "install": "upgraded in place",
+        "home": "guests move back",
+    }[step["kind"]]
+
+
+def _line(row: Mapping[str, Any], width: int, room: int) -> tuple[str, str | None]:
+    """:param row: see :func:`steps`. :param width: of the names of nodes. :param room: for the targets."""
+    number = f"{row['number']:2}. {row['node'] or 'homing':{width}}"
+    if row["skipped"]:
+        return f"{number}  skipped", "yellow"
+    if row["kind"] == "install":
+        return f"{number}  upgraded in place, nothing restarts", None
+    if not row["count"]:
+        return f"{number}  no guests to move", None
+    moves = f"{count(row['count'], 'move'):7} → {row['targets']:{room}}  {duration(row['seconds']):8}"
+    most = f"peak memory {row['peak']}" if row["peak"] else ""
+    return f"{number}  {moves}  {most}".rstrip(), None
+
+
+def _stays(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
+    told = [stay for stay in plan["stays"] if stay["fate"] != "stays"]
+    for stay in told[:ROWS]:
+        word = "will be shut down during the upgrade" if stay["fate"] == "stop" else f"blocks {stay['node']}"
+        colour = "yellow" if len(untold(plan, [stay])) == len(plan["problems"]) else "red"
+        yield f"  {stay['guest']} {stay['name']}  {word}: {stay['why']}", colour
+    if len(told) > ROWS:
+        yield f"  … and {len(told) - ROWS} more guests that cannot move", "yellow"
+    quiet = sum(stay["fate"] == "stays" for stay in plan["stays"])
+    if quiet:
+        stays = "stays" if quiet == 1 else "stay"
+        yield f"  {count(quiet, 'guest')} {stays} (not running, or no need to move)", None
+
+
+def drain_lines(
+    plan: Mapping[str, Any], number: int | None = None, *, each: bool = True
+) -> Iterator[tuple[str, str | None]]:
+    """Lines and their colours (None: the terminal's own) for a step of a plan. ``each`` lists its moves."""
+    steps = plan.get("steps") or ()
+    step = next((item for item in steps if number in (None, item["number"])), None)
+    if step is None:
+        return
+    wanted = set(step["moves"])
+    moves = [move for move in plan["moves"] if move["id"] in wanted]
+    stays = [stay for stay in plan["stays"] if stay["step"] == step["number"]]
+    head = f"Draining {step['node']}" if step["node"] else "Moving guests back"
+    if len(steps) > 1:
+        yield "", None
+        head += f" ({step['number']} of {len(steps)})"
+    if moves:
+        sent = size(step["bytes"]) if len(steps) > 1 else _sent(plan, step["bytes"])
+        head += f": {count(len(moves), 'guest')} → {_targets(moves)}, {sent}, about {duration(step['seconds'])}"
+    else:
+        head += ": no guests to move"
+    yield head, None
+    yield from move_lines(moves if each else ())
+    for stay in stays:
+        colour = {"holds": "red", "stop": "yellow"}.get(stay["fate"])
+        word = {"holds": "cannot leave", "stop": "will be shut down", "stays": "stays"}[stay["fate"]]
+        remedy = f"; {stay['remedy']}" if stay["remedy"] and stay["fate"] == "holds" else ""
+        yield f"  {stay['guest']} {stay['name']}  {word}: {stay['why']}{remedy}", colour
+    for problem in untold(plan, stays):
+        yield f"  {problem}", "red"
+
+
+def move_lines(moves: Sequence[Mapping[str, Any]]) -> Iterator[tuple[str, str | None]]:
+    """Return the lines for the moves alone."""
+    if moves:
+        yield "", None
+    for move in moves[:ROWS]:
+        yield f"  {_label(move)}  {move['source']} → {move['target']}  {_how(move)}", None
+    if len(moves) > ROWS:
+        targets = Counter(move["target"] for move in moves)
+        more = ", ".join(f"{number} to {name}" for name, number in sorted(targets.items()))
+        yield f"  … and {len(moves) - ROWS} more; in total {more}", None
+
+
+def untold(plan: Mapping[str, Any], stays: Iterable[Mapping[str, Any]]) -> list[str]:
+    """Problems of a plan that are not about one of these guests, of which it is told already."""
+    told = tuple(f"{stay['guest']} {stay['name']} cannot leave {stay['node']}: " for stay in stays)
+    return [problem for problem in plan.get("problems") or () if not problem.startswith(told)]
+
+
+def _label(move: Mapping[str, Any]) -> str:
+    return f"{move['guest']} {move['name']}".rstrip()
+
+
+def _how(move: Mapping[str, Any]) -> str:
+    parts = [{"online": "live", "restart": "restarts", "offline": "not running"}[move["mode"]]]
+    if move["how"] == "maintenance":
+        parts.append("through maintenance mode")
+    elif move["how"] == "along":
+        parts.append(f"along with {move['along']}")
+    elif move["ha"]:
+        parts.append("through HA")
+    parts.append("to its replica" if move["replica"] else "")
+    parts.append(size(move["bytes"]) if move["bytes"] else "")
+    return "  ".join(part for part in parts if part)

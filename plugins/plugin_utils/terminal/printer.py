@@ -1,0 +1,117 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Progress on the terminal: a line when there is something new, at most every few seconds for each guest.
+
+After Ctrl-C, the last line says which moves continue in the cluster.
+"""
+
+from __future__ import annotations
+
+import os
+import signal
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import contextmanager
+from types import FrameType
+from typing import Any
+
+from ansible.utils.display import Display
+
+from ...module_utils.api.clock import Clock
+from ...module_utils.model.quantity import few
+from ...module_utils.work.report import Report, Row, label_of
+from .plan import drain_lines
+from .progress import line
+
+EVERY = 4.0
+"""Seconds before and between the lines about a running move, as the person at the terminal counts them."""
+
+_COLOURS = {"failed": "red", "missed": "yellow"}
+
+
+class Terminal(Report):
+    """:ivar each: whether a plan lists each move. :ivar moving: the rows that were running when they were shown last.
+
+    :ivar speaking: a line is being handed to Ansible. :ivar afterwards: to be called when that is done.
+    """
+
+    def __init__(self, each: bool = False) -> None:
+        self.each = each
+        self.moving: list[Row] = []
+        self.speaking = False
+        self.afterwards: Callable[[], None] | None = None
+        self._clock = Clock(1.0)
+        self._said: dict[Any, tuple[str, float]] = {}
+
+    def say(self, text: str, colour: str | None = None) -> None:
+        self.speaking = True
+        Display().display(text, color=colour)
+        self.speaking = False
+        if self.afterwards is not None:
+            self.afterwards()
+
+    def plan(self, plan: Mapping[str, Any], step: int | None = None) -> None:
+        for text, colour in drain_lines(plan, step, each=self.each):
+            self.say(text, colour)
+
+    def show(self, rows: Iterable[Row]) -> None:
+        rows = list(rows)
+        self.moving = [row for row in rows if row["state"] in ("running", "booting")]
+        now = self._clock.monotonic()
+        for row in rows:
+            if row["state"] == "total" and not row["held_by"] and row["guests"] <= row["done"] + row["moving"]:
+                # Each guest that is left has a line of its own.
+                continue
+            key = (row["vmid"], row.get("disk"))
+            text, said_at = self._said.setdefault(key, ("", now))
+            new = line(row)
+            step = row["state"] not in ("running", "total") or row.get("doing")
+            if new != text and (step or now - said_at >= EVERY):
+                self._said[key] = (new, now)
+                self.say(new, _COLOURS.get(row["state"]))
+
+
+@contextmanager
+def interruptible(terminal: Report) -> Iterator[None]:
+    """Report what continues when Ansible is interrupted meanwhile, unless nothing is to be shown."""
+    if not isinstance(terminal, Terminal):
+        yield
+        return
+
+    def interrupt(number: int, _frame: FrameType | None = None) -> None:
+        if terminal.speaking:
+            # Ansible hangs when a worker dies that is just showing something.
+            terminal.afterwards = lambda: interrupt(number)
+            return
+        restore()
+        _say(sentence(terminal.moving))
+        os.kill(os.getpid(), number)
+
+    def restore() -> None:
+        for number, handler in before.items():
+            signal.signal(number, handler)
+
+    before = {number: signal.signal(number, interrupt) for number in (signal.SIGINT, signal.SIGTERM)}
+    try:
+        yield
+    finally:
+        restore()
+
+
+def sentence(rows: list[Mapping[str, Any]]) -> str:
+    """``2 moves continue in the cluster: 102 mail, 104 billing-db. Run the same command again to resume.``"""
+    if any(row["state"] == "booting" for row in rows):
+        return "Temporary guests stay in the cluster. The next failover drill removes them."
+    names = [label_of(row) for row in rows]
+    kind = rows[0].get("kind", "move") if rows else ""
+    what = f"1 {kind} continues" if len(names) == 1 else f"{len(names)} {kind}s continue"
+    continues = f"{what} in the cluster: {few(names)}." if names else "Nothing is moving now."
+    return f"{continues} Run the same command again to resume."
+
+
+def _say(text: str) -> None:
+    """Write to the terminal directly. After an interrupt, Ansible no longer displays messages of its workers."""
+    try:
+        terminal = os.open(f"/proc/{os.getppid()}/fd/1", os.O_WRONLY | os.O_APPEND | os.O_NOCTTY)
+        os.write(terminal, f" {text}\n".encode())
+    except OSError:
+        Display().display(text)

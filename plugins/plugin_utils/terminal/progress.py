@@ -1,0 +1,97 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Progress lines on the controller, one per step, with the most important number first."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from ...module_utils.model.quantity import count, duration
+from ...module_utils.work.report import label_of
+
+_UNITS = ("B", "KiB", "MiB", "GiB", "TiB", "PiB")
+
+
+def line(row: Mapping[str, Any]) -> str:
+    """Return the line for a row of progress. Its keys are those of ``guests`` in the result of ``follow``."""
+    state = row["state"]
+    if state == "total":
+        return _total(row)
+    if state == "waiting":
+        return f"  waiting for {count(len(row['held_by']), 'move')} started by another user"
+    label = label_of(row)
+    if state == "there":
+        return f"  {label}  had already left"
+    what = f"  {row['disk']}" if row.get("disk") else ""
+    if row.get("doing"):
+        return f"  {label}{what}  {row['doing']} …"
+    head = f"  {label}{what}  {row['source']} → {row['target']}"
+    if state == "done":
+        pause = row.get("downtime_ms")
+        paused = f", paused for {pause} ms" if pause is not None else ""
+        took = row.get("duration_s") or row.get("elapsed_s")
+        return f"{head}  done" + (f" in {duration(took)}{paused}" if took is not None else paused)
+    if state == "missed":
+        return f"{head}  did not succeed: {row['msg']}"
+    if state == "failed":
+        return f"{head}  failed: {row['msg']}"
+    if row.get("waiting_for_ha"):
+        return f"{head}  waiting for the HA manager, which acts every 10 s …"
+    return f"{head}  {_progress(row['progress'])}"
+
+
+def _total(row: Mapping[str, Any]) -> str:
+    """``pve1: 12 of 41 guests, 96 of 318 GiB, 3 moving, about 7 min left``."""
+    parts = [f"{row['done']} of {count(row['guests'], 'guest')}"] if row["guests"] else []
+    if row["bytes"]:
+        parts.append(amount(row["sent"], row["bytes"]))
+    parts += [
+        f"{row[key]} {word}" for key, word in (("moving",) * 2, ("syncing", "replicating"), ("failed",) * 2) if row[key]
+    ]
+    if row["held_by"]:
+        parts.append(f"waiting for {count(len(row['held_by']), 'move')} started by another user")
+    if row["eta_s"]:
+        parts.append(f"about {duration(row['eta_s'])} left")
+    return f"  {row['name'] or 'moving guests back'}: {', '.join(parts)}"
+
+
+def _progress(values: Mapping[str, Any]) -> str:
+    parts = [str(values["phase"])]
+    if values.get("percent") is not None:
+        parts[0] += f" {values['percent']} %"
+        parts.append(f"{amount(values['done_bytes'], values['total_bytes'])}")
+    elif values.get("done_bytes"):
+        parts.append(size(values["done_bytes"]))
+    if values.get("rate_bytes_s") and values.get("done_bytes"):
+        parts.append(f"{size(values['rate_bytes_s'])}/s")
+    if values.get("eta_s"):
+        parts.append(f"{duration(values['eta_s'])} left")
+    return "  ".join(parts)
+
+
+def amount(done: float, total: float) -> str:
+    """``41.2 of 110 GiB``: both in the unit of the total."""
+    index = _unit(total)
+    return f"{_number(done / 1024**index)} of {_number(total / 1024**index)} {_UNITS[index]}"
+
+
+def size(value: float) -> str:
+    """``212 MiB``."""
+    index = _unit(value)
+    return f"{_number(value / 1024**index)} {_UNITS[index]}"
+
+
+def _unit(value: float) -> int:
+    index = 0
+    while value >= 1024 and index < len(_UNITS) - 1:
+        value /= 1024
+        index += 1
+    return index
+
+
+def _number(value: float) -> str:
+    """Three digits are enough to read."""
+    if value >= 100 or value == int(value):
+        return f"{value:.0f}"
+    return f"{value:.1f}"
