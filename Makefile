@@ -26,7 +26,7 @@ help:  ## list the targets
 	@echo "make lint | unit | zfs | sanity | molecule | package   run a part of make test"
 	@echo "make picture   record the picture of the README from the demo (15 minutes)"
 	@echo "make format    format the code and fix what ruff can fix"
-	@echo "make pins      update the exact versions in constraints.txt"
+	@echo "make pins      update the exact versions in requirements/"
 	@echo "make clean     remove build results"
 	@echo
 	@echo "The newest Python from 3.11 on is used. Set PYTHON=/path/to/python3 to use another."

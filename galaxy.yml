@@ -37,12 +37,11 @@ build_ignore:
   - venv
   - build
   - conftest.py
-  - constraints*.txt
   - extensions/molecule
   - lab
   - Makefile
   - pyproject.toml
-  - requirements-*.txt
+  - requirements
   - tests
   - tools
   - "*.tar.gz"

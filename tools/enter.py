@@ -3,10 +3,10 @@
 """Set up everything that a front door of the project needs, then become the wanted command.
 
 ``python -m tools.enter PROFILE COMMAND...`` runs under any Python from 3.11 with nothing installed. PROFILE names the
-requirements: ``demo`` (requirements-demo.txt) or ``dev`` (requirements-dev.txt, which includes the former), which share
-an environment; ``core`` (requirements-core.txt), what tests of modules need, with the ansible-core of constraints.txt;
+requirements: ``demo`` (requirements/demo.txt) or ``dev`` (requirements/dev.txt, which includes the former), which share
+an environment; ``core`` (requirements/core.txt), what tests of modules need, with the ansible-core of constraints.txt;
 ``core-2.20`` and ``core-2.22``, the same with what the constraints of that name say instead; ``field``
-(requirements-field.txt), the programs that a collection meets elsewhere, whose own requirements do not go together with
+(requirements/field.txt), the programs that a collection meets elsewhere, whose own requirements do not go together with
 those of the tools.
 """
 
@@ -53,12 +53,12 @@ class Profile:
 PROFILES = {
     profile.name: profile
     for profile in (
-        Profile("demo", "requirements-demo.txt"),
-        Profile("dev", "requirements-dev.txt", includes="demo"),
-        Profile("core", "requirements-core.txt", "core"),
-        Profile("core-2.20", "requirements-core.txt", "core-2.20", instead="constraints-2.20.txt"),
-        Profile("core-2.22", "requirements-core.txt", "core-2.22", instead="constraints-2.22.txt"),
-        Profile("field", "requirements-field.txt", "field"),
+        Profile("demo", "requirements/demo.txt"),
+        Profile("dev", "requirements/dev.txt", includes="demo"),
+        Profile("core", "requirements/core.txt", "core"),
+        Profile("core-2.20", "requirements/core.txt", "core-2.20", instead="requirements/constraints-2.20.txt"),
+        Profile("core-2.22", "requirements/core.txt", "core-2.22", instead="requirements/constraints-2.22.txt"),
+        Profile("field", "requirements/field.txt", "field"),
     )
 }
 
@@ -115,7 +115,7 @@ def _mark(profile: Profile) -> str:
             if option == "--editable":
                 waiting.append(f"{value}/pyproject.toml")
             elif option in ("-r", "-c"):
-                waiting.append(value)
+                waiting.append(f"requirements/{value}")
     return digest.hexdigest()
 
 
@@ -145,17 +145,21 @@ def _install(profile: Profile) -> None:
         )
 
 
+def copy_requirements(folder: Path) -> None:
+    """Copy all requirements and constraints, laid out as in the checkout."""
+    shutil.copytree(CHECKOUT / "requirements", folder / "requirements", dirs_exist_ok=True)
+    shutil.copy(CHECKOUT / "requirements.txt", folder)
+
+
 def _rewritten(instead: str) -> Path:
     """A copy of all requirements with other constraints: pip lets no constraint go before another."""
     folder = AREA / f"requirements-{VERSION}-{Path(instead).stem}"
-    folder.mkdir(parents=True, exist_ok=True)
-    for path in CHECKOUT.glob("requirements*.txt"):
-        shutil.copy(path, folder)
+    copy_requirements(folder)
     other = (CHECKOUT / instead).read_text(encoding="utf-8")
     names = {line.partition("==")[0] for line in other.splitlines() if re.match(r"\w", line)}
-    lines = (CHECKOUT / "constraints.txt").read_text(encoding="utf-8").splitlines()
+    lines = (CHECKOUT / "requirements/constraints.txt").read_text(encoding="utf-8").splitlines()
     kept = [line for line in lines if line.partition("==")[0] not in names]
-    (folder / "constraints.txt").write_text("\n".join(kept) + "\n" + other, encoding="utf-8")
+    (folder / "requirements/constraints.txt").write_text("\n".join(kept) + "\n" + other, encoding="utf-8")
     return folder
 
 

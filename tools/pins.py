@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Write constraints*.txt: the newest versions that fit together, for each tested Python.
 
-``constraints.txt`` is for the tools and tests, ``constraints-field.txt`` for the environment of requirements-field.txt,
+``constraints.txt`` is for the tools and tests, ``constraints-field.txt`` for the environment of requirements/field.txt,
 and ``constraints-2.*.txt`` say what is different under an ansible-core that is not in ``constraints.txt``.
 
 Asks the package index through pip, once with each Python, so all of them must be installed.
@@ -12,13 +12,13 @@ from __future__ import annotations
 
 import json
 import os
-import re
 import subprocess
 import sys
 import tempfile
 from pathlib import Path
 
 from tools.area import CHECKOUT
+from tools.enter import copy_requirements
 
 PYTHONS = ("3.11", "3.12", "3.13")
 OTHERS = {"2.20": "3.12", "2.22": "3.13"}
@@ -32,18 +32,16 @@ HEAD = """\
 
 
 def main() -> int:
-    _write("constraints.txt", "Exact versions of everything that make test installs", _all("requirements-dev.txt"))
-    _write(
-        "constraints-field.txt", "Exact versions of what requirements-field.txt brings", _all("requirements-field.txt")
-    )
+    _write("constraints.txt", "Exact versions of everything that make test installs", _all("requirements/dev.txt"))
+    _write("constraints-field.txt", "Exact versions of what field.txt brings", _all("requirements/field.txt"))
     for core, python in OTHERS.items():
-        found = _resolve("requirements-core.txt", python, f"ansible-core=={core}.*")["ansible-core"]
+        found = _resolve("requirements/core.txt", python, f"ansible-core=={core}.*")["ansible-core"]
         _write(f"constraints-{core}.txt", f"What is different under ansible-core {core}", [f"ansible-core=={found}"])
     return 0
 
 
 def _write(name: str, title: str, lines: list[str]) -> None:
-    (CHECKOUT / name).write_text(HEAD.format(title) + "\n".join(lines) + "\n", encoding="utf-8")
+    (CHECKOUT / "requirements" / name).write_text(HEAD.format(title) + "\n".join(lines) + "\n", encoding="utf-8")
     print(f"{name}: {len(lines)} lines")
 
 
@@ -78,9 +76,9 @@ def _resolve(requirements: str, python: str, *more: str) -> dict[str, str]:
     interpreter = subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True, env=environment).stdout.strip()
     with tempfile.TemporaryDirectory() as folder:
         # The same requirements, without the old pins.
-        for path in CHECKOUT.glob("requirements*.txt"):
-            text = re.sub(r"^-c .*$", "", path.read_text(encoding="utf-8"), flags=re.MULTILINE)
-            Path(folder, path.name).write_text(text, encoding="utf-8")
+        copy_requirements(Path(folder))
+        for path in Path(folder).glob("requirements/constraints*.txt"):
+            path.write_text("", encoding="utf-8")
         report = Path(folder, "report.json")
         command = [sys.executable, "-m", "pip", "--python", interpreter, "install", "--quiet", "--dry-run"]
         command += ["--ignore-installed", "--break-system-packages", "--report", str(report)]

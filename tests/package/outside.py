@@ -17,7 +17,7 @@ from tools.area import AREA, CHECKOUT
 
 _KEPT = ("LANG", "LC_ALL", "TMPDIR", "JAVA_HOME")
 FIELD = AREA / f"field-{sys.version_info.major}.{sys.version_info.minor}"
-"""The environment of requirements-field.txt."""
+"""The environment of requirements/field.txt."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,7 +67,7 @@ class Outside:
         return path
 
     def in_field(self) -> Outside:
-        """The same place with the programs of requirements-field.txt, which are set up if need be."""
+        """The same place with the programs of requirements/field.txt, which are set up if need be."""
         _set_up_field()
         return Outside(self.folder, f"{FIELD / 'bin'}{os.pathsep}{self.path}")
 

@@ -27,7 +27,9 @@ def test_the_installed_lab_serves_a_cluster_by_its_name(tmp_path: Path) -> None:
     # Building leaves files beside the source.
     source = shutil.copytree(CHECKOUT / "lab", tmp_path / "lab")
     install = [sys.executable, "-m", "pip", "--python", str(programs / "python"), "install", "--quiet"]
-    subprocess.run([*install, "-c", str(CHECKOUT / "constraints.txt"), str(source)], check=True, stdout=sys.stderr)
+    subprocess.run(
+        [*install, "-c", str(CHECKOUT / "requirements/constraints.txt"), str(source)], check=True, stdout=sys.stderr
+    )
     process = subprocess.Popen(
         ["pve-lab", "serve", "--cluster", "troubled", "--port", "0"],
         cwd=folder, env=environment, stdout=subprocess.PIPE, text=True,
