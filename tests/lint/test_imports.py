@@ -38,11 +38,19 @@ LAYERS = (
     Layer("plugins/module_utils/planning", allowed=(f"{UTILS}.model", f"{UTILS}.checks")),
     # The session decides nothing; it may put answers into the types of the model.
     Layer("plugins/module_utils/api", allowed=(f"{UTILS}.model", "proxmoxer", "requests", "urllib3")),
+    Layer("plugins/module_utils/inputs", allowed=(f"{UTILS}.model", "openpyxl")),
+    # Translations of old names and formats; they neither ask nor change the cluster.
+    Layer("plugins/module_utils/compat", allowed=tuple(f"{UTILS}.{name}" for name in ("model", "inputs", "planning"))),
     # The engine knows no guests and no disks.
-    Layer("plugins/module_utils/work", allowed=(f"{UTILS}.api", f"{UTILS}.model")),
+    Layer(
+        "plugins/module_utils/work", allowed=tuple(f"{UTILS}.{name}" for name in ("api", "model", "inputs", "compat"))
+    ),
     Layer(
         "plugins/module_utils/execution",
-        allowed=(*(f"{UTILS}.{name}" for name in ("api", "model", "checks", "planning", "work")), "jmespath"),
+        allowed=(
+            *(f"{UTILS}.{name}" for name in ("api", "model", "checks", "planning", "work", "inputs", "compat")),
+            "jmespath",
+        ),
     ),
     Layer("plugins/modules", allowed=("ansible.module_utils", UTILS), forbidden=("proxmoxer", "requests")),
     Layer("plugins/action", allowed=("ansible", UTILS, PLUGIN_UTILS)),

@@ -1,0 +1,123 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The reader of users' text and JSON files: encodings, limits, and errors that name the file.
+
+``what`` is the kind of file as users call it, such as ``snapshot``. Every function raises only ``Invalid``.
+"""
+
+from __future__ import annotations
+
+import codecs
+import json
+import os
+import re
+from pathlib import Path
+from typing import Any
+
+from ..model.errors import Invalid
+from ..model.quantity import gib
+from .limits import MAX_JSON_BYTES, MAX_JSON_VALUES, MAX_NESTING
+
+# The mark of UTF-32 begins with that of UTF-16.
+_MARKS = (
+    ((codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE), "utf-32"),
+    ((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE), "utf-16"),
+    ((codecs.BOM_UTF8,), "utf-8-sig"),
+)
+_COLOUR = re.compile(r"\x1b\[[\d;]*m")
+_AD_HOC = re.compile(r"^\S+ \| (?:SUCCESS|CHANGED|FAILED!) => (?=\{)", re.MULTILINE)
+
+
+def absolute(path: str | Path) -> Path:
+    """Return a path as messages print it. A relative one starts at the user's folder."""
+    return Path(os.path.expanduser(path)).absolute()
+
+
+def read_bytes(path: str | Path, what: str, *, max_bytes: int = MAX_JSON_BYTES) -> bytes:
+    """Return the content of a file or a pipe."""
+    file = absolute(path)
+    try:
+        with file.open("rb") as reader:
+            content = reader.read(max_bytes + 1)
+    except (OSError, ValueError) as problem:
+        reason = getattr(problem, "strerror", None) or problem
+        raise Invalid(f"The {what} {file} cannot be read: {reason}. Check the path.") from None
+    if len(content) > max_bytes:
+        raise Invalid(
+            f"The {what} {file} is larger than the limit of {gib(max_bytes)}: check that it is the right file."
+        )
+    return content
+
+
+def read_text(path: str | Path, what: str, *, max_bytes: int = MAX_JSON_BYTES, fallback: str | None = None) -> str:
+    """Return the text of a file, with its line ends as they are. See :func:`decode`."""
+    return decode(read_bytes(path, what, max_bytes=max_bytes), f"{what} {absolute(path)}", fallback=fallback)
+
+
+def decode(content: bytes, what: str, *, fallback: str | None = None) -> str:
+    """Return UTF-8, UTF-16 or UTF-32 as text, without a byte order mark.
+
+    :param fallback: the encoding of content that is none of these, such as ``cp1252``.
+    """
+    known = _encoding(content)
+    for encoding in filter(None, [known] if known else ["utf-8", fallback]):
+        try:
+            text = content.decode(encoding)
+        except UnicodeDecodeError:
+            continue
+        if "\0" not in text:
+            return text
+    raise Invalid(f"The {what} is not a text file in a known encoding: save it as UTF-8.")
+
+
+def _encoding(content: bytes) -> str | None:
+    for marks, encoding in _MARKS:
+        if content.startswith(marks):
+            return encoding
+    # In UTF-16, every other byte of a Latin text is zero.
+    zeros = "".join("x" if byte else "0" for byte in content[:4])
+    return {"x0x0": "utf-16-le", "0x0x": "utf-16-be"}.get(zeros)
+
+
+def read_json(path: str | Path, what: str) -> Any:
+    """Return the value in a file. See :func:`parse_json`."""
+    return parse_json(read_text(path, what), f"{what} {absolute(path)}")
+
+
+def parse_json(text: str, what: str) -> Any:
+    """Return the value of JSON, or of the result that the command ``ansible`` printed."""
+    if not text or text.isspace():
+        raise Invalid(f"The {what} is empty: create it again.")
+    # Counted before parsing, because a value of two bytes takes some 70 bytes of memory.
+    if sum(map(text.count, ",[{")) > MAX_JSON_VALUES:
+        raise Invalid(
+            f"The {what} has more than the limit of {MAX_JSON_VALUES:,} values: check that it is the right one."
+        )
+    text = _COLOUR.sub("", text)
+    if printed := _AD_HOC.search(text, 0, 2**16):
+        text = "\n" * text.count("\n", 0, printed.end()) + text[printed.end() :]
+    too_deep = f"The {what} is nested deeper than the limit of {MAX_NESTING} levels: check that it is the right one."
+    try:
+        value = json.loads(text)
+    except RecursionError:
+        raise Invalid(too_deep) from None
+    except json.JSONDecodeError as problem:
+        cut = problem.pos >= len(text.rstrip()) - len("false") or problem.msg.startswith("Unterminated")
+        raise Invalid(
+            f"The {what} is not valid JSON (line {problem.lineno}, column {problem.colno}:"
+            f" {problem.msg.removesuffix(' at').removesuffix(' starting')})"
+            f"{' and may have been cut off' if cut and problem.pos else ''}. Create it again."
+        ) from None
+    except ValueError:
+        raise Invalid(f"The {what} has a number with thousands of digits: create it again.") from None
+    if _depth(value) > MAX_NESTING:
+        raise Invalid(too_deep)
+    return value
+
+
+def _depth(value: Any) -> int:
+    depth, level = 0, [value]
+    while level := [item for item in level if isinstance(item, (dict, list))]:
+        level = [inner for item in level for inner in (item.values() if isinstance(item, dict) else item)]
+        depth += 1
+    return depth
