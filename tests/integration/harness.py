@@ -103,7 +103,12 @@ class Lab:
 
 @contextmanager
 def running_lab(
-    cluster: Path | Mapping[str, Any], speed: float = SPEED, check: bool = True, *, option: str = "cluster"
+    cluster: Path | Mapping[str, Any],
+    speed: float = SPEED,
+    check: bool = True,
+    *,
+    option: str = "cluster",
+    state: Path | None = None,
 ) -> Iterator[Lab]:
     """Serve a cluster; at the end every request that was sent is held against the published schema.
 
@@ -115,7 +120,8 @@ def running_lab(
         path.write_text(yaml.safe_dump(dict(cluster), sort_keys=False), encoding="utf-8")
     else:
         path = cluster
-    process, said = start_lab(["serve", "--json", "--port=0", f"--{option}={path}", f"--speed={speed}"])
+    kept = [f"--state={state}"] if state else []
+    process, said = start_lab(["serve", "--json", "--port=0", f"--{option}={path}", f"--speed={speed}", *kept])
     try:
         line = said.readline()
         assert line, f"the lab did not start with {path}"

@@ -16,6 +16,9 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.api.connection import from_options
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Invalid, PermissionDenied
 from ansible_collections.pve.mobility.plugins.module_utils.api.session import Session
+from pve_lab.cluster_file import load
+from pve_lab.http.ca import Authority
+from pve_lab.state_dir import save
 from tests.bench.adhoc import call
 from tests.integration.harness import Lab, running_lab
 
@@ -59,17 +62,27 @@ def test_the_ca_that_is_named_counts_whatever_the_environment_says(
     assert version({**way, "ca_path": lab.info["ca"]}) == "9.2.11"
 
 
-def test_a_ca_without_key_usage_is_trusted_whatever_the_python(lab: Lab, way: dict[str, Any]) -> None:
-    # So are those of all clusters from before April 2026. Python 3.13 and later refuse them by default.
+def connect_strictly(lab: Lab) -> str | None:
     strict = ssl.create_default_context(cafile=lab.info["ca"])
     strict.verify_flags |= ssl.VERIFY_X509_STRICT
     host, _colon, port = lab.info["hosts"][0].rpartition(":")
-    with (
-        socket.create_connection((host, int(port))) as wire,
-        pytest.raises(ssl.SSLCertVerificationError, match="key usage"),
-    ):
-        strict.wrap_socket(wire, server_hostname=host)
-    assert version({**way, "ca_path": lab.info["ca"]}) == "9.2.11"
+    with socket.create_connection((host, int(port))) as wire, strict.wrap_socket(wire, server_hostname=host) as tls:
+        return tls.version()
+
+
+def test_strict_clients_accept_the_ca_of_the_lab(lab: Lab) -> None:
+    assert connect_strictly(lab) == "TLSv1.3"
+
+
+def test_a_ca_without_key_usage_is_trusted_whatever_the_python(way: dict[str, Any], tmp_path: Path) -> None:
+    # So are those of all clusters from before April 2026. Python 3.13 and later refuse them by default.
+    cluster = {"name": "tls", "nodes": ["pve1", "pve2"]}
+    save(load(cluster), tmp_path)
+    Authority(tmp_path / "tls", key_usage=False)
+    with running_lab(cluster, state=tmp_path) as old:
+        with pytest.raises(ssl.SSLCertVerificationError, match="key usage"):
+            connect_strictly(old)
+        assert version({**way, "api_host": old.info["hosts"], "ca_path": old.info["ca"]}) == "9.2.11"
 
 
 @pytest.mark.parametrize("bundle", ["", *BUNDLES])

@@ -21,9 +21,12 @@ _DAYS = 3650
 
 
 class Authority:
-    """Creates what is missing in ``folder``: ``ca.pem``, ``ca.key``, ``<node>.pem``."""
+    """Creates what is missing in ``folder``: ``ca.pem``, ``ca.key``, ``<node>.pem``.
 
-    def __init__(self, folder: Path) -> None:
+    :param key_usage: false for a CA like those from before pve-cluster 9.1.2, which strict clients refuse.
+    """
+
+    def __init__(self, folder: Path, key_usage: bool = True) -> None:
         self._folder = folder
         folder.mkdir(parents=True, exist_ok=True)
         self.ca_file = folder / "ca.pem"
@@ -36,7 +39,7 @@ class Authority:
             self._key = key
         else:
             self._key = ec.generate_private_key(_CURVE)
-            self._cert = self._make_ca()
+            self._cert = self._make_ca(key_usage)
             _write(key_file, _private(self._key))
             _write(self.ca_file, self._cert.public_bytes(serialization.Encoding.PEM))
 
@@ -57,16 +60,18 @@ class Authority:
         text = (self._folder / f"{node}.pem").read_text(encoding="ascii")
         return text[text.index("-----BEGIN CERTIFICATE") :]
 
-    def _make_ca(self) -> x509.Certificate:
-        """Like those of most clusters, it has no key usage: that came with pve-cluster 9.1.2, and a CA is kept."""
+    def _make_ca(self, key_usage: bool) -> x509.Certificate:
         name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "pve.mobility lab CA")])
         subject_key = x509.SubjectKeyIdentifier.from_public_key(self._key.public_key())
-        return (
+        builder = (
             _builder(name, name, self._key)
             .add_extension(x509.BasicConstraints(ca=True, path_length=None), critical=True)
             .add_extension(subject_key, critical=False)
-            .sign(self._key, hashes.SHA256())
         )
+        if key_usage:
+            signs = x509.KeyUsage(False, False, False, False, False, True, True, False, False)
+            builder = builder.add_extension(signs, critical=True)
+        return builder.sign(self._key, hashes.SHA256())
 
     def _make_cert(self, node: str, extra_address: str | None) -> bytes:
         key = ec.generate_private_key(_CURVE)
