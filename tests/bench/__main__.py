@@ -1,72 +1,69 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""``python -m tests.bench [SECTION...]``: measure, and write build/bench.json.
+"""``python -m tests.bench [--tiny] [SECTION...]``: measure, and write build/bench.json.
 
-Figures of sections that were not asked for are kept from the run before.
+A section is a file of this folder with a function ``measure(tiny)``. Its ``MUST_BE_ZERO`` names the figures that count
+something lost or untrue. A section that fails does not stop the others, but fails the command at the end.
 """
 
 from __future__ import annotations
 
+import argparse
 import json
+import subprocess
 import sys
 import time
-from collections.abc import Callable
+from importlib import import_module
+from pathlib import Path
 
-from tests.bench import (
-    chaos,
-    disks,
-    drain,
-    drainers,
-    foretold,
-    migrate,
-    noop,
-    peers,
-    preflight,
-    rehearsal,
-    replication,
-    requests,
-    snapshot,
-    upgrade,
+from tools.area import BUILD, locked
+
+SECTIONS = sorted(
+    path.stem for path in Path(__file__).parent.glob("*.py") if "\ndef measure(" in path.read_text("utf-8")
 )
-from tools.area import BUILD
-
-SECTIONS: dict[str, Callable[[], dict[str, float]]] = {
-    "chaos": chaos.measure,
-    "disks": disks.measure,
-    "drain": drain.measure,
-    "drainers": drainers.measure,
-    "foretold": foretold.measure,
-    "migrate": migrate.measure,
-    "noop": noop.measure,
-    "peers": peers.measure,
-    "preflight": preflight.measure,
-    "rehearsal": rehearsal.measure,
-    "replication": replication.measure,
-    "requests": requests.measure,
-    "snapshot": snapshot.measure,
-    "upgrade": upgrade.measure,
-}
 RESULT = BUILD / "bench.json"
 
 
 def main(arguments: list[str]) -> int:
-    unknown = [name for name in arguments if name not in SECTIONS]
-    if unknown:
-        print(f"There is no section {unknown[0]}: choose from {', '.join(SECTIONS)}.", file=sys.stderr)
-        return 2
-    for name in arguments or SECTIONS:
-        started = time.monotonic()
-        print(f"{name} …", flush=True)
-        found = SECTIONS[name]()
-        # Another section may have been measured meanwhile.
-        known: dict[str, float] = json.loads(RESULT.read_text(encoding="utf-8")) if RESULT.is_file() else {}
-        for key, value in found.items():
-            print(f"  {key:40} {value:g}")
-        print(f"  ({time.monotonic() - started:.0f} s)", flush=True)
-        RESULT.parent.mkdir(exist_ok=True)
-        RESULT.write_text(json.dumps(dict(sorted((known | found).items())), indent=2) + "\n", encoding="utf-8")
-    print(f"written to {RESULT}")
-    return 0
+    parser = argparse.ArgumentParser(prog="python -m tests.bench")
+    parser.add_argument("sections", nargs="*", help=f"default: {' '.join(SECTIONS)}")
+    parser.add_argument("--tiny", action="store_true", help="only show that they run: no other tools, nothing saved")
+    options = parser.parse_args(arguments)
+    for name in set(options.sections) - set(SECTIONS):
+        parser.error(f"unknown section {name}: choose from {', '.join(SECTIONS)}")
+    if len(options.sections) == 1:
+        return run_section(options.sections[0], options.tiny)
+    # A process for each, so that neither a crash nor the memory of one section affects the next.
+    command = [sys.executable, "-m", "tests.bench", *(["--tiny"] if options.tiny else [])]
+    failed = [name for name in options.sections or SECTIONS if subprocess.call([*command, name])]
+    print(f"These sections failed: {', '.join(failed)}" if failed else "All sections ran.")
+    return 1 if failed else 0
+
+
+def run_section(name: str, tiny: bool) -> int:
+    started = time.monotonic()
+    print(f"{name} …", flush=True)
+    section = import_module(f"tests.bench.{name}")
+    if not tiny:
+        _save(name, {})
+    figures = section.measure(tiny)
+    wrong = [key for key in getattr(section, "MUST_BE_ZERO", ()) if figures[key]]
+    for key, value in figures.items():
+        print(f"  {key:44} {value:g}{'   FAILED: must be 0' if key in wrong else ''}")
+    print(f"  ({time.monotonic() - started:.0f} s{'' if tiny else f', saved in {RESULT}'})", flush=True)
+    if not tiny:
+        _save(name, figures)
+    return 1 if wrong else 0
+
+
+def _save(name: str, figures: dict[str, float]) -> None:
+    """Replace all figures of a section, so that none stays of a tool that did not run this time."""
+    folder = RESULT.with_suffix("")
+    with locked("bench"):
+        folder.mkdir(parents=True, exist_ok=True)
+        (folder / f"{name}.json").write_text(json.dumps(figures), encoding="utf-8")
+        every = {key: value for path in folder.glob("*.json") for key, value in json.loads(path.read_bytes()).items()}
+        RESULT.write_text(json.dumps(every, indent=2, sort_keys=True) + "\n", encoding="utf-8")
 
 
 if __name__ == "__main__":

@@ -29,11 +29,17 @@ class Cost:
 
 
 def call(
-    lab: Lab, module: str, arguments: Mapping[str, Any], collections: Path = COLLECTIONS, count: bool = True
+    lab: Lab,
+    module: str,
+    arguments: Mapping[str, Any],
+    collections: Path = COLLECTIONS,
+    count: bool = True,
+    cold: bool = False,
 ) -> Cost:
     """Run one module on the controller against the lab.
 
     :param count: requests are counted; only for one call at a time.
+    :param cold: without the shortcuts of the tests, so that the time is what users see.
     """
     if count:
         lab.control("DELETE", "/requests")
@@ -42,7 +48,8 @@ def call(
     done = run(
         ["ansible", "localhost", "-e", python, "-m", module, "-a", json.dumps(arguments)],
         Path.cwd(),
-        {**os.environ, "ANSIBLE_COLLECTIONS_PATH": str(collections), **lab.environment},
+        {**os.environ, "ANSIBLE_COLLECTIONS_PATH": str(collections), **lab.environment}
+        | ({"PYTHONPATH": ""} if cold else {}),
         HUNG,
     )
     wall = time.monotonic() - started

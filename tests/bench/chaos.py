@@ -9,9 +9,11 @@ from collections import Counter
 from tests.chaos.draw import draw
 from tests.chaos.run import run
 
-RUNS = 500
+RUNS = 2000
+MUST_BE_ZERO = ("chaos_lost", "chaos_untrue", "chaos_hung", "chaos_unfinished")
 
 
-def measure() -> dict[str, float]:
-    found = Counter(name for seed in range(RUNS) for name in run(draw(seed)).bad)
-    return {"chaos_runs": RUNS} | {f"chaos_{name}": found[name] for name in ("lost", "untrue", "hung", "unfinished")}
+def measure(tiny: bool = False) -> dict[str, float]:
+    runs = 3 if tiny else RUNS
+    found = Counter(name for seed in range(runs) for name in run(draw(seed)).bad)
+    return {"chaos_runs": runs} | {f"chaos_{name}": found[name] for name in ("lost", "untrue", "hung", "unfinished")}

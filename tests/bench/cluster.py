@@ -15,6 +15,7 @@ CLUSTER: dict[str, Any] = {
         101: {"node": "pve1", "name": "under-ha", "memory": "2G", "disk": "ceph:16G", "ha": True},
         102: {"node": "pve1", "name": "fails", "memory": "2G", "disk": "ceph:16G"},
     },
+    "pools": {"web": {"guests": [100]}},
     "ha": {"settled": True},
 }
 
@@ -29,6 +30,7 @@ def many_under_ha(count: int) -> dict[str, Any]:
         **CLUSTER,
         "node_defaults": {"memory": "512G"},
         "guests": guests,
+        "pools": {},
         "datacenter": {"max_workers": 8},
         "faults": [{"ha": {"delay": [0, 60]}}],
     }

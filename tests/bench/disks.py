@@ -17,6 +17,7 @@ from tests.conformance.client import Lab
 from tests.integration.disk_kill import broken_off
 from tests.integration.inprocess import LabSession, reading
 
+MUST_BE_ZERO = ("move_disk_lost_volumes", "move_disk_copied_twice")
 KILLS = 200
 DISKS = 300
 NODES = 6
@@ -25,8 +26,8 @@ LIMIT = 51_200
 """KiB/s of each move: below what the lab's storages can do, so that it is the floor."""
 
 
-def measure() -> dict[str, float]:
-    return _requests() | _lost() | _drain()
+def measure(tiny: bool = False) -> dict[str, float]:
+    return _requests() | _lost(2 if tiny else KILLS) | _drain(4 if tiny else DISKS)
 
 
 def _cluster(guests: dict[int, dict[str, Any]], nodes: int = 1) -> dict[str, Any]:
@@ -62,9 +63,9 @@ def _requests() -> dict[str, float]:
     return {"move_disk_requests": moved, "move_disk_polls": polls, "move_disk_noop_requests": again.sent}
 
 
-def _lost() -> dict[str, float]:
-    """Volumes lost when the process is killed at random points, 200 times."""
-    outcomes = [broken_off(seed) for seed in range(KILLS)]
+def _lost(kills: int) -> dict[str, float]:
+    """Volumes lost when the process is killed at random points."""
+    outcomes = [broken_off(seed) for seed in range(kills)]
     return {
         "move_disk_lost_volumes": sum(outcome.lost for outcome in outcomes),
         "move_disk_copied_twice": sum(outcome.twice for outcome in outcomes),
@@ -72,10 +73,10 @@ def _lost() -> dict[str, float]:
     }
 
 
-def _drain() -> dict[str, float]:
-    """Time for 300 disks of 4 to 36 GiB on one storage, against all bytes at the bandwidth that is allowed."""
-    took, _requests = emptied(DISKS)
-    floor = sum(_gigabytes(number) for number in range(DISKS)) * 2**30 / (LIMIT * 1024 * PARALLEL)
+def _drain(disks: int) -> dict[str, float]:
+    """Time for disks of 4 to 36 GiB on one storage, against all bytes at the bandwidth that is allowed."""
+    took, _requests = emptied(disks)
+    floor = sum(_gigabytes(number) for number in range(disks)) * 2**30 / (LIMIT * 1024 * PARALLEL)
     return {"drain_storage_ratio": round(took / floor, 3)}
 
 

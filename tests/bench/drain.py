@@ -27,6 +27,7 @@ NODES = 6
 NODE, OTHER = "pve1", "pve2"
 MOVES = ("qmigrate", "vzmigrate")
 KILLS = 100
+MUST_BE_ZERO = ("drain_kill_lost", "drain_kill_rerun_failed")
 
 
 def cluster(guests: int, seed: int = 1) -> dict[str, Any]:
@@ -159,9 +160,9 @@ def _moves(row: dict[str, Any]) -> bool:
     return row["type"] in MOVES
 
 
-def measure() -> dict[str, float]:
+def measure(tiny: bool = False) -> dict[str, float]:
     figures: dict[str, float] = {}
-    for size, clusters in SIZES.items():
+    for size, clusters in ({3: 1} if tiny else SIZES).items():
         ratios, seconds, bounds = [], [], []
         for seed in range(1, clusters + 1):
             description = cluster(size, seed)
@@ -175,7 +176,7 @@ def measure() -> dict[str, float]:
         figures[f"drain_seconds_{size}"] = round(mean(seconds), 1)
         figures[f"drain_bound_seconds_{size}"] = round(mean(bounds), 1)
         figures[f"drain_makespan_ratio_{size}_without_ha"] = round(without_ha(size), 3)
-    return figures | killed()
+    return figures | killed(2 if tiny else KILLS)
 
 
 def without_ha(size: int) -> float:
@@ -186,9 +187,9 @@ def without_ha(size: int) -> float:
     return drained(description)[0] / at_least(description)
 
 
-def killed() -> dict[str, float]:
+def killed(kills: int) -> dict[str, float]:
     """The controller dies at random moments, and the drain is run again."""
-    outcomes = [broken_off(seed) for seed in range(KILLS)]
+    outcomes = [broken_off(seed) for seed in range(kills)]
     return {
         "drain_kill_runs": sum(outcome.killed for outcome in outcomes),
         "drain_kill_lost": sum(outcome.lost for outcome in outcomes),

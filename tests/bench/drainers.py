@@ -18,11 +18,13 @@ from pathlib import Path
 
 import yaml
 
+from tests.bench.peers import require_fair
 from tests.integration.drain_case import CLUSTER
 from tests.integration.harness import Lab, running_lab
 from tools.area import AREA, COLLECTIONS
 
 TOOLS = {"pvecontrol": "pvecontrol==0.8.0", "proxlb": "proxlb==2.3.0"}
+MUST_BE_ZERO = ("drain_ours_left_running", "drain_ours_did_not_end")
 NODE = "pve1"
 SPEED = 1.0
 """They wait in real seconds, so the lab runs in real time."""
@@ -32,13 +34,13 @@ SETTLED = 40.0
 """Seconds after the tool has ended in which the HA manager may still act on what it was asked for."""
 
 
-def measure() -> dict[str, float]:
+def measure(tiny: bool = False) -> dict[str, float]:
     figures: dict[str, float] = {}
-    for name in ("ours", *TOOLS):
+    for name in ("ours",) if tiny else ("ours", *TOOLS):
         program = sys.executable if name == "ours" else _installed(name)
         if not program:
             continue
-        with running_lab(CLUSTER, SPEED, check=False) as lab, tempfile.TemporaryDirectory() as folder:
+        with running_lab(CLUSTER, 30.0 if tiny else SPEED, check=False) as lab, tempfile.TemporaryDirectory() as folder:
             figures |= {f"drain_{name}_{key}": value for key, value in _run(name, program, lab, Path(folder)).items()}
     return figures
 
@@ -50,7 +52,8 @@ def _run(name: str, program: str, lab: Lab, folder: Path) -> dict[str, float]:
     code, said = _call(command, words, _environment(lab))
     wall = time.monotonic() - began
     requests = len(lab.requests())
-    time.sleep(SETTLED)
+    require_fair(lab, name, said)
+    time.sleep(SETTLED / lab.speed)
     left = [row for row in lab.api("/cluster/resources?type=vm") if row["node"] == NODE and row["status"] == "running"]
     tasks = [
         row

@@ -64,13 +64,13 @@ def drains(description: dict[str, Any]) -> Iterator[tuple[float, float]]:
         lab.advance(60.0)
 
 
-def measure() -> dict[str, float]:
+def measure(tiny: bool = False) -> dict[str, float]:
     figures: dict[str, float] = {}
     every: list[float] = []
     for kind, guests in KINDS.items():
         errors = []
-        for link in LINKS:
-            for number, (foretold, measured) in enumerate(drains(cluster(guests, link))):
+        for link in LINKS[-1:] if tiny else LINKS:
+            for number, (foretold, measured) in enumerate(drains(cluster(guests[:1] if tiny else guests, link))):
                 print(f"  {kind:12} {link:7} drain {number}: foretold {foretold:6.0f} s, took {measured:6.0f} s")
                 errors.append(abs(foretold - measured) / measured)
         every += errors

@@ -22,27 +22,28 @@ from tools.area import COLLECTIONS
 TASKS = 20
 
 
-def measure() -> dict[str, float]:
-    peer = peers.fetch()
+def measure(tiny: bool = False) -> dict[str, float]:
+    peer, tasks = (None, 2) if tiny else (peers.fetch(), TASKS)
     with running_lab(CLUSTER, check=False) as lab:
-        ping = _seconds(lab, "ansible.builtin.ping", {})
-        ours = _seconds(lab, "pve.mobility.migrate", {"guest": 100, "target": "pve1"})
+        ping = _seconds(lab, tasks, "ansible.builtin.ping", {})
+        ours = _seconds(lab, tasks, "pve.mobility.migrate", {"guest": 100, "target": "pve1"})
         figures = {"noop_ping_cpu_s": round(ping, 2), "noop_task_cpu_ratio": round(ours / ping, 2)}
         if peer is not None:
             options = {**peers.connection(lab), "vmid": 100, "node": "pve1", "migrate": True}
-            figures["peer_noop_task_cpu_ratio"] = round(_seconds(lab, peers.MODULE, options, peer) / ping, 2)
+            figures["peer_noop_task_cpu_ratio"] = round(_seconds(lab, tasks, peers.MODULE, options, peer) / ping, 2)
     return figures
 
 
-def _seconds(lab: Lab, module: str, options: Mapping[str, Any], collections: Path = COLLECTIONS) -> float:
+def _seconds(lab: Lab, times: int, module: str, options: Mapping[str, Any], collections: Path = COLLECTIONS) -> float:
     """CPU seconds of a playbook that does the same thing many times."""
-    tasks = [{"name": f"Task {number}", module: dict(options)} for number in range(TASKS)]
+    tasks = [{"name": f"Task {number}", module: dict(options)} for number in range(times)]
     with tempfile.TemporaryDirectory() as folder:
         playbook = Path(folder) / "noop.yml"
         playbook.write_text(json.dumps([{"hosts": "all", "gather_facts": False, "tasks": tasks}]), encoding="utf-8")
         before = resource.getrusage(resource.RUSAGE_CHILDREN)
-        outcome = play(playbook, lab, environment={"ANSIBLE_COLLECTIONS_PATH": str(collections)})
+        # Without the tests' shortcuts, Ansible and its modules start as they do for users, and as children of ours.
+        outcome = play(playbook, lab, environment={"ANSIBLE_COLLECTIONS_PATH": str(collections), "PYTHONPATH": ""})
         after = resource.getrusage(resource.RUSAGE_CHILDREN)
-    assert outcome.code == 0 and f"ok={TASKS} " in outcome, outcome.text
+    assert outcome.code == 0 and f"ok={times} " in outcome, outcome.text
     assert "changed=0 " in outcome, outcome.text
     return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime

@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 import glob
+import json
 import shutil
 import subprocess
 import sys
@@ -14,7 +15,8 @@ from typing import Any
 
 from tests.bench.adhoc import Cost, call
 from tests.bench.cluster import CLUSTER
-from tests.integration.harness import Lab, running_lab
+from tests.integration.harness import HUNG, Lab, controller, running_lab
+from tests.integration.ready import run
 from tools.area import AREA
 
 BUNDLE = "ansible==14.5.0"
@@ -23,28 +25,49 @@ MODULE = "community.proxmox.proxmox_kvm"
 FAILURE = (
     "online migrate failure - migration status error: failed - Unable to write to socket: Connection reset by peer"
 )
+MUST_BE_ZERO = ("ours_ha_false_success",)
 SPEED = 1.0
 """Its waiting is counted in turns of a real second, so the lab runs in real time for a fair comparison."""
 
 
-def measure() -> dict[str, float]:
+def measure(tiny: bool = False) -> dict[str, float]:
     """Wall time and requests of both for the same four jobs, and what each claimed."""
+    with running_lab(CLUSTER, 30.0 if tiny else SPEED, check=False) as lab:
+        figures = _jobs(lab, "ours_", None)
+    if tiny:
+        return figures
     tree = fetch()
-    figures: dict[str, float] = {}
-    with running_lab(CLUSTER, SPEED, check=False) as lab:
-        figures |= _jobs(lab, "ours_", None)
     if tree is None:
         print(f"  {BUNDLE} cannot be had from the package index: no figures of the peer")
         return figures
     with running_lab(CLUSTER, SPEED, check=False) as lab:
-        figures |= _jobs(lab, "peer_", tree)
-    return figures
+        return figures | _inventory(lab, tree) | _jobs(lab, "peer_", tree)
+
+
+def require_fair(lab: Lab, name: str, said: object) -> None:
+    """Refuse to score a tool that has not reached the lab, or that needs a method which the lab lacks."""
+    rows = lab.requests()
+    assert any(row["status"] == 200 for row in rows), f"{name} did not run: {said}"
+    missing = {f"{row['method']} {row['path']}" for row in rows if row["status"] == 501}
+    assert not missing, f"the lab lacks what {name} needs: {', '.join(sorted(missing))}"
+
+
+def _inventory(lab: Lab, collections: Path) -> dict[str, float]:
+    """Count the guests that the peer's inventory plugin finds."""
+    settings = {"plugin": "community.proxmox.proxmox", "url": f"https://{lab.info['hosts'][0]}", "want_facts": True}
+    path = collections.with_name("lab.proxmox.yml")
+    path.write_text(json.dumps(settings), encoding="utf-8")
+    environment = controller(lab) | {"ANSIBLE_COLLECTIONS_PATH": str(collections), "REQUESTS_CA_BUNDLE": lab.info["ca"]}
+    done = run(["ansible-inventory", "-i", str(path), "--list"], path.parent, environment, HUNG)
+    require_fair(lab, "its inventory", done.stderr)
+    return {"peer_inventory_guests": len(json.loads(done.stdout)["proxmox_all_qemu"]["hosts"])}
 
 
 def _jobs(lab: Lab, prefix: str, collections: Path | None) -> dict[str, float]:
     figures: dict[str, float] = {}
 
     def note(job: str, cost: Cost) -> None:
+        require_fair(lab, f"{prefix}{job}", cost.result)
         figures[f"{prefix}{job}_wall_s"] = round(cost.wall, 2)
         figures[f"{prefix}{job}_requests"] = cost.requests
 
@@ -62,9 +85,9 @@ def _jobs(lab: Lab, prefix: str, collections: Path | None) -> dict[str, float]:
 
 def _move(lab: Lab, vmid: int, target: str, collections: Path | None) -> Cost:
     if collections is None:
-        return call(lab, "pve.mobility.migrate", {"guest": vmid, "target": target})
+        return call(lab, "pve.mobility.migrate", {"guest": vmid, "target": target}, cold=True)
     options = {**connection(lab), "vmid": vmid, "node": target, "migrate": True}
-    return call(lab, MODULE, options, collections)
+    return call(lab, MODULE, options, collections, cold=True)
 
 
 def connection(lab: Lab) -> dict[str, Any]:

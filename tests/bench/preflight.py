@@ -11,6 +11,7 @@ import sys
 from pathlib import Path
 
 from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import to_plain
+from pve_lab.cluster_file.generate import generate
 from tests.agreement.draw import draw
 from tests.agreement.recall import Recall, of_fixtures
 from tests.agreement.run import Word, run
@@ -19,17 +20,18 @@ from tests.bench.snapshot import NODES, SIZES
 from tests.conformance.client import Lab
 from tools.area import AREA, CHECKOUT
 
+MUST_BE_ZERO = ("preflight_misses", "preflight_false_alarms")
 CASES = int(os.environ.get("PREFLIGHT_CASES", "2000"))
 
 
-def measure() -> dict[str, float]:
-    return {**_agreement(), **_speed()}
+def measure(tiny: bool = False) -> dict[str, float]:
+    return _agreement(3) | _speed(3, (10,)) if tiny else _agreement(CASES) | _speed(NODES, SIZES)
 
 
-def _agreement() -> dict[str, float]:
+def _agreement(cases: int) -> dict[str, float]:
     words = dict.fromkeys(Word, 0)
     recall, differing = Recall(), 0
-    for seed in range(CASES):
+    for seed in range(cases):
         result = run(draw(seed))
         words[result.word] += 1
         differing += bool(result.differs)
@@ -40,7 +42,7 @@ def _agreement() -> dict[str, float]:
             print(result.text())
     recall = recall.with_all(of_fixtures())
     return {
-        "preflight_cases": CASES,
+        "preflight_cases": cases,
         "preflight_misses": words[Word.MISS],
         "preflight_false_alarms": words[Word.FALSE_ALARM],
         "preflight_wrong_causes": words[Word.WRONG_CAUSE],
@@ -51,11 +53,11 @@ def _agreement() -> dict[str, float]:
     }
 
 
-def _speed() -> dict[str, float]:
+def _speed(nodes: int, sizes: tuple[int, ...]) -> dict[str, float]:
     """In a process of its own for each size, so that memory is that of the judgement alone."""
     figures: dict[str, float] = {}
-    for guests in SIZES:
-        path = _snapshot(guests)
+    for guests in sizes:
+        path = _snapshot(nodes, guests)
         done = subprocess.run(
             [sys.executable, "-m", "tests.bench.judging", str(path)],
             cwd=CHECKOUT, capture_output=True, text=True, check=True,
@@ -65,14 +67,9 @@ def _speed() -> dict[str, float]:
     return figures
 
 
-def _snapshot(guests: int) -> Path:
+def _snapshot(nodes: int, guests: int) -> Path:
     """Of the cluster that is also read for the figures of ``cluster_info``."""
-    AREA.mkdir(parents=True, exist_ok=True)
-    command = [sys.executable, "-m", "pve_lab.cluster_file", "generate", "--nodes", str(NODES), "--guests", str(guests)]
-    made = AREA / f"bench-{guests}.yml"
-    done = subprocess.run([*command, "--seed", "1"], cwd=CHECKOUT, capture_output=True, text=True, check=True)
-    made.write_text(done.stdout, encoding="utf-8")
-    lab = Lab.from_file(made)
+    lab = Lab.from_dict(generate(nodes, guests))
     path = AREA / f"bench-{guests}.json"
     path.write_text(json.dumps(to_plain(snapshot(lab, lab.first_node))), encoding="utf-8")
     return path

@@ -18,12 +18,13 @@ from pve_lab.cluster_file.generate import generate
 from tools.area import CHECKOUT
 
 NODES, GUESTS = 12, 300
+MUST_BE_ZERO = ("rehearsal_lost",)
 UPGRADE = ("ansible-playbook", "pve.mobility.rolling_upgrade", "-e", "auto=true", "-e", "pinned=stop")
 
 
-def measure() -> dict[str, float]:
+def measure(tiny: bool = False) -> dict[str, float]:
     """``rehearsal_cpu_s`` counts all processes, and does not depend on what else the machine does."""
-    cluster = generate(NODES, GUESTS)
+    cluster = generate(3, 3) if tiny else generate(NODES, GUESTS)
     cluster["node_defaults"] |= {"upgrade": 9.3, "boot": "70s"}
     with tempfile.TemporaryDirectory() as folder:
         path, report = Path(folder, "cluster.yml"), Path(folder, "report.json")
@@ -39,6 +40,7 @@ def measure() -> dict[str, float]:
             f"--report={report}",
             "--",
             *UPGRADE,
+            *(["-e", "nodes=pve2"] if tiny else []),
         ]
         environment = {**os.environ, "ANSIBLE_PIPELINING": "1"}
         done = subprocess.run(command, cwd=CHECKOUT, env=environment, capture_output=True, text=True, check=False)

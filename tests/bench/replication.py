@@ -10,6 +10,7 @@ from tests.bench.adhoc import call
 from tests.integration.harness import running_lab
 
 NODES = [f"pve{number}" for number in range(1, 9)]
+MUST_BE_ZERO = ("replication_second_run_changed",)
 GUESTS = 500
 CANNOT = 3
 """Guests of which each run has to look again whether they can be replicated by now."""
@@ -21,7 +22,7 @@ POLICY: dict[str, Any] = {
 }
 
 
-def cluster() -> dict[str, Any]:
+def cluster(size: int = GUESTS) -> dict[str, Any]:
     guests = {
         1000 + number: {
             "node": NODES[number % len(NODES)],
@@ -32,7 +33,7 @@ def cluster() -> dict[str, Any]:
             "tags": ["db"] if number % 10 == 5 else [],
             "ha": number % 25 == 7,
         }
-        for number in range(GUESTS)
+        for number in range(size)
     }
     return {
         "name": "policy",
@@ -47,8 +48,8 @@ def cluster() -> dict[str, Any]:
     }
 
 
-def measure() -> dict[str, float]:
-    with running_lab(cluster(), 1.0) as lab:
+def measure(tiny: bool = False) -> dict[str, float]:
+    with running_lab(cluster(10 if tiny else GUESTS), 1.0) as lab:
         first = call(lab, "pve.mobility.replication_policy", POLICY)
         assert first.result.get("failed_jobs") == [], first.result
         assert len(first.result["cannot"]) == CANNOT, first.result["cannot"]

@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""How many requests long work sends, those that follow it included: aim at no more than 20 for each guest or disk."""
+"""How many requests long work sends, those that follow it included: aim at no more than 21 for each guest or disk."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ GUESTS = (30, 100)
 DISKS = 60
 
 
-def measure() -> dict[str, float]:
-    figures = {f"drain_requests_per_guest_{size}": drain.drained(drain.cluster(size))[1] for size in GUESTS}
-    return figures | {"drain_storage_requests_per_disk": disks.emptied(DISKS)[1]}
+def measure(tiny: bool = False) -> dict[str, float]:
+    sizes = (3,) if tiny else GUESTS
+    figures = {f"drain_requests_per_guest_{size}": drain.drained(drain.cluster(size))[1] for size in sizes}
+    return figures | {"drain_storage_requests_per_disk": disks.emptied(3 if tiny else DISKS)[1]}

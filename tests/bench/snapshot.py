@@ -6,39 +6,28 @@ from __future__ import annotations
 
 import json
 import resource
-import subprocess
-import sys
 import time
-from pathlib import Path
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.connection import from_options
 from ansible_collections.pve.mobility.plugins.module_utils.api.session import Session
 from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.collect import SnapshotParts, collect
 from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import from_json, to_plain
+from pve_lab.cluster_file.generate import generate
 from tests.integration.harness import Lab, running_lab
-from tools.area import AREA, CHECKOUT
+from tools.area import AREA
 
 NODES = 32
 SIZES = (200, 2000, 5000)
 
 
-def measure() -> dict[str, float]:
+def measure(tiny: bool = False) -> dict[str, float]:
     figures: dict[str, float] = {}
-    for guests in SIZES:
+    for guests in (10,) if tiny else SIZES:
         # Checking the requests against the schema would take longer than sending them.
-        with running_lab(_cluster(guests), 1.0, check=False) as lab:
+        with running_lab(generate(3 if tiny else NODES, guests), 1.0, check=False) as lab:
             figures |= {f"snapshot_{guests}_{name}": value for name, value in _read(lab).items()}
     figures["snapshot_rss_mb"] = round(resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024)
     return figures
-
-
-def _cluster(guests: int) -> Path:
-    AREA.mkdir(parents=True, exist_ok=True)
-    path = AREA / f"bench-{guests}.yml"
-    command = [sys.executable, "-m", "pve_lab.cluster_file", "generate", "--nodes", str(NODES), "--guests", str(guests)]
-    done = subprocess.run([*command, "--seed", "1"], cwd=CHECKOUT, capture_output=True, text=True, check=True)
-    path.write_text(done.stdout, encoding="utf-8")
-    return path
 
 
 def _read(lab: Lab) -> dict[str, float]:

@@ -37,10 +37,10 @@ def upgrade(seed: int, wish: Wish) -> Plan:
     return plan
 
 
-def moves_per_guest() -> dict[str, float]:
+def moves_per_guest(sizes: tuple[int, ...]) -> dict[str, float]:
     """Half under HA, a quarter replicated; second moves count, and nobody goes home."""
     figures: dict[str, float] = {}
-    for nodes in NODES:
+    for nodes in sizes:
         wish = Wish(
             nodes=nodes,
             guests=nodes * GUESTS_A_NODE,
@@ -57,32 +57,39 @@ def moves_per_guest() -> dict[str, float]:
     return figures
 
 
-def bytes_ratio() -> float:
+def bytes_ratio(nodes: int) -> float:
     """What is copied of disks and memory, against a drain that copies every disk; all guests are replicated."""
     wish = Wish(
-        nodes=12, guests=300, full=0.45, local=1.0, replicated=1.0, containers=0.0, stopped=0.0, disk=400 * 2**30
+        nodes=nodes,
+        guests=nodes * GUESTS_A_NODE,
+        full=0.45,
+        local=1.0,
+        replicated=1.0,
+        containers=0.0,
+        stopped=0.0,
+        disk=400 * 2**30,
     )
     plans = [upgrade(seed, wish) for seed in SEEDS]
     return sum(plan.bytes for plan in plans) / sum(plan.blind_bytes for plan in plans)
 
 
-def cost() -> dict[str, float]:
+def cost(sizes: tuple[int, ...]) -> dict[str, float]:
     """In a process of its own for each size, so that memory is that of the plan alone."""
     figures: dict[str, float] = {}
-    for guests in GUESTS:
+    for guests in sizes:
         done = subprocess.run(
             [sys.executable, "-m", "tests.bench.upgrade", str(guests)],
             cwd=CHECKOUT, capture_output=True, text=True, check=True,
         )  # fmt: skip
         figures |= json.loads(done.stdout.splitlines()[-1])
-    few, many = figures[f"plan_cpu_s_{GUESTS[0]}"], figures[f"plan_cpu_s_{GUESTS[-1]}"]
-    figures["plan_growth"] = round(many / few / (GUESTS[-1] / GUESTS[0]), 2)
+    few, many = figures[f"plan_cpu_s_{sizes[0]}"], figures[f"plan_cpu_s_{sizes[-1]}"]
+    figures["plan_growth"] = round(many / few / (sizes[-1] / sizes[0]), 2)
     return figures
 
 
-def exact() -> dict[str, float]:
+def exact(seeds: range) -> dict[str, float]:
     """Against the fewest moves that there are."""
-    gaps = [found for seed in INSTANCES if (found := gap(seed)) is not None]
+    gaps = [found for seed in seeds if (found := gap(seed)) is not None]
     return {
         "upgrade_exact_instances": len(gaps),
         "upgrade_exact_gap_mean": round(sum(gaps) / len(gaps), 4),
@@ -90,8 +97,13 @@ def exact() -> dict[str, float]:
     }
 
 
-def measure() -> dict[str, float]:
-    return {**moves_per_guest(), "upgrade_bytes_ratio": round(bytes_ratio(), 4), **cost(), **exact()}
+def measure(tiny: bool = False) -> dict[str, float]:
+    return {
+        **moves_per_guest(NODES[:1] if tiny else NODES),
+        "upgrade_bytes_ratio": round(bytes_ratio(3 if tiny else 12), 4),
+        **cost((100,) if tiny else GUESTS),
+        **exact(INSTANCES[:2] if tiny else INSTANCES),
+    }
 
 
 def main(guests: int) -> dict[str, float]:

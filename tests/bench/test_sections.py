@@ -1,0 +1,32 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Each section runs at a tiny size, and the command fails when one does."""
+
+import json
+from types import SimpleNamespace
+
+import pytest
+
+from tests.bench import __main__ as bench
+
+
+@pytest.mark.parametrize("name", bench.SECTIONS)
+def test_a_section_runs(name):
+    assert bench.main(["--tiny", name]) == 0
+
+
+def test_a_failed_section_does_not_stop_the_others(monkeypatch, capfd):
+    monkeypatch.setattr(bench, "SECTIONS", ["missing", "requests"])
+    assert bench.main(["--tiny"]) == 1
+    said = capfd.readouterr().out
+    assert "drain_storage_requests_per_disk" in said
+    assert said.endswith("These sections failed: missing\n")
+
+
+def test_a_loss_fails_and_old_figures_are_dropped(monkeypatch, tmp_path):
+    runs = iter([{"lost": 0, "peer_s": 3}, {"lost": 1}])
+    section = SimpleNamespace(measure=lambda tiny: next(runs), MUST_BE_ZERO=("lost",))
+    monkeypatch.setattr(bench, "import_module", lambda name: section)
+    monkeypatch.setattr(bench, "RESULT", tmp_path / "bench.json")
+    assert [bench.main(["chaos"]), bench.main(["chaos"])] == [0, 1]
+    assert json.loads(bench.RESULT.read_text()) == {"lost": 1}
