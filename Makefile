@@ -13,17 +13,19 @@ SPEED   ?= 1
 
 ENTER = @PYTHON='$(PYTHON)' sh tools/enter.sh
 
-.PHONY: help demo lab bench test oldest matrix lint unit zfs sanity molecule docs picture package format pins clean
+.PHONY: help demo lab bench test test-all test-rest oldest matrix lint unit integration real zfs sanity molecule docs picture package format pins clean
 
 help:  ## list the targets
 	@echo "make demo      show the upgrade of a simulated cluster with five nodes"
 	@echo "make lab       run a simulated cluster   CLUSTER=$(CLUSTER) PORT=$(PORT) SPEED=$(SPEED)"
-	@echo "make test      run all checks and tests"
+	@echo "make test      run linters, types, unit tests and the main path of each feature"
+	@echo "make test-all  run make test, and then all other tests (make test-rest)"
 	@echo "make oldest    test the modules with Python 3.11 and ansible-core 2.19"
 	@echo "make matrix    test the modules with each supported ansible-core, for the Python versions found"
-	@echo "make bench     run the benchmarks and write build/bench.json"
+	@echo "make bench     run the benchmarks and write build/bench.json   SECTIONS='drain upgrade'"
 	@echo "make docs      build the documentation as HTML in build/docs"
-	@echo "make lint | unit | zfs | sanity | molecule | package   run a part of make test"
+	@echo "make lint | unit   run a part of make test"
+	@echo "make integration | real | zfs | sanity | molecule | package   run a part of make test-rest"
 	@echo "make picture   record the picture of the README from the demo (15 minutes)"
 	@echo "make format    format the code and fix what ruff can fix"
 	@echo "make pins      update the exact versions in requirements/"
@@ -38,9 +40,15 @@ lab:
 	$(ENTER) demo pve-lab serve --cluster "$(CLUSTER)" --port "$(PORT)" --speed "$(SPEED)" --folder build/lab
 
 bench:
-	$(ENTER) dev python -m tests.bench
+	$(ENTER) dev python -m tests.bench $(SECTIONS)
 
 test:
+	$(ENTER) dev python -m tools.check lint unit
+
+test-rest:
+	$(ENTER) dev python -m tools.check integration real zfs sanity molecule package
+
+test-all:
 	$(ENTER) dev python -m tools.check
 
 # What depends on ansible-core, under the oldest supported one, which is the newest for this Python.
@@ -50,11 +58,11 @@ oldest:
 matrix:
 	@SANITY=yes sh tools/matrix.sh 3.11 core 3.12 core-2.20 3.12 core 3.13 core 3.13 core-2.22
 
-lint unit zfs sanity molecule package:
+lint unit integration real zfs sanity molecule package:
 	$(ENTER) dev python -m tools.check $@
 
 format:
-	$(ENTER) dev sh -c 'ruff check --fix --quiet . ; ruff format .'
+	$(ENTER) dev sh -c 'ruff check --fix-only --quiet . ; ruff format . ; ruff check --quiet .'
 
 docs:
 	$(ENTER) dev python -m tools.docs

@@ -25,8 +25,20 @@ hypothesis.settings.register_profile("house", deadline=None, derandomize="CI" in
 hypothesis.settings.load_profile("house")
 
 
-OWN_LABS = ("/test_docs_examples.py", "/test_reference_examples.py")
+UNIT = ("tests/unit/", "tests/lab/", "tests/conformance/")
+"""Folders of which ``make test`` runs all tests. Of the others, it runs those that are marked ``main_path``."""
+LONGEST = ("upgrade", "_examples.py", "tests/integration/")
+"""Parts of paths, in the order in which they start, so that no worker is left alone with a long test at the end."""
+OWN_LABS = ("/test_docs_examples.py", "/test_reference_examples.py", "/test_sections.py")
 """Files in which each test has a lab of its own."""
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    for item in items:
+        if item.nodeid.startswith(UNIT):
+            item.add_marker("main_path")
+    items.sort(key=lambda item: [part not in item.nodeid.partition("::")[0] for part in LONGEST])
 
 
 class ByLab(LoadFileScheduling):

@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Run the checks and tests of the project, one heading and one duration a step: ``python -m tools.check [PART...]``.
 
-Parts are ``lint``, ``unit``, ``zfs``, ``sanity``, ``molecule`` and ``package``; none means all. A failed step does not
-stop the others; the exit code is 1 when any failed. Nothing is left out silently: what has nothing to do yet says so.
+``make test`` is the parts ``lint`` and ``unit``; without a part, all are run. A failed step does not stop the others;
+the exit code is 1 when any failed. A step that cannot run on this machine says why, and fails in CI.
 Long steps that leave a processor idle come last, side by side.
 """
 
@@ -32,8 +32,7 @@ from tools.rulebook import why_not as rulebooks_why_not
 from tools.tree import sync
 from tools.zfs import why_not as zfs_why_not
 
-PACKAGE = "ansible_collections.pve.mobility.plugins"
-PARTS = ("lint", "unit", "zfs", "sanity", "molecule", "package")
+PACKAGE = "ansible_collections.pve.mobility"
 LANES = 3
 REPORTS = AREA / "reports"
 HUNG = 4 * 3600
@@ -58,16 +57,16 @@ class Step:
 
 
 def main(arguments: list[str]) -> int:
-    unknown = [part for part in arguments if part not in PARTS]
+    unknown = [part for part in arguments if part not in _STEPS]
     if unknown:
-        print(f"There is no part {unknown[0]}: choose from {', '.join(PARTS)}.", file=sys.stderr)
+        print(f"There is no part {unknown[0]}: choose from {', '.join(_STEPS)}.", file=sys.stderr)
         return 2
     started = time.monotonic()
     shutil.rmtree(REPORTS, ignore_errors=True)
     _furnish_home()
     if not sys.stdout.isatty():
         os.environ |= {"NO_COLOR": "1", "ANSIBLE_NOCOLOR": "1"}
-    steps = [step for part in arguments or PARTS for step in _STEPS[part]()]
+    steps = [step for part in arguments or _STEPS for step in _STEPS[part]()]
     outcomes = [(step.title, _run(step)) for step in steps if not step.beside]
     # The longest first, so that no lane is left alone with one at the end.
     outcomes += _run_beside(sorted(filter(lambda step: step.beside, steps), key=lambda step: -step.beside))
@@ -102,7 +101,12 @@ def _run_beside(steps: Sequence[Step]) -> list[tuple[str, bool]]:
         def call(number: int, step: Step) -> tuple[Step, Path, int, float]:
             said, started = Path(folder) / str(number), time.monotonic()
             with said.open("wb") as output:
-                return step, said, 0 if step.nothing else _call(step, output), time.monotonic() - started
+                return (
+                    step,
+                    said,
+                    int("CI" in os.environ) if step.nothing else _call(step, output),
+                    time.monotonic() - started,
+                )
 
         with ThreadPoolExecutor(LANES) as lanes:
             for done in as_completed([lanes.submit(call, number, step) for number, step in enumerate(steps)]):
@@ -131,7 +135,7 @@ def _run(step: Step) -> bool:
     _head(step)
     if step.nothing:
         print(step.nothing, flush=True)
-        return True
+        return "CI" not in os.environ
     with locked("step"):
         _tidy([step])
         started = time.monotonic()
@@ -172,22 +176,29 @@ def _lint() -> Iterator[Step]:
     yield Step("reuse: every file says its licence", ("reuse", "lint", "--lines"), environment=_in_tree())
     yield Step("antsibull-changelog", ("antsibull-changelog", "lint"), environment=_in_tree())
     yield Step(
-        "mypy: plugins",
+        "mypy: plugins and the event source",
         (
-            *("mypy", "--config-file", str(TREE / "pyproject.toml")),
-            *("-p", f"{PACKAGE}.module_utils", "-p", f"{PACKAGE}.plugin_utils", "-p", f"{PACKAGE}.modules"),
+            "mypy",
+            "--config-file",
+            str(TREE / "pyproject.toml"),
+            "-p",
+            f"{PACKAGE}.plugins",
+            "-p",
+            f"{PACKAGE}.extensions.eda",
         ),
         folder=AREA,
-        environment={"MYPYPATH": str(COLLECTIONS)},
-        nothing=_unless("plugins/module_utils", "*.py"),
+        environment={"MYPYPATH": str(COLLECTIONS), "MYPY_CACHE_DIR": str(CACHE / "mypy-plugins")},
+        beside=20,
     )
-    yield Step("mypy: lab and tools", ("mypy", "--config-file", "pyproject.toml", "-p", "tools", "-p", "pve_lab"))
-    yield _pytest("house rules", "lint")
+    yield Step(
+        "mypy: lab and tools", ("mypy", "--config-file", "pyproject.toml", "-p", "tools", "-p", "pve_lab"), beside=15
+    )
+    yield replace(_pytest("house rules", "lint"), beside=15)
     yield Step(
         "antsibull-docs",
         ("antsibull-docs", "lint-collection-docs", "--plugin-docs", "--validate-collection-refs=self", "."),
         environment=_in_tree(),
-        nothing=_unless("plugins/modules", "*.py"),
+        beside=20,
     )
     yield Step(
         "ansible-lint",
@@ -198,15 +209,24 @@ def _lint() -> Iterator[Step]:
 
 
 def _unit() -> Iterator[Step]:
-    # The longest first, so that no worker is left alone with one at the end.
-    longest = tuple(
-        f"integration/test_{name}.py" for name in ("rolling_upgrade", "docs_examples", "reference_examples")
-    )
-    names = (*longest, "integration", "chaos", "agreement", "unit", "lab", "conformance")
-    # Tests wait for labs as much as they compute. Which of them share a lab, and stay together, is in conftest.py.
+    yield _spread("unit tests, and the main path of each feature", "main_path")
+
+
+def _integration() -> Iterator[Step]:
+    yield _spread("all other tests against the lab, and tiny benchmarks", "not main_path")
+
+
+def _spread(title: str, marks: str) -> Step:
+    """Run tests of all folders that have no step of their own. conftest.py marks and orders them."""
+    others = (f"--ignore=tests/{name}" for name in ("lint", "package", "real", "rulebooks", "zfs"))
+    # Tests wait for labs as much as they compute.
     spread = ("--numprocesses", "4", "--dist", "loadfile", "--no-loadscope-reorder")
-    command = (sys.executable, "-m", "pytest", "-q", *spread, "--durations", "25", f"--junitxml={REPORTS}/tests.xml")
-    yield Step("pytest", (*command, *(f"tests/{name}" for name in names)), folder=CHECKOUT)
+    report = ("--durations", "15", f"--junitxml={REPORTS}/{marks}.xml")
+    return Step(title, (sys.executable, "-m", "pytest", "-q", "-m", marks, *spread, *report, *others), folder=CHECKOUT)
+
+
+def _real() -> Iterator[Step]:
+    yield replace(_pytest("real programs: pytest tests/real", "real"), beside=600)
 
 
 def _pytest(title: str, name: str) -> Step:
@@ -214,12 +234,11 @@ def _pytest(title: str, name: str) -> Step:
         title,
         (sys.executable, "-m", "pytest", "-q", f"tests/{name}", f"--junitxml={REPORTS}/{name}.xml"),
         folder=CHECKOUT,
-        nothing=_unless(f"tests/{name}", "test_*.py"),
     )
 
 
 def _zfs() -> Iterator[Step]:
-    yield replace(_pytest("genuine ZFS: pytest tests/zfs", "zfs"), nothing=zfs_why_not())
+    yield replace(_pytest("genuine ZFS: pytest tests/zfs", "zfs"), nothing=zfs_why_not(), beside=30)
 
 
 def _sanity() -> Iterator[Step]:
@@ -261,16 +280,13 @@ def _package() -> Iterator[Step]:
 _STEPS: dict[str, Callable[[], Iterator[Step]]] = {
     "lint": _lint,
     "unit": _unit,
+    "integration": _integration,
+    "real": _real,
     "zfs": _zfs,
     "sanity": _sanity,
     "molecule": _molecule,
     "package": _package,
 }
-
-
-def _unless(folder: str, pattern: str) -> str:
-    """Empty when the folder has such a file, else the sentence to say."""
-    return "" if any((CHECKOUT / folder).rglob(pattern)) else f"nothing to do: {folder} has no {pattern} yet"
 
 
 def _in_tree() -> dict[str, str]:

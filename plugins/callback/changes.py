@@ -83,12 +83,15 @@ class CallbackModule(Default):
         elif result.is_changed() and not self._named and not _is_quiet(result.task):
             host = self.host_label(result).rpartition("-> ")[2]
             where = "" if host == "localhost" else f"{host}  "
-            self._display.display(f"{where}{self._short}", color=constants.COLOR_CHANGED)
+            self._display.display(f"{where}{self._short}", color=constants.config.get_config_value("COLOR_CHANGED"))
 
     def v2_runner_on_skipped(self, result: Any) -> None:
         """Nothing has changed."""
 
-    v2_runner_item_on_skipped = v2_playbook_on_include = v2_runner_on_skipped
+    v2_runner_item_on_skipped = v2_runner_on_skipped
+
+    def v2_playbook_on_include(self, included_file: Any) -> None:
+        """Nothing has changed."""
 
     def v2_runner_item_on_ok(self, result: Any) -> None:
         if self._run_is_verbose(result):

@@ -5,7 +5,6 @@
 from __future__ import annotations
 
 import contextlib
-import importlib
 import marshal
 import os
 import select
@@ -130,6 +129,7 @@ def test_a_step_fails_when_its_command_fails(tmp_path: Path) -> None:
 def test_steps_beside_each_other_are_each_told_with_what_they_said(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    monkeypatch.delenv("CI", raising=False)
     monkeypatch.setattr(check, "_tidy", lambda steps: None)
     # The step that this test is part of holds the lock.
     monkeypatch.setattr(check, "locked", lambda name: contextlib.nullcontext())
@@ -144,6 +144,8 @@ def test_steps_beside_each_other_are_each_told_with_what_they_said(
     assert sorted(check._run_beside(steps)) == [("one", True), ("three", True), ("two", False)]
     said = capsys.readouterr().out
     assert "from one\n\nok: one" in said and "from two\n\nFAILED: two" in said and "nothing to do here" in said
+    monkeypatch.setenv("CI", "true")
+    assert check._run_beside(steps[2:]) == [("three", False)]
 
 
 def test_the_bytecode_of_an_archive_is_remembered_as_long_as_its_source_is_the_same(tmp_path: Path) -> None:
@@ -162,7 +164,3 @@ def test_the_bytecode_of_an_archive_is_remembered_as_long_as_its_source_is_the_s
     kept.write_bytes(marshal.dumps(compile("VALUE = 'remembered'\n" + where, "elsewhere", "exec")))
     assert value("second.zip", "VALUE = 1\n") == f"remembered {Path('second.zip', 'part.py')}"
     assert value("first.zip", "VALUE = 2\n") == f"2 {Path('first.zip', 'part.py')}"
-
-
-def test_the_benchmarks_find_what_they_measure() -> None:
-    assert importlib.import_module("tests.bench.__main__").SECTIONS
