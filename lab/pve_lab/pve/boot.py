@@ -15,6 +15,7 @@ def start_daemons(cluster: Cluster, states: Mapping[str, str] | None = None) -> 
     :param states: ``offline`` or ``cut-off`` by node; all others run and are members.
     """
     # Guests know the keys of the cluster file, and reading that file ends here.
+    from pve_lab.guests.onboot import watch_boots
     from pve_lab.guests.replication.scheduler import Replication
     from pve_lab.ha.stack import HaStack
 
@@ -31,3 +32,4 @@ def start_daemons(cluster: Cluster, states: Mapping[str, str] | None = None) -> 
     cluster.ha.start()
     cluster.replication = Replication(cluster)
     cluster.replication.start()
+    watch_boots(cluster)

@@ -1,0 +1,57 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A node that has booted starts its guests with ``onboot`` (pve-manager API2/Nodes.pm, startall).
+
+It waits for quorum, and leaves out templates and guests under HA. Whether a guest ran before does not matter.
+"""
+
+from __future__ import annotations
+
+import re
+from functools import partial
+from math import inf
+
+from pve_lab.guests.power import start_ct, start_vm
+from pve_lab.ha.agent import end_of
+from pve_lab.pve.cluster import Cluster
+from pve_lab.pve.node import Node
+from pve_lab.pve.pmxcfs import VmEntry
+from pve_lab.pve.tasks import Task
+from pve_lab.sim.engine import Sim
+
+
+def watch_boots(cluster: Cluster) -> None:
+    """Run ``startall`` once after each boot, when the node serves its API and so has quorum."""
+    boots = {name: node.boot_time for name, node in cluster.nodes.items()}
+
+    def changed(node: Node) -> None:
+        if node.up and node.proxy_up and boots.setdefault(node.name, node.boot_time) != node.boot_time:
+            boots[node.name] = node.boot_time
+            if guests := _to_start(cluster, node):
+                cluster.tasks.fork_worker(node, "startall", "", "root@pam", partial(_start, cluster, node, guests))
+
+    cluster.on_change.append(changed)
+
+
+def _to_start(cluster: Cluster, node: Node) -> list[VmEntry]:
+    found = {}
+    for entry in cluster.fs.vmlist.values():
+        config = cluster.config(entry).current if entry.node == node.name else {}
+        sid = f"{'vm' if entry.type == 'qemu' else 'ct'}:{entry.vmid}"
+        if config.get("onboot") == "1" and config.get("template") != "1" and not cluster.ha.manages(sid):
+            order = re.search(r"(?:^|order=)(\d+)", config.get("startup", ""))
+            found[int(order[1]) if order else inf, entry.vmid] = entry
+    return [found[key] for key in sorted(found)]
+
+
+def _start(cluster: Cluster, node: Node, guests: list[VmEntry], task: Task) -> Sim:
+    for entry in guests:
+        if entry.vmid in node.running:
+            continue
+        word, kind = ("VM", "qmstart") if entry.type == "qemu" else ("CT", "vzstart")
+        task.log(f"Starting {word} {entry.vmid}")
+        start = partial(start_vm if entry.type == "qemu" else start_ct, cluster, node, entry.vmid)
+        worker = cluster.tasks.fork_worker(node, kind, str(entry.vmid), "root@pam", start)
+        yield end_of(worker)
+        if worker.exitstatus != "OK":
+            task.log(f"Starting {word} {entry.vmid} failed: {worker.exitstatus}")

@@ -1,0 +1,26 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Which guests a node starts when it boots."""
+
+from __future__ import annotations
+
+from pve_lab.pve.daemons import proxy_restart
+from tests.conformance.client import Lab
+
+
+def test_a_boot_starts_guests_with_onboot_and_not_those_that_ran():
+    off = {"node": "pve2", "running": False, "onboot": 1}
+    guests = {
+        100: off,
+        101: {"node": "pve2"},
+        102: off | {"template": True},
+        103: off | {"ha": {"state": "stopped"}},
+        104: off | {"node": "pve3"},
+        200: off | {"type": "ct", "disk": "tank:1G", "startup": "order=1"},
+    }
+    storages = {"tank": {"type": "zfspool", "pool": "tank", "size": "50G"}}
+    lab = Lab.from_dict({"nodes": ["pve1", "pve2", "pve3"], "storages": storages, "guests": guests})
+    proxy_restart(lab.cluster, lab.cluster.nodes["pve3"])
+    lab.post("/nodes/pve2/status", {"command": "reboot"})
+    lab.advance(400)
+    assert [list(node.running) for node in lab.cluster.nodes.values()] == [[], [200, 100], []]
