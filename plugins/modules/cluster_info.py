@@ -15,7 +15,7 @@ description:
   - Returns nodes, guests, storages, replication, HA and everything else that decides where guests can run. Checks and
     plans use this snapshot, so you can read it once and use it many times.
   - Data that the user may not read, or that an offline node cannot provide, is listed in RV(unknown).
-  - V(nodes) and V(guests) alone cost 1 request. V(all) costs at most 21 requests for the cluster, 5 for each online
+  - V(nodes) and V(guests) alone cost 1 request. V(all) costs at most 22 requests for the cluster, 5 for each online
     node and 1 for each guest, and a few more where versions of QEMU differ, guests are moving, or local storages hold
     cloud-init drives, hook scripts or disks of guests that the HA manager keeps stopped.
   - V(history) costs 2 more requests for each node, and at least one for each log.
@@ -115,6 +115,12 @@ guests:
 name: {description: Name of the cluster; V(null) for a node without a cluster., type: str, sample: production, returned:
   when V(cluster) is in O(subset)}
 quorate: {description: Whether it has quorum., returned: when V(cluster) is in O(subset), type: bool, sample: true}
+votes:
+  description: The votes of each node, and the QDevice as the node that answered sees it (V(null) without one). C(known)
+    is V(false) if one of them could not be read.
+  returned: when V(cluster) is in O(subset)
+  type: dict
+  sample: {nodes: {pve1: 1, pve2: 1}, qdevice: {votes: 1, connected: true, algorithm: ffsplit}, known: true}
 version: {description: Version of pve-manager on the node that answered., returned: when V(cluster) is in O(subset),
   type: str, sample: "9.2.11"}
 ca_fingerprint: {description: SHA-256 fingerprint of its CA. Two clusters may have the same name but never the same CA.,

@@ -15,6 +15,8 @@ description:
   - Checks whether a node can be taken out of service. The cluster must keep its quorum without one more node, all nodes
     must be online and in service, replication must work and be on time, no backup may be running, and Ceph must be
     healthy if the nodes run it.
+  - The quorum is counted in votes, with those of a connected QDevice. If V(quorum) is accepted, the check V(fencing)
+    still refuses to take out the nodes of O(without) if HA would then reset the other nodes.
   - With O(node), checks whether a node is back after an upgrade and restart. It must be a member of the cluster again,
     with running services, active storages, the new version and kernel, and working replication.
   - After an upgrade from Proxmox VE 8, the HA manager turns HA groups into rules when all nodes run 9.0 or newer. With
@@ -49,12 +51,12 @@ options:
     description: The checks to run. Defaults to all. An empty list only reads RV(time).
     type: list
     elements: str
-    choices: [quorum, nodes, replication, backups, ceph, groups]
+    choices: [quorum, fencing, nodes, replication, backups, ceph, groups]
   accept:
     description: Checks whose problems are ignored.
     type: list
     elements: str
-    choices: [quorum, nodes, replication, backups, ceph, groups]
+    choices: [quorum, fencing, nodes, replication, backups, ceph, groups]
     default: []
   timeout:
     description: Seconds to wait until all checks pass; V(0) means a single attempt.

@@ -193,7 +193,7 @@ node_failures:
   contains:
     node: {description: The node., type: str, sample: pve1}
     quorate:
-      description: Whether the other nodes keep the quorum; null if they only do with a QDevice.
+      description: Whether the other nodes keep the quorum; null if that takes a QDevice, and the votes are unknown.
       type: bool
     starts: {description: Number of its running guests that start on other nodes., type: int, sample: 20}
     by_hand: {description: How many of these you have to start., type: int, sample: 8}

@@ -16,7 +16,7 @@ from tests.bench.adhoc import Cost, call
 from tests.integration.clusters import STORAGES
 from tests.integration.harness import Lab, running_lab
 
-CLUSTER_REQUESTS = 20
+CLUSTER_REQUESTS = 21
 """For everything, on releases with HA rules: the resources, and 19 others."""
 NODE_REQUESTS = 4
 """Status, network, packages, storages; replication besides, where replicated guests are."""

@@ -59,7 +59,7 @@ def test_no_node_may_be_taken_away_from_what_has_just_quorum() -> None:
     lab.cluster.power_off(lab.cluster.nodes["pve3"])
     lab.advance(20.0)
     found = problems(lab)
-    assert found["quorum"] == "without one more node the cluster would lose its quorum: 1 of 3 would be left"
+    assert found["quorum"] == "without one more node the cluster would lose its quorum (1 of 3 votes left, 2 needed)"
     assert found["nodes"] == "pve3 is offline"
     assert ready(lab, accept=["quorum", "nodes", "replication"])["ready"] is True
 

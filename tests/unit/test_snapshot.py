@@ -37,6 +37,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import PARTS, ClusterState
 from ansible_collections.pve.mobility.plugins.module_utils.model.storage import SeenVolume, storage, storage_status
 from ansible_collections.pve.mobility.plugins.module_utils.model.unknown import Unknown
+from ansible_collections.pve.mobility.plugins.module_utils.model.votes import QDevice, Votes
 
 SECRET = re.compile("acme", re.IGNORECASE)
 UPID = "UPID:acme-n1:000003FD:05265C00:6B013360:qmigrate:100:acmeadmin@pam:"
@@ -82,6 +83,7 @@ def state() -> ClusterState:
         parts=tuple(PARTS),
         name="acme",
         quorate=True,
+        votes=Votes({"acme-n1": 2, "acme-n2": 1}, QDevice()),
         version="9.2.11",
         collected_at=1795413600,
         local="acme-n1",

@@ -11,6 +11,7 @@ from typing import Any
 from pve_lab.errors import BadParameters, Die
 from pve_lab.http.router import Call, opt, route
 from pve_lab.http.router import check as needs
+from pve_lab.pve import votes
 from pve_lab.pve.policy import check_new_id, id_range
 from pve_lab.pve.resources import Resources
 from pve_lab.pve.tasks import Task
@@ -83,7 +84,8 @@ def config_index(_call: Call) -> list[dict[str, str]]:
 def config_nodes(call: Call) -> list[dict[str, str]]:
     rows = []
     for node in call.cluster.nodes.values():
-        row = {"node": node.name, "name": node.name, "nodeid": str(node.nodeid), "quorum_votes": "1"}
+        row = {"node": node.name, "name": node.name, "nodeid": str(node.nodeid)}
+        row["quorum_votes"] = str(votes.of(call.cluster, node))
         rows.append(row | {f"ring{number}_addr": address for number, address in enumerate(node.links)})
     return rows
 

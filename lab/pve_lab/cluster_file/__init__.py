@@ -33,6 +33,7 @@ from pve_lab.cluster_file.sections import (
 from pve_lab.cluster_file.storages import fill, read_storages
 from pve_lab.cluster_file.strays import read_volumes
 from pve_lab.cluster_file.vmware import read_esxi, read_exports
+from pve_lab.cluster_file.votes import read_votes
 from pve_lab.pve.boot import start_daemons
 from pve_lab.pve.cluster import Cluster
 from pve_lab.sim.engine import Engine
@@ -55,6 +56,7 @@ def load(source: dict[str, Any] | str | Path, *, speed: float = 1.0) -> Cluster:
     engine = Engine(epoch.time("start"), speed, top.integer("seed", 1))
     cluster = Cluster(engine, top.text("name", "lab"))
     states = read_nodes(top, cluster)
+    read_votes(top, cluster)
     read_storages(top, cluster)
     read_esxi(top, cluster)
     read_others(top, cluster)

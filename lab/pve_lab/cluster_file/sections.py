@@ -8,6 +8,7 @@ from typing import Any
 
 from pve_lab.cluster_file.reader import Map, as_text, fail, suggestion
 from pve_lab.faults import BadFault
+from pve_lab.pve import votes
 from pve_lab.pve.cluster import Cluster
 from pve_lab.pve.formats import Section, print_key_value, print_property_string, print_section_config
 from pve_lab.pve.mapping import Mapping, print_mappings
@@ -53,7 +54,8 @@ def read_others(top: Map, cluster: Cluster) -> None:
 def write_corosync(cluster: Cluster) -> None:
     lines = ["logging {", "  debug: off", "  to_syslog: yes", "}", "", "nodelist {"]
     for node in cluster.nodes.values():
-        lines += ["  node {", f"    name: {node.name}", f"    nodeid: {node.nodeid}", "    quorum_votes: 1"]
+        lines += ["  node {", f"    name: {node.name}", f"    nodeid: {node.nodeid}"]
+        lines += [f"    quorum_votes: {votes.of(cluster, node)}"]
         lines += [f"    ring{number}_addr: {address}" for number, address in enumerate(node.links)]
         lines += ["  }"]
     lines += [

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from pve_lab.errors import Die
 from pve_lab.faults import Faults
+from pve_lab.pve import votes
 from pve_lab.pve.formats import GuestConfig, parse_guest_config, parse_key_value, print_guest_config
 from pve_lab.pve.identity import written
 from pve_lab.pve.locks import Locks
@@ -85,8 +86,8 @@ class Cluster:
         return [other for other in self.nodes.values() if other.up and other.member]
 
     def quorate(self, node: Node) -> bool:
-        """Whether ``node`` belongs to the majority."""
-        return len(self.nodes) == 1 or len(self.partition(node)) * 2 > len(self.nodes)
+        """Whether ``node`` counts a majority of the votes."""
+        return len(self.nodes) == 1 or votes.quorate(self, node)
 
     def sees_online(self, viewer: Node, node: Node) -> bool:
         """Whether corosync on ``viewer`` counts ``node`` as online."""
@@ -171,6 +172,8 @@ class Cluster:
 
     def _set_member(self, node: Node, member: bool) -> None:
         node.member = member
+        if member:
+            votes.joined(self)
         for hook in self.on_membership:
             hook(node)
 

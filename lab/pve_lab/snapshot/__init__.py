@@ -22,6 +22,7 @@ from pve_lab.snapshot.observed import Observed
 from pve_lab.snapshot.sections import backup_jobs, datacenter, mappings, pools, vnets, zones
 from pve_lab.snapshot.source import Source
 from pve_lab.snapshot.storages import esxi_hosts, storages, undefined, volumes
+from pve_lab.snapshot.votes import votes
 
 __all__ = ["SCHEMA", "ClusterFileError", "document", "read_snapshot"]
 
@@ -61,6 +62,7 @@ def document(snapshot: Mapping[str, Any]) -> tuple[dict[str, Any], list[str]]:
         "name": source.text("name") or "copy",
         "start": source.now or None,
         "nodes": nodes(source, notes, observed, guests),
+        **votes(source, notes),
         "datacenter": datacenter(source),
         "storages": known,
         "esxi": esxi_hosts(source, known, notes),

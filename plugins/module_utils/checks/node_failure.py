@@ -10,7 +10,7 @@ from ..model.cluster import Guest
 from ..model.quantity import count, several
 from .finding import Finding, Kind, Severity
 
-QUORUM = Kind("failover-quorum", Severity.WARN, "bring the offline nodes back, or add a node or a QDevice")
+QUORUM = Kind("failover-quorum", Severity.WARN, "bring back offline nodes and the QDevice, or add a node or a QDevice")
 NO_START = Kind(
     "failover-no-start",
     Severity.WARN,
@@ -21,7 +21,7 @@ UNKNOWN = Kind("failover-unknown", Severity.INFO, "fix what could not be read, a
 
 
 def no_quorum(node: str, certain: bool) -> Finding:
-    """:param certain: a QDevice would not help."""
+    """:param certain: the votes are known, or a QDevice would not help."""
     but = "" if certain else ", unless it has a QDevice"
     return QUORUM.found(f"if {node} fails, the cluster loses its quorum{but}, and no guest can be started", node=node)
 

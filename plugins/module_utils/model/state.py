@@ -27,6 +27,7 @@ from .replication import ReplicationJob
 from .running import RunningTask, RunningVm
 from .storage import SeenVolume, Storage, StorageStatus
 from .unknown import Unknown
+from .votes import Votes
 
 SCHEMA = 1
 """Version of the shape. It grows when a reader of the old shape would misunderstand the new one."""
@@ -34,7 +35,7 @@ SCHEMA = 1
 PARTS: dict[str, tuple[str, ...]] = {
     "nodes": ("nodes",),
     "guests": ("guests",),
-    "cluster": ("name", "quorate", "version", "collected_at", "local", "ca_fingerprint"),
+    "cluster": ("name", "quorate", "votes", "version", "collected_at", "local", "ca_fingerprint"),
     "node_facts": ("node_facts",),
     "guest_configs": ("guest_configs",),
     "running": ("running",),
@@ -130,6 +131,7 @@ class ClusterState:
     all_guests: bool = True
     name: ClusterName | None = None
     quorate: bool | None = None
+    votes: Votes | None = None
     version: str | None = None
     collected_at: int | None = None
     local: NodeName | None = None
@@ -210,6 +212,20 @@ class ClusterState:
     @cached_property
     def indexes(self) -> dict[Any, dict[Any, Any]]:
         return {}
+
+    @cached_property
+    def offline(self) -> frozenset[str]:
+        """Nodes that corosync has lost. One of unknown status still votes."""
+        return frozenset(node.name for node in self.nodes if node.status == "offline")
+
+    @cached_property
+    def voting(self) -> Votes:
+        """The votes; one for each node if the snapshot has none."""
+        return self.votes or Votes({node.name: 1 for node in self.nodes}, known=False)
+
+    def spare_votes(self, absent: Iterable[str] = ()) -> int:
+        """Return the votes to spare without these nodes and the offline ones; less than 0 is no quorum."""
+        return self.voting.spare(self.offline.union(absent))
 
     def guest_of(self, sid: str) -> Guest | None:
         """Return the guest of an HA resource such as ``vm:100``."""

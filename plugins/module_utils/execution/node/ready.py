@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Can the cluster do without a node now, and is a node that was restarted really back?
 
-Requests for each look: 5, 1 for each node that is online (2 without Ceph), and 5 more for the node that has to be back.
+Requests for each look: 7, 1 for each node that is online (2 without Ceph), and 5 more for the node that has to be back.
 """
 
 from __future__ import annotations
@@ -23,9 +23,10 @@ from ...model.version import older
 from ...work.engine import wait
 from ..accepting import requested
 from ..rights import read_rights, require
+from .quorum import quorum_losses
 
 POLL = 5.0
-CHECKS = ("quorum", "nodes", "replication", "backups", "ceph", "groups")
+CHECKS = ("quorum", "fencing", "nodes", "replication", "backups", "ceph", "groups")
 SERVICES = frozenset(
     ("corosync", "pve-cluster", "pve-ha-crm", "pve-ha-lrm", "pvedaemon", "pveproxy", "pvescheduler", "pvestatd")
 )
@@ -79,6 +80,9 @@ def from_options(options: Mapping[str, Any]) -> ReadyRequest:
     if (options.get("timeout") or 0) < 0:
         raise Invalid("timeout must be at least 0 seconds (0 checks once).")
     checks, accept = options.get("checks"), options.get("accept") or ()
+    if checks and "quorum" in checks:
+        # Accepting the loss of the quorum does not accept that HA resets the other nodes.
+        checks = [*checks, "fencing"]
     return requested(
         ReadyRequest,
         options,
@@ -164,8 +168,8 @@ def _look(session: Session, wanted: ReadyRequest) -> ClusterStatus:
     for name in {wanted.node, *wanted.without} - {None, *nodes}:
         raise Invalid(f"The cluster has no node {name}; its nodes are: {', '.join(sorted(nodes))}.")
     online = [name for name, up in nodes.items() if up]
-    if "quorum" in wanted.checks:
-        seen.problems += _quorum(wanted, bool(cluster.get("quorate", 1)), set(online), len(nodes))
+    if "quorum" in wanted.checks or "fencing" in wanted.checks:
+        seen.problems += _quorum(session, wanted, bool(cluster.get("quorate", 1)), nodes)
     if "nodes" in wanted.checks or wanted.node is not None:
         seen.problems += _nodes(session, wanted, nodes, set(online))
     local = next((str(row["name"]) for row in rows if row.get("local")), next(iter(nodes), ""))
@@ -182,18 +186,12 @@ def _look(session: Session, wanted: ReadyRequest) -> ClusterStatus:
     return seen
 
 
-def _quorum(wanted: ReadyRequest, quorate: bool, online: set[str], nodes: int) -> Iterator[Problem]:
-    if not quorate:
-        yield Problem("quorum", "the cluster has no quorum", "bring back a majority of the nodes")
-    elif wanted.node is None and nodes > 1:
-        after = len(online - wanted.without) if wanted.without else len(online) - 1
-        if after * 2 <= nodes:
-            missing = " and ".join(sorted(wanted.without)) or "one more node"
-            yield Problem(
-                "quorum",
-                f"without {missing} the cluster would lose its quorum: {after} of {nodes} would be left",
-                "bring back the offline nodes, or add a QDevice and accept the finding (accept: [quorum])",
-            )
+def _quorum(session: Session, wanted: ReadyRequest, quorate: bool, nodes: Mapping[str, bool]) -> Iterator[Problem]:
+    if not quorate and "quorum" in wanted.checks:
+        yield Problem("quorum", "the cluster has no quorum", "bring back a majority of the votes")
+    elif wanted.node is None:
+        losses = [loss for loss in quorum_losses(session, nodes, wanted.without) if loss.check in wanted.checks]
+        yield from (Problem(loss.check, loss.message, loss.remedy) for loss in losses[:1])
 
 
 def _nodes(session: Session, wanted: ReadyRequest, nodes: Iterable[str], online: set[str]) -> Iterator[Problem]:

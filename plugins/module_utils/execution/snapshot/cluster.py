@@ -20,6 +20,7 @@ from ...model.options import cluster_options
 from ...model.replication import ReplicationJob, replication_job
 from ...model.running import running_task
 from ...model.storage import Storage, storage
+from ...model.votes import votes
 from ..locate import checked
 from ..node.identity import CERTIFICATES, ca_fingerprint
 from ..rights import SHORTENED, Rights
@@ -47,7 +48,7 @@ class ClusterReading:
     def steps(self) -> list[Callable[[], None]]:
         """Return the requests for the parts that are wanted."""
         steps: dict[str, tuple[Callable[[], None], ...]] = {
-            "cluster": (self._status, self._version, self._ca),
+            "cluster": (self._status, self._version, self._ca, self._corosync, self._qdevice),
             "storages": (partial(self._rows, "storages", "storages", "/storage", storage),),
             "options": (self._options,),
             "replication": (self._replication,),
@@ -65,9 +66,8 @@ class ClusterReading:
         }
         # Addresses of the nodes, their clocks, and corosync's links.
         steps["node_facts"] = (
-            *(() if "cluster" in self.parts else (self._status,)),
+            *(() if "cluster" in self.parts else (self._status, self._corosync)),
             *(() if "ha" in self.parts else (self._ha_status,)),
-            self._corosync,
         )
         return [self._permissions, *(step for part, found in steps.items() if part in self.parts for step in found)]
 
@@ -103,8 +103,10 @@ class ClusterReading:
     def fields(self, guests: Iterable[Guest], jobs: Mapping[str, ReplicationJob]) -> dict[str, Any]:
         """Fields of the snapshot; ``jobs`` are those about which a node said more."""
         chosen = {guest.vmid for guest in guests}
+        counted = votes(self.addresses, self._fields.get("corosync"), self._fields.get("qdevice"))
         return {
             **self._fields,
+            "votes": counted if counted.nodes else None,
             "ha": self.ha,
             "ha_resources": self._resources,
             "replication_jobs": tuple(jobs.get(job.id, job) for job in self.jobs if job.guest in chosen),
@@ -150,8 +152,12 @@ class ClusterReading:
                 self.reader.missing("cluster.collected_at", "no clock of the cluster can be read")
 
     def _corosync(self) -> None:
-        rows = self.reader.get("node_facts.links", "/cluster/config/nodes") or ()
-        self.corosync = {str(row.get("node") or row.get("name")): row for row in rows}
+        part = "node_facts.links" if "node_facts" in self.parts else "cluster.votes"
+        rows = self._fields["corosync"] = self.reader.get(part, "/cluster/config/nodes")
+        self.corosync = {str(row.get("node") or row.get("name")): row for row in rows or ()}
+
+    def _qdevice(self) -> None:
+        self._fields["qdevice"] = self.reader.get("cluster.votes", "/cluster/config/qdevice")
 
     def _version(self) -> None:
         answer = self.reader.get("cluster", "/version") or {}

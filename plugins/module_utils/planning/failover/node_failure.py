@@ -51,7 +51,7 @@ class Restart:
 
 @dataclass(frozen=True, slots=True)
 class NodeFailure:
-    """:ivar quorate: whether the other nodes keep the quorum; None if that takes a QDevice."""
+    """:ivar quorate: whether the other nodes keep the quorum; None if that takes a QDevice, and it is unknown."""
 
     node: str
     quorate: bool | None
@@ -118,10 +118,11 @@ class NodeFailures:
     def of(self, node: str) -> NodeFailure:
         """Return what happens to the running guests of a node."""
         others = [item for item in self._state.nodes if item.online and item.name != node]
-        majority = 2 * len(others) - len(self._state.nodes)
+        votes, spare = self._state.voting, self._state.spare_votes([node])
+        needs_qdevice = not votes.known and spare == -1 and votes.expected % 2 == 0
         items = [self._outlooks.unjudged(guest) for guest in self._state.guests_on(node) if is_running(guest)]
-        if majority < 0:
-            why = "the other nodes have no quorum"
+        if spare < 0 and not needs_qdevice:
+            why = f"the other nodes have no quorum ({votes.tally(self._state.offline | {node})})"
             lost = (Restart(item.guest, item.ha.starts, RestartFate.CANNOT_START, why=why) for item in items)
             return NodeFailure(node, False, tuple(lost))
         cluster = _Cluster(
@@ -138,7 +139,8 @@ class NodeFailures:
             key=lambda item: (item.data == "shared", -item.guest.maxmem, item.guest.vmid),
         )
         found += [self._started(item, cluster) for item in rest]
-        return NodeFailure(node, True if majority else None, tuple(sorted(found, key=lambda item: item.guest.vmid)))
+        found.sort(key=lambda item: item.guest.vmid)
+        return NodeFailure(node, None if needs_qdevice else True, tuple(found))
 
     # ------------------------------------------------ by the HA manager
 

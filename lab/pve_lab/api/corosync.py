@@ -1,0 +1,74 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The QDevice in the API (pve-cluster API2/ClusterConfig.pm), and corosync's programs on the shell."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from pve_lab.control import BadOrder, Control, order, shell_command
+from pve_lab.errors import Exit
+from pve_lab.http.router import Call, check, route
+from pve_lab.pve import votes
+from pve_lab.pve.cluster import Cluster
+from pve_lab.pve.node import Node
+
+
+@route("GET", "/cluster/config/qdevice", permission=check("/", "Sys.Audit"))
+def qdevice(call: Call) -> dict[str, str]:
+    device = votes.qdevice(call.cluster)
+    if not device or call.node.name in device["stopped"]:
+        return {}
+    return {
+        "Model": "Net",
+        "QNetd host": "192.0.2.7:5403",
+        "Algorithm": "LMS" if device["algorithm"] == "lms" else "Fifty-Fifty split",
+        "Tie-breaker": "Node with lowest node ID",
+        "State": "Connected" if device["connected"] else "Connect failed",
+    }
+
+
+@order("POST", "/lab/qdevice")
+def _switch(control: Control, fields: Mapping[str, Any]) -> None:
+    device = votes.qdevice(control.cluster)
+    if not device:
+        raise BadOrder("The cluster has no QDevice (add 'qdevice: true' to the cluster file).")
+    if not isinstance(fields.get("connected"), bool):
+        raise BadOrder(f"'connected' is true or false, not {fields.get('connected')!r}.")
+    device["connected"] = fields["connected"]
+
+
+@shell_command("pvecm expected")
+def set_expected(cluster: Cluster, node: Node, words: list[str]) -> None:
+    if int(words[0]) < max(1, votes.total(cluster, node)):
+        raise Exit(1, "Unable to set expected votes: CS_ERR_INVALID_PARAM\n")
+    lowered = cluster.file.setdefault("votes", {}).setdefault("expected", {})
+    lowered |= {member.name: int(words[0]) for member in cluster.partition(node)}
+
+
+@shell_command("corosync-quorumtool")
+def quorumtool(cluster: Cluster, node: Node, _words: list[str]) -> str:
+    """``corosync-quorumtool -s``, without the lines about the ring."""
+    if len(cluster.nodes) == 1:
+        raise Exit(1, "Cannot initialize CMAP service\n")
+    device, expected, quorate = votes.qdevice(cluster), votes.expected(cluster, node), cluster.quorate(node)
+    lines = [
+        f"Quorate:          {'Yes' if quorate else 'No'}",
+        f"Expected votes:   {expected}",
+        f"Total votes:      {votes.total(cluster, node)}",
+        f"Quorum:           {expected // 2 + 1} {' ' if quorate else 'Activity blocked'}",
+        f"    Nodeid      Votes {'   Qdevice ' if device else ''}Name",
+    ]
+    for member in cluster.partition(node):
+        flags = "A,V,NMW" if votes.qdevice_votes_for(cluster, member) else "A,NV,NMW"
+        column = f"{'NR' if member.name in device['stopped'] else flags:>10} " if device else ""
+        name = member.name + " (local)" * (member is node)
+        lines.append(f"{member.nodeid:>10} {votes.of(cluster, member):>10} {column}{name}")
+    if device:
+        given = votes.of_qdevice(cluster) * votes.qdevice_votes_for(cluster, node)
+        lines.append(f"{0:>10} {given:>10}            Qdevice" + f" (votes {votes.of_qdevice(cluster)})" * (not given))
+    text = "".join(f"{line}\n" for line in lines)
+    if not quorate:
+        raise Exit(2, text)
+    return text

@@ -1,0 +1,74 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The votes of corosync: which nodes can be absent while the others keep the quorum."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from .names import NodeName
+
+
+@dataclass(frozen=True, slots=True)
+class QDevice:
+    """An arbiter outside the cluster. ``algorithm`` is ``ffsplit`` (1 vote) or ``lms`` (1 less than the nodes)."""
+
+    votes: int = 1
+    connected: bool = True
+    algorithm: str = "ffsplit"
+
+
+@dataclass(frozen=True, slots=True)
+class Votes:
+    """The configured votes. In all methods, ``absent`` are all nodes that do not vote, offline ones included.
+
+    :ivar known: False if the votes or the QDevice could not be read. What is missing counts as one vote for each node,
+        and no QDevice.
+    """
+
+    nodes: Mapping[NodeName, int] = field(default_factory=dict)
+    qdevice: QDevice | None = None
+    known: bool = True
+
+    @property
+    def expected(self) -> int:
+        return sum(self.nodes.values()) + (self.qdevice.votes if self.qdevice else 0)
+
+    @property
+    def needed(self) -> int:
+        return self.expected // 2 + 1
+
+    def left(self, absent: Collection[str]) -> int:
+        """Return the votes of the other nodes, with those that the QDevice gives them."""
+        present = [votes for name, votes in self.nodes.items() if name not in absent]
+        device = self.qdevice
+        if device is None or not device.connected or not present:
+            return sum(present)
+        # ffsplit never votes for less than half of the nodes.
+        granted = device.algorithm == "lms" or 2 * len(present) >= len(self.nodes)
+        return sum(present) + (device.votes if granted else 0)
+
+    def spare(self, absent: Collection[str]) -> int:
+        """Return how many more votes could be lost: 0 is a quorum without reserve, less is no quorum."""
+        return self.left(absent) - self.needed
+
+    def tally(self, absent: Collection[str]) -> str:
+        """Return ``1 of 3 votes left, 2 needed``."""
+        down = "; the QDevice is not connected" if self.qdevice and not self.qdevice.connected else ""
+        return f"{self.left(absent)} of {self.expected} votes left, {self.needed} needed{down}"
+
+
+def votes(names: Iterable[str], rows: Iterable[Mapping[str, Any]] | None, qdevice: Mapping[str, Any] | None) -> Votes:
+    """Read ``GET /cluster/config/nodes`` and ``GET /cluster/config/qdevice``; None is an answer that is missing.
+
+    :param names: the nodes, for a missing answer and for a node without a cluster.
+    """
+    nodes = {str(row.get("node") or row["name"]): int(row.get("quorum_votes", 1)) for row in rows or ()}
+    nodes = nodes or dict.fromkeys(names, 1)
+    device = None
+    if qdevice:
+        lms = qdevice.get("Algorithm") == "LMS"
+        device = QDevice(len(nodes) - 1 if lms else 1, qdevice.get("State") == "Connected", "lms" if lms else "ffsplit")
+    return Votes(dict(sorted(nodes.items())), device, known=rows is not None and qdevice is not None)
