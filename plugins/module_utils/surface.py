@@ -160,6 +160,7 @@ def result_of(spec: Spec, work: Work, params: dict[str, Any], *, check: bool, re
     try:
         settle(params, spec)
         session = Session(from_options(params))
+        session.clock.announce = report.say
         try:
             return work(Call(params=params, check=check, session=session, report=report))
         except NotFound as error:

@@ -8,6 +8,7 @@ from typing import Any
 
 import proxmoxer.core
 import pytest
+import requests
 from requests import exceptions as network
 
 from ansible_collections.pve.mobility.plugins.module_utils.api import session as sessions
@@ -46,6 +47,7 @@ class Wire:
 
             return Resource()
 
+        resource._store = {"session": requests.Session()}
         return resource
 
     def _answer(self, host: str, method: str, path: str) -> Any:

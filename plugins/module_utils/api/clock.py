@@ -7,6 +7,7 @@ from __future__ import annotations
 import contextlib
 import os
 import time
+from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from .errors import ApiError
@@ -24,7 +25,10 @@ class Clock:
 
     :param speed: virtual seconds per real second; for rehearsals against a simulated cluster that runs faster than
         real time. Taken from the environment variable ``PVE_MOBILITY_SPEED`` when not given; 1 by default.
+    :ivar announce: prints a line about a long wait; None where there is no terminal.
     """
+
+    announce: Callable[[str], None] | None = None
 
     def __init__(self, speed: float | None = None) -> None:
         self.speed = speed if speed is not None else _from_environment()

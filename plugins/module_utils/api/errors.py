@@ -160,7 +160,14 @@ def from_answer(
                 **facts,
             )
         return PermissionDenied(f"{host} does not allow {method} {path}: {reason or 'no reason given'}.", **facts)
-    if status in (502, 504) or 595 <= status <= 599:
+    if status == 502:
+        return NodeUnreachable(
+            f"The reverse proxy at {host} gets no answer from Proxmox VE ({reason or status}, {method} {path}): check"
+            " its upstream address, and that pveproxy runs there.",
+            node=None,
+            **facts,
+        )
+    if status == 504 or 595 <= status <= 599:
         node = _node_of(path)
         # A list of storages takes ten seconds for each file server that is off, and the API host gives up after 30.
         slow = status == 596 and "timed out" in reason and "/storage" in path

@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import contextlib
 from collections.abc import Mapping
 from typing import Any
 
@@ -13,8 +14,10 @@ from ..model.guest_config import GuestConfig, guest_config
 from ..model.ha import HaStatus, ha_status
 from ..model.replication import ReplicationJob, replication_job
 from ..model.storage import Storage, storage
-from .errors import PermissionDenied
+from .errors import ApiError, PermissionDenied
 from .session import Session
+
+ANALYZE = "/cluster/jobs/schedule-analyze"
 
 
 def storages(session: Session) -> list[Storage]:
@@ -75,3 +78,18 @@ def volumes(
     """Return what lies on a storage as a node sees it, of one guest or all of it."""
     rows = session.get(f"/nodes/{node}/storage/{storage}/content", {"vmid": vmid}, fresh=fresh)
     return [stored_volume(row) for row in rows or ()]
+
+
+def cluster_time(session: Session, node: str | None) -> int | None:
+    """Unix time in the cluster, None when it cannot be found out.
+
+    The clock of a node needs Sys.Audit, and fails while the node is shut down, when all else still answers. That of the
+    API host everybody learns from the next second of a calendar.
+    """
+    if node is not None:
+        with contextlib.suppress(ApiError):
+            return int(session.get(f"/nodes/{node}/time")["time"])
+    with contextlib.suppress(ApiError):
+        rows = session.get(ANALYZE, {"schedule": "*:*:*", "iterations": 1})
+        return int(rows[0]["timestamp"]) - 1 if rows else None
+    return None

@@ -32,6 +32,7 @@ try:
     import proxmoxer
     import proxmoxer.core
     from requests import exceptions as network
+    from requests.utils import get_environ_proxies, select_proxy
     from urllib3.util import ssl_
 
     # What requests and proxmoxer raise; network errors are OSErrors, and an answer nested too deeply a RuntimeError.
@@ -184,9 +185,8 @@ class Session:
                     ) from None
                 silent.append(f"{self.host} ({silence.why})")
                 self.rotate()
-        raise NodeUnreachable(
-            f"No API host answers: {', '.join(silent)}. Check api_host, that pveproxy runs there, and the firewall."
-        )
+        fix = _proxy_advice(self.host) or "Check api_host, that pveproxy runs there, and the firewall."
+        raise NodeUnreachable(f"No API host answers: {', '.join(silent)}. {fix}")
 
     def _once(self, method: str, path: str, params: dict[str, Any], renew: bool = True) -> Any:
         """Send one request to the current host. :param renew: log in again if the ticket has expired."""
@@ -225,6 +225,8 @@ class Session:
         except OutOfTime:
             self._apis.pop(host, None)
             raise _Silent("no complete answer in time", sent=True) from None
+        except (network.InvalidURL, network.InvalidSchema):
+            raise Invalid(f"No request can be sent to {host}. {_proxy_advice(host) or 'Check api_host.'}") from None
         except (LookupError, TypeError, AttributeError, ValueError, RecursionError):
             # proxmoxer takes the answer apart without looking whether it has the shape of one.
             raise _stranger(host) from None
@@ -274,7 +276,10 @@ class Session:
                 shared |= {"token_name": connection.token_name, "token_value": connection.token_secret}
             else:
                 shared |= {"password": connection.password or _ticket_of_root()}
-            self._apis[host] = proxmoxer.ProxmoxAPI(host, **shared)
+            api = proxmoxer.ProxmoxAPI(host, **shared)
+            # proxmoxer does not pass on the body of an error, and has no public way to its session.
+            api._store["session"].hooks["response"].append(_restore_reason)
+            self._apis[host] = api
         return self._apis[host]
 
 
@@ -310,6 +315,26 @@ def _plain(value: Any) -> Any:
     return int(value) if isinstance(value, bool) else value
 
 
+def _restore_reason(response: Any, **_options: Any) -> None:
+    """Take the text of an error from the body, because reverse proxies write their own status line."""
+    if response.status_code >= 400:
+        with contextlib.suppress(ValueError, AttributeError):
+            response.reason = response.json().get("message").strip() or response.reason
+
+
+def _proxy_advice(host: str) -> str:
+    """Return what to check if the environment sends requests for the host through a proxy; otherwise nothing."""
+    url = f"https://{host}"
+    proxy = select_proxy(url, get_environ_proxies(url))
+    if not proxy:
+        return ""
+    # What stands before the @ is a user and a password.
+    return (
+        f"Requests go through the proxy {proxy.rpartition('@')[2]} (HTTPS_PROXY or ALL_PROXY in the environment):"
+        f" check that it works and allows {host}, or add {host.rpartition(':')[0].strip('[]')} to NO_PROXY."
+    )
+
+
 def _translate(refusal: Any, method: str, path: str, host: str) -> ApiError:
     reason = str(refusal.content or "")
     errors = refusal.errors
@@ -329,12 +354,15 @@ def _may_have_arrived(problem: Any) -> bool:
     if isinstance(problem, network.ConnectTimeout):
         return False
     text = repr(problem)
-    return not ("NewConnectionError" in text or "NameResolutionError" in text or "Connection refused" in text)
+    return not re.search("NewConnectionError|NameResolutionError|ConnectTimeoutError|Connection refused|Tunnel", text)
 
 
 def _why(problem: Any) -> str:
     """Return a network problem in a few words."""
     text = str(problem)
+    if isinstance(problem, network.ProxyError):
+        refusal = re.search(r"Tunnel connection failed: (\d+[\w ]*)", text)
+        return f"the proxy answers {refusal[1]}" if refusal else "no connection to the proxy"
     if isinstance(problem, network.ConnectTimeout):
         return "no connection in time"
     if isinstance(problem, network.Timeout):

@@ -11,8 +11,8 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from ..api.clock import cluster_time
 from ..api.errors import Conflict, Invalid, MaybeSent, MobilityError, Unsupported
+from ..api.read import cluster_time
 from ..api.session import Session
 from ..model.access import Access, Token, access
 from ..model.privileges import FEATURES, REPLICATE

@@ -116,8 +116,9 @@ def render(event: Event) -> str:
 
 @functools.lru_cache(maxsize=4096)
 def _parsed(text: str) -> Event | None:
+    keyword = text.removesuffix(" utc")
     with contextlib.suppress(ValueError):
-        return _event(_WORDS.get(text, text).split())
+        return _event(f"{_WORDS.get(keyword, keyword)}{text[len(keyword) :]}".split())
     return None
 
 

@@ -14,6 +14,7 @@ from typing import Generic, Protocol, TypeVar
 
 from ..api.clock import Clock
 from ..api.errors import MobilityError, Passing
+from ..model.quantity import duration
 from .report import SILENT, Report, Row
 
 OUTAGE = 300.0
@@ -24,6 +25,26 @@ AGAIN = 2.0
 """Seconds at least until somebody who did not answer is asked again."""
 TOGETHER = 1.0
 """Seconds by which a poll may come early, so that several share the same answers."""
+LONG_WAIT = 45.0
+"""Seconds after which a wait says what it waits for, so that no minute passes in silence."""
+REMINDER = 300.0
+"""Seconds after which it says so again."""
+
+
+@dataclass(slots=True)
+class WaitNotice:
+    """Says what a long wait is for. ``since``: the clock when it began."""
+
+    clock: Clock
+    since: float
+    _due_after: float = LONG_WAIT
+
+    def waiting_for(self, what: str) -> None:
+        """Print a line if it is time for one. :param what: completes "Waiting for"."""
+        waited = self.clock.monotonic() - self.since
+        if waited >= self._due_after and self.clock.announce is not None:
+            self._due_after = waited + REMINDER
+            self.clock.announce(f"  Waiting for {what.rstrip('.')} ({duration(waited)} so far)")
 
 
 class Work(Protocol):
@@ -114,9 +135,30 @@ class _Look(Generic[Value]):
         return ()
 
 
-def wait(look: Callable[[], Value], clock: Clock, until: float | None, every: float) -> Value | None:
-    """Look every so many seconds until that finds something, or the clock passes ``until``. Return what it found."""
-    work = _Look(look, every)
+def wait(
+    look: Callable[[], Value],
+    clock: Clock,
+    until: float | None,
+    every: float,
+    what: str | Callable[[], str] = "the cluster",
+) -> Value | None:
+    """Look every so many seconds until that finds something, or the clock passes ``until``. Return what it found.
+
+    :param what: completes "Waiting for", which is printed if it takes long.
+    """
+    notice = WaitNotice(clock, clock.monotonic())
+
+    def look_and_announce() -> Value:
+        try:
+            found = look()
+        except Passing as problem:
+            notice.waiting_for(f"an answer: {problem.message}")
+            raise
+        if not found:
+            notice.waiting_for(what if isinstance(what, str) else what())
+        return found
+
+    work = _Look(look_and_announce, every)
     drive(work, clock, until, SILENT)
     return work.found
 
@@ -133,6 +175,7 @@ class Group(Generic[Key, Item]):
     items: dict[Key, Item] = field(default_factory=dict)
     _due: dict[Key, float] = field(default_factory=dict)
     _silent: dict[Key, _Silence] = field(default_factory=dict)
+    _notice: WaitNotice | None = None
 
     def poll(self) -> Iterator[tuple[Key, Item, MobilityError | None]]:
         """Poll what is due. Yield what has ended, with its error, and drop it from the group."""
@@ -145,6 +188,9 @@ class Group(Generic[Key, Item]):
                 item.poll()
                 self._silent.pop(key, None)
             except Passing as problem:
+                if self._notice is None or not self._silent:
+                    self._notice = WaitNotice(self.clock, now)
+                self._notice.waiting_for(f"an answer: {problem.message}")
                 if self._silent.setdefault(key, _Silence(now)).lasts(now):
                     error = problem
             except MobilityError as failure:

@@ -12,7 +12,7 @@ from ..api import tasks
 from ..api.errors import Lost, Passing, TaskFailed
 from ..api.session import Session
 from ..api.upid import Upid
-from .engine import AGAIN, OUTAGE
+from .engine import AGAIN, OUTAGE, WaitNotice
 from .report import Row
 
 Steps = Generator[float, None, Any]
@@ -47,14 +47,15 @@ class ClusterSteps:
 
     def ask(self, call: Callable[..., Any], *arguments: Any) -> Steps:
         """Return the answer, and ask again while the cluster cannot answer. :raises Lost: for minutes."""
-        until = self.session.clock.monotonic() + OUTAGE
+        notice = WaitNotice(self.session.clock, self.session.clock.monotonic())
         while True:
             try:
                 return call(*arguments)
             except Passing as silence:
-                if self.session.clock.monotonic() > until:
+                if self.session.clock.monotonic() > notice.since + OUTAGE:
                     # Lanes that are polled again after an error would seem to be over.
                     raise Lost(silence.message) from None
+                notice.waiting_for(f"an answer: {silence.message}")
             yield AGAIN
 
     def task(self, call: Callable[..., Any], *arguments: Any) -> Steps:
@@ -65,9 +66,12 @@ class ClusterSteps:
     def follow(self, task: str, heard: Callable[[list[str]], None] | None = None) -> Steps:
         """Wait for the end of a task. :param heard: gets new lines of its log. :raises TaskFailed: with the cause."""
         log = tasks.TaskLog(Upid.parse(task))
+        notice = WaitNotice(self.session.clock, self.session.clock.monotonic())
         while (status := (yield from self.ask(tasks.status, self.session, log.upid))).running:
             if heard is not None:
                 heard((yield from self.ask(log.read_on, self.session)))
+            else:
+                notice.waiting_for(f"task {log.upid.type} {log.upid.id} on {log.upid.node}")
             yield 1.0
         if status.bad:
             yield from self.ask(log.read_on, self.session)

@@ -13,8 +13,8 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from ...api import tasks
-from ...api.clock import cluster_time
 from ...api.errors import ApiError, Conflict, Invalid
+from ...api.read import cluster_time
 from ...api.session import Session
 from ...api.upid import Upid
 from ...model.cluster import Guest

@@ -7,7 +7,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 
-from ...api.clock import cluster_time
+from ...api.read import cluster_time
 from ...api.session import Session
 from ...model.cluster import Guest, Resources
 from ...model.options import ClusterOptions

@@ -10,8 +10,8 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from ...api import read
-from ...api.clock import cluster_time
 from ...api.errors import Invalid, MobilityError
+from ...api.read import cluster_time
 from ...api.session import Session
 from ...model.cluster import Guest, Resources
 from ...model.propstring import words

@@ -136,4 +136,4 @@ def await_target(session: Session, moving: Moving) -> None:
         moving.target = _target_in(log.lines)
         return bool(moving.target) or not tasks.status(session, upid).running
 
-    wait(look, session.clock, session.clock.monotonic() + SHUTDOWN, 2.0)
+    wait(look, session.clock, session.clock.monotonic() + SHUTDOWN, 2.0, f"{moving.label} to shut down for its move")

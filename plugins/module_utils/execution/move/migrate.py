@@ -6,8 +6,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from ...api.clock import cluster_time
 from ...api.errors import Locked, MobilityError, Passing, PermissionDenied, TaskFailed
+from ...api.read import cluster_time
 from ...api.session import Session
 from ...model.move import MoveFacts
 from ...work.engine import drive

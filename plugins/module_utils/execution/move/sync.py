@@ -75,7 +75,7 @@ def sync(session: Session, job: ReplicationJob, deadline: float) -> None:
             )
         return False
 
-    if not wait(look, session.clock, deadline, POLL):
+    if not wait(look, session.clock, deadline, POLL, f"replication job {job.id} to update the copy on {job.target}"):
         raise TimedOut(
             f"Replication job {job.id} to {job.target} did not finish in time, so the move was not started.",
             job=job.id,
@@ -131,7 +131,7 @@ def await_quiet(session: Session, facts: MoveFacts, deadline: float) -> None:
     def quiet() -> bool:
         return not any(job.running for job in read.replication_jobs(session, facts.guest))
 
-    if busy and not wait(quiet, session.clock, deadline, POLL):
+    if busy and not wait(quiet, session.clock, deadline, POLL, f"replication job {busy} to finish its run"):
         raise TimedOut(
             f"Replication job {busy} of {facts.guest.label} did not finish in time, so the move was not started.",
             job=busy,

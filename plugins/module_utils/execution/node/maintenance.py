@@ -77,7 +77,7 @@ def _first_look(session: Session, request: MaintenanceRequest, until: float | No
     seen = look()
     if seen is None and request.node not in {row["node"] for row in session.get("/nodes")}:
         raise NotFound(f"The cluster has no node {request.node}: check the name.", node=request.node)
-    seen = seen or wait(look, session.clock, until, POLL)
+    seen = seen or wait(look, session.clock, until, POLL, f"the HA manager to notice {request.node}")
     if seen is None:
         raise TimedOut(
             f"The HA manager does not know {request.node} yet: check that pve-ha-lrm is running there, and that the"
@@ -155,7 +155,8 @@ def _await(session: Session, request: MaintenanceRequest, until: float | None) -
         calm_since = None if request.active or not seen.calm else calm_since or now
         return calm_since is not None and now - calm_since >= CALM
 
-    if wait(look, session.clock, until, POLL) and seen is not None:
+    what = f"the HA manager to move its guests {'off' if request.active else 'back to'} {request.node}"
+    if wait(look, session.clock, until, POLL, what) and seen is not None:
         return seen
     raise _too_late(seen, request)
 

@@ -14,9 +14,8 @@ from dataclasses import asdict, dataclass, field, replace
 from functools import partial
 from typing import Any
 
-from ...api.clock import cluster_time
 from ...api.errors import Invalid
-from ...api.read import replication_jobs
+from ...api.read import cluster_time, replication_jobs
 from ...api.session import Session
 from ...model.cluster import Guest, Resources
 from ...model.grouped import grouped

@@ -10,7 +10,6 @@ from dataclasses import replace
 from typing import Any
 
 from ...api import tasks
-from ...api.clock import cluster_time
 from ...api.errors import (
     ApiError,
     Blocked,
@@ -22,6 +21,7 @@ from ...api.errors import (
     PermissionDenied,
     Unsupported,
 )
+from ...api.read import cluster_time
 from ...api.session import Session
 from ...checks.replication_jobs import obstacles
 from ...model.cluster import Guest, Resources
@@ -245,7 +245,8 @@ def _after_migration(session: Session, request: ReplicationRequest, todo: GuestP
     if not waits(todo):
         return todo
     guest = todo.guest
-    arrived = wait(look, session.clock, session.clock.monotonic() + request.timeout if request.timeout else None, POLL)
+    until = session.clock.monotonic() + request.timeout if request.timeout else None
+    arrived = wait(look, session.clock, until, POLL, f"the migration of {guest.label} to end")
     if arrived is None:
         raise Locked(
             f"{guest.label} is migrating from {guest.node} and did not arrive within {request.timeout:g} s; its"

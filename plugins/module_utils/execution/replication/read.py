@@ -12,8 +12,8 @@ import itertools
 from typing import Any
 
 from ...api import read
-from ...api.clock import ANALYZE
 from ...api.errors import ApiError, Invalid, NodeUnreachable
+from ...api.read import ANALYZE
 from ...api.session import Session
 from ...model.cluster import Guest, Resources
 from ...model.release import NEWEST_KNOWN, parse_version

@@ -9,8 +9,8 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 
 from ...api import tasks
-from ...api.clock import cluster_time
 from ...api.errors import Conflict
+from ...api.read import cluster_time
 from ...api.session import Session
 from ...api.upid import Upid
 from ...model.cluster import Guest

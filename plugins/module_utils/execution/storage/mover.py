@@ -13,7 +13,6 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from ...api import read, tasks
-from ...api.clock import cluster_time
 from ...api.errors import (
     ApiError,
     Conflict,
@@ -27,6 +26,7 @@ from ...api.errors import (
     TimedOut,
 )
 from ...api.progress import Progress
+from ...api.read import cluster_time
 from ...api.session import Session
 from ...api.upid import Upid
 from ...model.disk import Disk
