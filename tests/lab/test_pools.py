@@ -58,3 +58,10 @@ def _typed(lab: Lab, order: str) -> dict[str, Any]:
     argv = ["pvesh", order, "/pools", "--poolid", "mark"]
     _status, said = Control(lab.cluster, lab.gateway).handle("POST", "/lab/shell", {"node": "pve1", "argv": argv})
     return dict(said)
+
+
+def test_a_guest_changes_its_pool_only_if_that_is_allowed(lab: Lab) -> None:
+    assert "belongs already to pool 'shop'" in lab.request("PUT", "/pools", {"poolid": "empty", "vms": "100"}).reason
+    assert lab.request("PUT", "/pools/empty", {"vms": "100", "allow-move": 1}).status == 200
+    assert [row["vmid"] for row in lab.get("/pools/empty")["members"]] == [100]
+    assert lab.request("DELETE", "/pools/shop").status == 200

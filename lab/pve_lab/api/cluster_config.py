@@ -1,17 +1,15 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Reads of what the cluster is configured to do: backup jobs, VNets, resource pools."""
+"""Reads of what the cluster is configured to do: backup jobs and VNets."""
 
 from __future__ import annotations
 
 from typing import Any
 
-from pve_lab.errors import Die
 from pve_lab.http.router import Call, opt, route
 from pve_lab.http.router import check as needs
 from pve_lab.pve.formats import parse_section_config
 from pve_lab.pve.pmxcfs import digest
-from pve_lab.pve.resources import Resources
 
 _NUMBERS = frozenset({"all", "enabled", "compress-level", "maxfiles", "zstd", "pigz", "bwlimit", "ionice", "lockwait",
                       "tag", "vlanaware", "isolate-ports"})  # fmt: skip
@@ -58,30 +56,3 @@ def zones(call: Call) -> list[dict[str, Any]]:
         ):
             rows.append({"zone": name, "type": section.type, "digest": digest(text)} | _typed(section.values))
     return rows
-
-
-@route("GET", "/pools", opt("poolid", format="pve-poolid"), opt("type", enum=("qemu", "lxc", "storage")))
-def pools(call: Call) -> list[dict[str, Any]]:
-    found = call.cluster.users.cfg.pools
-    wanted = call.get("poolid")
-    if wanted is not None and wanted not in found:
-        raise Die(f"pool '{wanted}' does not exist")
-    rows = []
-    for name, pool in found.items():
-        if wanted not in (None, name) or not call.may(f"/pool/{name}", "Pool.Audit"):
-            continue
-        row: dict[str, Any] = {"poolid": name}
-        if pool.comment:
-            row["comment"] = pool.comment
-        if wanted is not None:
-            row["members"] = _members(call, set(pool.vms), set(pool.storage))
-        rows.append(row)
-    return rows
-
-
-def _members(call: Call, vms: set[int], storages: set[str]) -> list[dict[str, Any]]:
-    rows = Resources(call.cluster, call.node, call.worker)
-    wanted = call.get("type")
-    found = [row for row in rows.guests(lambda *_path: True) if row["vmid"] in vms]
-    found += [row for row in rows.storages(lambda *_path: True) if row["storage"] in storages]
-    return [row for row in found if wanted in (None, row["type"])]

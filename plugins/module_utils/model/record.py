@@ -1,0 +1,194 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The record of work in progress, and its text in the comment of a pool.
+
+Whoever may edit pools can edit a record, so it is validated like user input. It never names a command or a file.
+"""
+
+from __future__ import annotations
+
+import base64
+import json
+import re
+import zlib
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from datetime import datetime, timezone
+
+from .codec import Malformed, built, plain
+
+FORMAT = 1
+PARENT_POOL = "pve-mobility"
+MAX_UNPACKED_BYTES = 2_000_000
+MAX_TEXT = 200
+TITLES = {
+    "drain": "drain of",
+    "upgrade": "rolling upgrade",
+    "recovery": "recovery of",
+    "remote": "move to another cluster",
+    "import": "import",
+}
+"""The kinds of work, as people call them. The subject follows."""
+
+_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,99}")
+_POOL = re.compile(rf"{PARENT_POOL}/([a-z]+)(?:-({_NAME.pattern}))?-r([1-9][0-9]{{0,17}})")
+# The web interface drops the line break when a comment is saved.
+_BODY = re.compile(r"\[format ([0-9]{1,9})\] ?([A-Za-z0-9+/=]*)")
+
+
+@dataclass(frozen=True, slots=True)
+class OwnerProcess:
+    """``started`` tells it from a later process with the same ID; empty if the system does not report it."""
+
+    pid: int
+    started: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class RecordOwner:
+    """A run. It is dead when any of its ``processes`` is gone, which only the same ``machine`` can see."""
+
+    run: str
+    who: str
+    machine: str = ""
+    processes: tuple[OwnerProcess, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class RecordFlag:
+    """A setting that has to be undone, such as ``maintenance`` or ``noout`` of a node."""
+
+    kind: str
+    subject: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class RecordedGuest:
+    """A guest and the node that it was on."""
+
+    vmid: int
+    node: str
+
+
+@dataclass(frozen=True, slots=True)
+class WorkRecord:
+    """What cannot be read back from the cluster. Times are Unix seconds by the cluster's clock.
+
+    :ivar owner: the last run; it is at work until ``lease_until``, which is 0 once it has ended.
+    :ivar step: for people, such as ``installing on pve2``. :ivar cordoned: nodes that take no guests.
+    :ivar away: guests to bring home. :ivar stopped: guests to start again.
+    :ivar data: plain values of the feature, which has to validate them.
+    :ivar problem: why the record cannot be read; then only ``kind``, ``subject`` and ``format`` are known.
+    """
+
+    kind: str
+    subject: str = ""
+    owner: RecordOwner | None = None
+    since: int = 0
+    updated: int = 0
+    lease_until: int = 0
+    step: str = ""
+    cordoned: tuple[str, ...] = ()
+    away: tuple[RecordedGuest, ...] = ()
+    stopped: tuple[RecordedGuest, ...] = ()
+    flags: tuple[RecordFlag, ...] = ()
+    data: Mapping[str, object] = field(default_factory=dict)
+    format: int = FORMAT
+    problem: str = ""
+
+    @property
+    def title(self) -> str:
+        return f"{TITLES.get(self.kind, self.kind)} {self.subject}".strip()
+
+    @property
+    def who(self) -> str:
+        return self.owner.who if self.owner is not None else "an unknown user"
+
+    @property
+    def settled(self) -> bool:
+        """Whether nothing is owed, and nothing is left to resume."""
+        return not (self.cordoned or self.away or self.stopped or self.flags or self.data or self.problem)
+
+
+@dataclass(frozen=True, slots=True)
+class Revision:
+    """One pool. The highest ``number`` of a kind and subject is the record."""
+
+    kind: str
+    subject: str
+    number: int
+    text: str
+
+    @property
+    def pool(self) -> str:
+        return f"{PARENT_POOL}/{'-'.join(filter(None, (self.kind, self.subject)))}-r{self.number}"
+
+
+def revisions(comments: Mapping[str, str]) -> list[Revision]:
+    """Return the pools that hold records, lowest number first."""
+    found = [
+        Revision(match[1], match[2] or "", number=int(match[3]), text=text)
+        for pool, text in comments.items()
+        if (match := _POOL.fullmatch(pool))
+    ]
+    return sorted(found, key=lambda revision: revision.number)
+
+
+def current_records(comments: Mapping[str, str]) -> list[WorkRecord]:
+    """Return the records in the comments of pools, including those that cannot be read."""
+    newest = {(revision.kind, revision.subject): revision for revision in revisions(comments)}
+    return [decode(newest[key]) for key in sorted(newest)]
+
+
+def utc(time: int) -> str:
+    return f"{datetime.fromtimestamp(time, timezone.utc):%Y-%m-%d %H:%M} UTC"
+
+
+def printable(text: str) -> str:
+    """Return text as a record may hold it: one short line."""
+    return "".join(char if char.isprintable() else " " for char in text[:MAX_TEXT])
+
+
+def encode(record: WorkRecord) -> str:
+    """Return a sentence for the web interface, and the packed record. :raises Malformed: it would not be readable."""
+    _validate(record)
+    packed = zlib.compress(json.dumps(plain(record), separators=(",", ":")).encode(), 9)
+    sentence = f"The {record.title} by {record.who}, since {utc(record.since)}: {record.step or 'starting'}."
+    # The text has to come back unchanged, whatever encodings are on the way.
+    sentence = re.sub(r"[^ -Z_a-z]", "?", sentence)
+    return f"{sentence} See the playbook pve.mobility.status.\n[format {FORMAT}] {base64.b64encode(packed).decode()}"
+
+
+def decode(revision: Revision) -> WorkRecord:
+    """Return the record, with ``problem`` if it is damaged or too new."""
+    unknown = WorkRecord(revision.kind, revision.subject, problem="it is damaged or was edited")
+    body = _BODY.search(revision.text)
+    if body is None:
+        return unknown
+    if int(body[1]) > FORMAT:
+        return replace(unknown, format=int(body[1]), problem="a newer version of pve.mobility wrote it")
+    try:
+        unpacker = zlib.decompressobj()
+        record = built(WorkRecord, json.loads(unpacker.decompress(base64.b64decode(body[2]), MAX_UNPACKED_BYTES)))
+        _validate(record)
+    except (ValueError, RecursionError, zlib.error):
+        return unknown
+    # The checksum is at the end.
+    return record if unpacker.eof and (record.kind, record.subject) == (revision.kind, revision.subject) else unknown
+
+
+def _validate(record: WorkRecord) -> None:
+    guests = (*record.away, *record.stopped)
+    names = {*record.cordoned, *(guest.node for guest in guests), *(flag.kind for flag in record.flags)}
+    texts = (record.step, record.who, *(flag.subject for flag in record.flags))
+    processes = record.owner.processes if record.owner is not None else ()
+    wrong = [
+        *(name for name in (*names, record.subject or record.kind) if not _NAME.fullmatch(name)),
+        *(text for text in texts if text != printable(text)),
+        *(guest.vmid for guest in guests if not 0 < guest.vmid < 10**9),
+        *(process.pid for process in processes if not 0 < process.pid < 2**31),
+        *(time for time in (record.since, record.updated, record.lease_until) if not 0 <= time < 10**11),
+        *filter(None, [record.problem]),
+    ]
+    if wrong:
+        raise Malformed(f"{wrong[0]!r} is not valid in a record of work")

@@ -1,0 +1,108 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Identifies this run, and finds out whether another one on this machine is dead."""
+
+from __future__ import annotations
+
+import contextlib
+import hashlib
+import multiprocessing
+import os
+import pwd
+import socket
+import uuid
+from functools import cache
+from pathlib import Path
+
+from ..api.errors import Conflict
+from ..model.record import OwnerProcess, RecordOwner, printable
+
+ENDED_RUNS: set[str] = set()
+"""Runs of this process that are over. The items of a loop share a process, and one may fail to release its lease."""
+
+
+class NotOwner(Conflict):
+    """This run has lost its record or was cancelled. It must start nothing more, and undo nothing."""
+
+
+def task_owner() -> RecordOwner:
+    """Return a new owner for work that ends with this task."""
+    processes = (_process(os.getpid()), _controller(os.getpid()))
+    return RecordOwner(uuid.uuid4().hex[:16], _who(), machine=_machine(), processes=processes)
+
+
+def playbook_owner() -> RecordOwner:
+    """Return the owner for work that spans tasks. On the controller, all tasks of a playbook get the same one."""
+    process = _controller(os.getpid())
+    return RecordOwner(_digest(_machine(), str(process)), _who(), machine=_machine(), processes=(process,))
+
+
+def is_dead(owner: RecordOwner) -> bool:
+    """Return whether the run has provably ended. That is never known of a run on another machine."""
+    return owner.machine == _machine() and (owner.run in ENDED_RUNS or any(map(_is_gone, owner.processes)))
+
+
+def require_controller() -> None:
+    """:raises NotOwner: Ansible was killed. Its workers have sessions of their own, so they survive that."""
+    if _is_gone(_controller(os.getpid())):
+        raise NotOwner("This run was cancelled, and starts nothing more. Run the same command again to resume.")
+
+
+@cache
+def _controller(pid: int) -> OwnerProcess:
+    """Return the process of Ansible that has started ``pid``, or else its parent."""
+    if (parent := multiprocessing.parent_process()) is not None and parent.pid:
+        return _process(parent.pid)
+    found, ancestor = 0, os.getppid()
+    while status := _status(ancestor):
+        if status[0] in ("ansible", "ansible-playboo"):
+            found = ancestor
+        elif found:
+            break
+        ancestor = int(status[2])
+    return _process(found or os.getppid() or pid)
+
+
+def _status(pid: int) -> list[str]:
+    """Return the fields of proc_pid_stat(5) after the first: name, state, parent and so on. Empty if unknown."""
+    try:
+        name, _bracket, rest = Path(f"/proc/{pid}/stat").read_text("utf-8", "replace").rpartition(")")
+    except OSError:
+        return []
+    return [name.partition("(")[2], *rest.split()]
+
+
+def _process(pid: int) -> OwnerProcess:
+    status = _status(pid)
+    return OwnerProcess(pid, status[20] if status else "")
+
+
+def _is_gone(process: OwnerProcess) -> bool:
+    if status := _status(process.pid):
+        return status[1] in "ZX" or process.started not in ("", status[20])
+    try:
+        os.kill(process.pid, 0)
+    except OSError as problem:
+        return isinstance(problem, ProcessLookupError)
+    return False
+
+
+def _machine() -> str:
+    """Return a value that is equal where process IDs mean the same. Containers on one host differ."""
+    try:
+        boot = Path("/proc/sys/kernel/random/boot_id").read_text("ascii")
+        return _digest(socket.gethostname(), boot, str(Path("/proc/self/ns/pid").readlink()))
+    except OSError:
+        return _digest(socket.gethostname(), str(uuid.getnode()))
+
+
+def _who() -> str:
+    user = f"user {os.getuid()}"
+    with contextlib.suppress(KeyError):
+        user = pwd.getpwuid(os.getuid()).pw_name
+    job = os.environ.get("JOB_ID", "")
+    return printable(f"{user} on {socket.gethostname()}" + (f" (job {job})" if job.isdigit() else ""))
+
+
+def _digest(*parts: str) -> str:
+    return hashlib.sha256("\n".join(parts).encode()).hexdigest()[:16]

@@ -1,0 +1,299 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Reads records of work in progress, and lets one run at a time own and change each.
+
+A write creates the next revision, which only one run can do, reads it back, and deletes the one before.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Any
+
+from ..api.errors import ApiError, Conflict, Invalid, MobilityError, NodeUnreachable, PermissionDenied, Unsupported
+from ..api.read import cluster_time
+from ..api.session import Session
+from ..model.quantity import duration
+from ..model.record import (
+    FORMAT,
+    PARENT_POOL,
+    RecordOwner,
+    Revision,
+    WorkRecord,
+    current_records,
+    decode,
+    encode,
+    printable,
+    revisions,
+    utc,
+)
+from .owner import ENDED_RUNS, NotOwner, is_dead, require_controller, task_owner
+from .stores import FileStore, PoolStore, state_folder
+
+LEASE_S = 300
+MAX_BYTES = 64_000
+"""Of all records together. They share a file of 1 MiB with all users and permissions."""
+PLACE_VARIABLE = "PVE_MOBILITY_RECORD"
+RECORD_OPTIONS: dict[str, dict[str, Any]] = {
+    "record": {"type": "str", "choices": ["cluster", "file"]},
+    "take_over": {"type": "bool", "default": False},
+}
+_GRANT = f"grant Pool.Allocate and Pool.Audit on /pool/{PARENT_POOL}, for example by running api_access again"
+
+
+class Records:
+    """The records of a cluster. Those in pools and those in files are always both read.
+
+    :param place: of new records, ``cluster`` or ``file``. :param folder: for files, instead of the state folder.
+    """
+
+    def __init__(self, session: Session, *, place: str | None = None, folder: Path | None = None) -> None:
+        self.session = session
+        self.place = place or os.environ.get(PLACE_VARIABLE) or "cluster"
+        if self.place not in ("cluster", "file"):
+            raise Invalid(f"record ({PLACE_VARIABLE}) must be cluster or file, not {self.place!r}.")
+        self.pools = PoolStore(session)
+        folders = dict.fromkeys((folder or state_folder(), state_folder()))
+        self._files = [FileStore(session, path / "records") for path in folders]
+        self._stores: list[PoolStore | FileStore] = [self.pools, *self._files]
+
+    def all(self, fresh: float = 0.0) -> list[WorkRecord]:
+        """Return all that the user may see, with one request. :param fresh: see :meth:`Session.get`."""
+        return [record for store in self._stores for record in current_records(store.read(fresh))]
+
+    def find(self, kind: str, subject: str = "") -> WorkRecord | None:
+        """Return a record without owning it. It may have a ``problem``."""
+        return next((record for record in self.all() if (record.kind, record.subject) == (kind, subject)), None)
+
+    def now(self) -> int:
+        """Return the Unix time of the cluster. The clocks of controllers may differ."""
+
+        def read() -> int:
+            if (time := cluster_time(self.session, None)) is None:
+                raise NodeUnreachable(f"{self.session.host} does not report its time. Check pveproxy there.")
+            return time
+
+        return self.session.insist(read)
+
+    def is_running(self, record: WorkRecord) -> bool:
+        """Return whether its owner may still be at work."""
+        if record.owner is None or not record.lease_until or is_dead(record.owner):
+            return False
+        return self.now() < record.lease_until
+
+    def require_available(self, record: WorkRecord | None, *, take_over: bool = False, discard: bool = False) -> None:
+        """Fail as :meth:`acquire` would for a new run. Writes nothing, so it serves check mode."""
+        if record is None:
+            return
+        if record.format > FORMAT and not (discard and take_over):
+            raise Unsupported(
+                f"The record of the {record.title} cannot be read: {record.problem}. Update the collection, or give"
+                " that work up with state=abandoned and take_over=true."
+            )
+        if record.problem and not discard:
+            raise Conflict(
+                f"The record of the {record.title} cannot be read: {record.problem}. Give that work up with"
+                " state=abandoned, which lists what to check."
+            )
+        if not take_over and self.is_running(record):
+            raise Conflict(
+                f"The {record.title} is in progress: {record.who} is at work, since {utc(record.since)}, at the step"
+                f" '{record.step or 'starting'}'. Wait until it has finished. If that run is dead, run this again in"
+                f" {duration(max(1, record.lease_until - self.now()))}, or now with take_over=true.",
+                owner=record.who,
+                since=record.since,
+                lease_until=record.lease_until,
+            )
+
+    def acquire(
+        self,
+        kind: str,
+        subject: str = "",
+        *,
+        owner: RecordOwner | None = None,
+        take_over: bool = False,
+        discard: bool = False,
+        lease_s: int = LEASE_S,
+    ) -> Lease:
+        """Own the record, which is created if there is none.
+
+        :param owner: by default this task. :param discard: replace a record that cannot be read by an empty one.
+        :raises Conflict: another run is at work, or the record is damaged. :raises Unsupported: it is too new.
+        """
+        require_controller()
+        owner = owner or task_owner()
+        for _attempt in range(3):
+            store, head = self.session.insist(lambda: self._locate(kind, subject))
+            previous = decode(head) if head is not None else None
+            own = previous is not None and previous.owner == owner
+            self.require_available(previous, take_over=take_over or own, discard=discard)
+            record = previous if previous is not None and not previous.problem else WorkRecord(kind, subject)
+            lease = Lease(self, store, owner, record=record, head=head, previous=previous, lease_s=lease_s)
+            if store is self.pools and not self.session.insist(self.pools.writable):
+                if head is not None:
+                    raise PermissionDenied(f"The {record.title} is recorded in the cluster. To resume it, {_GRANT}.")
+                lease.store = self._files[0]
+            if head is None and isinstance(lease.store, FileStore):
+                lease.warnings = (
+                    (
+                        f"The {record.title} is only recorded on this machine, in {lease.store.base.parent}: other"
+                        " controllers and AWX jobs cannot see or finish it. To record it in the cluster,"
+                        f" {_GRANT if self.place == 'cluster' else 'set record to cluster'}."
+                    ),
+                )
+            if lease.write(record, lease_s):
+                return lease
+        raise Conflict(f"Another run keeps changing the record of the {record.title}. Wait until it has finished.")
+
+    def attach(self, kind: str, subject: str = "", *, owner: RecordOwner, lease_s: int = LEASE_S) -> Lease:
+        """Return the lease that an earlier task of this run has acquired. :raises NotOwner: it was lost."""
+        store, _head = self.session.insist(lambda: self._locate(kind, subject))
+        lease = Lease(self, store, owner, record=WorkRecord(kind, subject), lease_s=lease_s)
+        self.session.insist(lease.check)
+        return lease
+
+    def _locate(self, kind: str, subject: str) -> tuple[PoolStore | FileStore, Revision | None]:
+        """Return where the record is, or is to be, and its newest revision."""
+        for store in self._stores:
+            if found := _revisions_of(store.read(), kind, subject):
+                return store, found[-1]
+        return (self.pools if self.place == "cluster" else self._files[0]), None
+
+
+@dataclass(slots=True)
+class Lease:
+    """A record that this run owns. As a context manager, it is released at the end.
+
+    :ivar previous: the record as it was found, None if it is new. :ivar warnings: for the result of the task.
+    """
+
+    records: Records
+    store: PoolStore | FileStore
+    owner: RecordOwner
+    record: WorkRecord
+    head: Revision | None = None
+    previous: WorkRecord | None = None
+    lease_s: int = LEASE_S
+    warnings: tuple[str, ...] = ()
+    _renew_at: float | None = None
+    _others_bytes: int = 0
+
+    def __enter__(self) -> Lease:
+        return self
+
+    def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
+        try:
+            if error is None or isinstance(error, Exception):
+                # The outcome of the work matters more, and the lease runs out by itself.
+                with contextlib.suppress(MobilityError):
+                    self.release()
+        finally:
+            ENDED_RUNS.add(self.owner.run)
+
+    def check(self, fresh: float = 0.0) -> None:
+        """Call this before each action. One request. :raises NotOwner: the action must not start."""
+        self._refresh(fresh)
+        self.keep_alive()
+
+    def keep_alive(self) -> None:
+        """Call this while waiting. No request until half of the lease is over. :raises NotOwner: it was lost."""
+        require_controller()
+        now = self.records.session.clock.monotonic()
+        if self._renew_at is None:
+            self._renew_at = now + self.record.lease_until - self.records.now() - self.lease_s / 2
+        if now >= self._renew_at:
+            self.save(lease_s=self.lease_s)
+
+    def save(self, *, lease_s: int | None = None, **changes: Any) -> None:
+        """Change fields of the record, before the debt is made. Nothing is written if nothing changes.
+
+        :param lease_s: hold the record that long from now, for a step during which the lease cannot be renewed.
+        :raises NotOwner: the record was lost.
+        """
+        self.records.session.insist(self._refresh)
+        record = replace(self.record, **changes)
+        if record == self.record and lease_s is None:
+            return
+        if not self.write(record, self.lease_s if lease_s is None else lease_s):
+            self._refresh()
+            # It is still ours, so the winner was an earlier write whose answer was lost.
+            raise NodeUnreachable(f"The record of the {record.title} could not be written. Run this again.")
+
+    def release(self, **changes: Any) -> None:
+        """End this run. The record stays for the next one, unless it is settled."""
+        if self.head is None or not self.record.lease_until:
+            return
+        if replace(self.record, **changes).settled:
+            self.close()
+        else:
+            self.save(lease_s=0, **changes)
+
+    def close(self) -> None:
+        """Remove the record, whatever it holds."""
+        for revision in self.records.session.insist(self._refresh):
+            self.store.delete(revision.pool)
+        self.head, self.record = None, WorkRecord(self.record.kind, self.record.subject)
+
+    def write(self, record: WorkRecord, lease_s: int) -> bool:
+        """Replace the revision that was last read. Return False if another run was faster."""
+        session, now = self.records.session, self.records.now()
+        record = replace(record, owner=self.owner, since=record.since or now, updated=now, step=printable(record.step))
+        record = replace(record, lease_until=now + int(lease_s) if lease_s else 0)
+        # Numbers jump to the start time, so that a paused run cannot delete or outrank revisions of later work.
+        number = max(self.head.number + 1, self.record.since) if self.head is not None else 1
+        mine = Revision(record.kind, record.subject, number=number, text=encode(record))
+        self._require_room(mine)
+        self.store.create(mine.pool, mine.text)
+        found = _revisions_of(session.insist(self.store.read), record.kind, record.subject)
+        # A deleted name can be created again: then there is a higher one, or the one before is gone.
+        if found[-1:] != [mine] or (self.head is not None and self.head not in found):
+            if mine in found:
+                self.store.delete(mine.pool)
+            return False
+        self.head, self.record = mine, record
+        self._renew_at = session.clock.monotonic() + lease_s - self.lease_s / 2
+        # The next write deletes what is left.
+        with contextlib.suppress(ApiError):
+            for older in found[:-1]:
+                self.store.delete(older.pool)
+        return True
+
+    def _require_room(self, revision: Revision) -> None:
+        # The length varies a little with the step, and that must not keep a run from settling its debts.
+        slack = 1000 if self.head is None or len(revision.text) > len(self.head.text) + 100 else 0
+        if self.store is self.records.pools and self._others_bytes + len(revision.text) + slack > MAX_BYTES:
+            raise Conflict(
+                f"The records of work in this cluster would exceed {MAX_BYTES // 1000} KB. Finish the work that"
+                " pve.mobility.status lists, or take fewer guests at once."
+            )
+
+    def _refresh(self, fresh: float = 0.0) -> list[Revision]:
+        """Read the record again, and return its revisions. :raises NotOwner: it is gone, or another run's."""
+        require_controller()
+        comments = self.store.read(fresh)
+        found = _revisions_of(comments, self.record.kind, self.record.subject)
+        self._others_bytes = sum(len(other.text) for other in revisions(comments) if other not in found)
+        if found and found[-1] == self.head:
+            return found
+        record = decode(found[-1]) if found else None
+        if record is None:
+            cause = "was finished or abandoned by another run"
+        elif record.problem and self.head is not None and found[-1].number == self.head.number:
+            # Our own revision was edited. The next write repairs it.
+            self.head, self._renew_at = found[-1], 0.0
+            return found
+        elif record.owner is not None and record.owner.run == self.owner.run:
+            self.head, self.record = found[-1], record
+            return found
+        elif record.problem:
+            cause = f"has a record that cannot be read ({record.problem})"
+        else:
+            cause = f"was taken over by {record.who}"
+        raise NotOwner(f"The {self.record.title} {cause}. This run starts nothing more; see pve.mobility.status.")
+
+
+def _revisions_of(comments: dict[str, str], kind: str, subject: str) -> list[Revision]:
+    return [revision for revision in revisions(comments) if (revision.kind, revision.subject) == (kind, subject)]

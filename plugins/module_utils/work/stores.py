@@ -1,0 +1,118 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Where records are kept: in pools of the cluster, or in files of this machine. Only one run can create a name."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import re
+import tempfile
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from functools import cached_property
+from pathlib import Path
+
+from ..api.errors import ApiError, Invalid, Locked, MaybeSent, NodeUnreachable, NotFound, Passing
+from ..api.session import Session
+from ..model.record import PARENT_POOL
+
+_PARENT_COMMENT = "pve.mobility records its work in progress below this pool. Permissions for that depend on it."
+
+
+def state_folder() -> Path:
+    return Path(os.environ.get("XDG_STATE_HOME") or os.path.expanduser("~/.local/state")) / "pve.mobility"
+
+
+@dataclass(frozen=True)
+class PoolStore:
+    """Comments of empty pools. The parent is never deleted, because that would delete the permissions on it."""
+
+    session: Session
+
+    def writable(self) -> bool:
+        path = f"/pool/{PARENT_POOL}/record"
+        granted = (self.session.get("/access/permissions", {"path": path}) or {}).get(path, {})
+        return "Pool.Allocate" in granted and "Pool.Audit" in granted
+
+    def read(self, fresh: float = 0.0) -> dict[str, str]:
+        return {row["poolid"]: str(row.get("comment", "")) for row in self.session.get("/pools", fresh=fresh) or ()}
+
+    def create(self, pool: str, text: str) -> None:
+        """Create the pool unless it exists. Only reading shows whose it is."""
+        try:
+            self._write(self.session.post, poolid=pool, comment=text)
+        except NotFound:
+            self._write(self.session.post, poolid=PARENT_POOL, comment=_PARENT_COMMENT)
+            self._write(self.session.post, poolid=pool, comment=text)
+
+    def delete(self, pool: str) -> None:
+        with contextlib.suppress(NotFound):
+            self._write(self.session.delete, poolid=pool)
+
+    def _write(self, send: Callable[[str, dict[str, str]], object], **params: str) -> None:
+        """Unlike other writes, these can be repeated after a lost answer."""
+
+        def attempt() -> None:
+            try:
+                send("/pools", params)
+            except (MaybeSent, Locked) as error:
+                raise NodeUnreachable(error.message) from None
+            except ApiError as error:
+                if "already exists" in error.reason:
+                    return
+                if error.status >= 500 and error.kind == ApiError.kind and "is not empty" not in error.reason:
+                    raise Passing(error.message) from None
+                raise
+
+        self.session.insist(attempt)
+
+
+@dataclass(frozen=True)
+class FileStore:
+    """Files below ``base``, in one folder for each cluster."""
+
+    session: Session
+    base: Path
+
+    @cached_property
+    def folder(self) -> Path:
+        """Named after the cluster's CA, since two clusters may have the same name."""
+        rows = self.session.get("/nodes/localhost/certificates/info") or ()
+        fingerprint = next((row["fingerprint"] for row in rows if row["filename"] == "pve-root-ca.pem"), "")
+        return self.base / (re.sub(r"\W", "", fingerprint)[:16] or "cluster")
+
+    def read(self, fresh: float = 0.0) -> dict[str, str]:
+        found = {}
+        with self._explained():
+            for path in self.folder.glob("*-r*") if os.access(self.base, os.R_OK) else ():
+                try:
+                    found[f"{PARENT_POOL}/{path.name}"] = path.read_text("utf-8", "replace")
+                except FileNotFoundError:
+                    if not path.is_symlink():
+                        # Another run has just replaced it.
+                        return self.read(fresh)
+        return found
+
+    def create(self, pool: str, text: str) -> None:
+        with self._explained():
+            self.base.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
+            self.folder.mkdir(parents=True, exist_ok=True, mode=0o700)
+            with tempfile.NamedTemporaryFile(dir=self.folder) as draft, contextlib.suppress(FileExistsError):
+                draft.write(text.encode())
+                draft.flush()
+                os.fsync(draft.fileno())
+                os.link(draft.name, self.folder / Path(pool).name)
+
+    def delete(self, pool: str) -> None:
+        with self._explained():
+            (self.folder / Path(pool).name).unlink(missing_ok=True)
+
+    @contextlib.contextmanager
+    def _explained(self) -> Iterator[None]:
+        try:
+            yield
+        except OSError as problem:
+            raise Invalid(
+                f"The record of work cannot be kept in {self.base} ({problem.strerror}). Make that folder writable."
+            ) from None
