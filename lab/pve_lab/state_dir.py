@@ -18,6 +18,7 @@ import json
 from pathlib import Path
 from typing import Any
 
+from pve_lab.compat import node_of_format_1
 from pve_lab.pve.boot import start_daemons
 from pve_lab.pve.cluster import Cluster
 from pve_lab.pve.node import Cpu, Nic, Node, Running
@@ -26,7 +27,7 @@ from pve_lab.pve.tasks import Task
 from pve_lab.pve.traits import Traits
 from pve_lab.sim.engine import Engine
 
-FORMAT = 1
+FORMAT = 2
 _NOT_KEPT = frozenset({"pipes", "pools", "mapped"})
 
 
@@ -146,14 +147,16 @@ def load_state(folder: Path | str, *, speed: float = 1.0) -> Cluster:
         raise StateError(f"{root}: holds no saved state ({Path(str(error.filename)).name} is missing)") from error
     except OSError as error:
         raise StateError(f"{root}: cannot be read ({error.strerror})") from error
-    except (ValueError, KeyError, TypeError) as error:
+    except (ValueError, KeyError, TypeError, AttributeError, RecursionError) as error:
         raise StateError(f"{root}: the saved state is damaged ({error})") from error
 
 
 def _values(root: Path) -> dict[str, Any]:
     values: dict[str, Any] = json.loads((root / "lab.json").read_text(encoding="utf-8"))
-    if values["format"] != FORMAT:
-        raise StateError(f"{root}: the state has format {values['format']}, this lab knows {FORMAT}")
+    if values["format"] not in range(1, FORMAT + 1):
+        raise StateError(
+            f"{root}: the state has format {values['format']}, this lab reads up to {FORMAT}; update pve-lab"
+        )
     return values
 
 
@@ -165,7 +168,8 @@ def _load(root: Path, values: dict[str, Any], speed: float) -> Cluster:
     for path in values["files"]:
         cluster.fs.write(path, (root / "etc/pve" / path).read_text(encoding="utf-8"))
     for name in values["nodes"]:
-        cluster.add_node(_node(json.loads((root / name / "node.json").read_text(encoding="utf-8"))))
+        node = json.loads((root / name / "node.json").read_text(encoding="utf-8"))
+        cluster.add_node(_node(node_of_format_1(node) if values["format"] == 1 else node))
         _load_backings(cluster, root / name / "volumes.json", name)
         _load_tasks(cluster, root / name / "tasks")
     _load_backings(cluster, root / "volumes.json", None)
@@ -181,7 +185,6 @@ def _node(values: dict[str, Any]) -> Node:
     values["cpu"] = Cpu(**values["cpu"])
     values["nics"] = [Nic(**nic) for nic in values["nics"]]
     values["running"] = {int(vmid): Running(**running) for vmid, running in values["running"].items()}
-    values.pop("release", None)  # states of older labs have it beside the version
     values["rootfs"] = tuple(values["rootfs"])
     return Node(**values)
 

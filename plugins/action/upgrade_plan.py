@@ -16,8 +16,9 @@ from ..module_utils.api.errors import Blocked, Invalid, PermissionDenied
 from ..module_utils.checks.judge import kinds
 from ..module_utils.execution.accepting import check_minimum, judging
 from ..module_utils.execution.rights import FIX
+from ..module_utils.inputs.files import parse_json, read_text
 from ..module_utils.model.state import ClusterState
-from ..module_utils.planning.placement.plan import ParallelLimits, Plan, plan_from_json
+from ..module_utils.planning.placement.plan import ParallelLimits, Plan, plan_from
 from ..module_utils.planning.placement.policy import Homing, NodeNeeds, Pinned, Policy
 from ..module_utils.planning.upgrade.planner import plan_upgrade
 from ..plugin_utils.action import failed
@@ -63,7 +64,7 @@ class ActionModule(JudgingAction):
         before, text = "", plan.as_json()
         try:
             if target.exists():
-                before = target.read_text(encoding="utf-8")
+                before = read_text(target, "plan", fallback="latin-1")
                 if _same(before, plan):
                     return {"dest": path}
             if not self._task.check_mode:
@@ -80,7 +81,7 @@ class ActionModule(JudgingAction):
 
 def _same(text: str, plan: Plan) -> bool:
     try:
-        old = plan_from_json(text)
+        old = plan_from(parse_json(text, "plan"))
     except Invalid:
         return False
     return replace(old, made_at=None).as_json() == replace(plan, made_at=None).as_json()

@@ -6,13 +6,13 @@ from __future__ import annotations
 
 from abc import abstractmethod
 from collections.abc import Mapping
-from pathlib import Path
 from typing import Any
 
 from ..module_utils.execution.snapshot.collect import EVERYTHING
+from ..module_utils.inputs.files import read_document
 from ..module_utils.model.errors import Invalid
 from ..module_utils.model.quantity import few
-from ..module_utils.model.snapshot import from_json, from_plain
+from ..module_utils.model.snapshot import from_plain
 from ..module_utils.model.state import PARTS, ClusterState
 from .action import Action
 from .reports import page
@@ -30,7 +30,7 @@ class JudgingAction(Action):
         snapshot = options["facts"] or self.snapshot()
         if isinstance(snapshot, Mapping) and snapshot.get("failed"):
             return dict(snapshot)
-        state = _state(snapshot)
+        state = read_document(snapshot, "snapshot", from_plain)
         _refuse_partial(state)
         return self.judged(options, state)
 
@@ -45,24 +45,3 @@ def _refuse_partial(state: ClusterState) -> None:
     if missing or not state.all_guests:
         what, how = (few(missing), " and subset: all") if missing else ("some guests", ", without the option guests")
         raise Invalid(f"The snapshot is incomplete: it lacks {what}. Collect it again with cluster_info{how}.")
-
-
-def _state(given: Any) -> ClusterState:
-    """Read a result of ``cluster_info``, or a file on the controller that holds one as JSON.
-
-    :raises Invalid: it is something else, damaged, cut off, or of a newer schema.
-    """
-    if not isinstance(given, str):
-        return from_plain(given)
-    if given.lstrip().startswith("{"):
-        return from_json(given)
-    file = Path(given).expanduser().absolute()
-    try:
-        return from_json(file.read_text(encoding="utf-8"))
-    except OSError as problem:
-        raise Invalid(
-            f"The snapshot {file} cannot be read: {problem.strerror}. Give a file on the controller, or the registered"
-            " result of cluster_info."
-        ) from None
-    except ValueError:
-        raise Invalid(f"The snapshot {file} is not a text file. Give a JSON file.") from None

@@ -11,12 +11,15 @@ import codecs
 import json
 import os
 import re
+from collections.abc import Callable
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar
 
 from ..model.errors import Invalid
 from ..model.quantity import gib
 from .limits import MAX_JSON_BYTES, MAX_JSON_VALUES, MAX_NESTING
+
+Document = TypeVar("Document")
 
 # The mark of UTF-32 begins with that of UTF-16.
 _MARKS = (
@@ -77,6 +80,19 @@ def _encoding(content: bytes) -> str | None:
     # In UTF-16, every other byte of a Latin text is zero.
     zeros = "".join("x" if byte else "0" for byte in content[:4])
     return {"x0x0": "utf-16-le", "0x0x": "utf-16-be"}.get(zeros)
+
+
+def read_document(given: Any, what: str, build: Callable[[Any], Document]) -> Document:
+    """Return what ``build`` makes of an option that is data, JSON, or the path of a JSON file."""
+    if not isinstance(given, str | Path):
+        return build(given)
+    if isinstance(given, str) and (text := given.lstrip("\ufeff \t\r\n")).startswith("{"):
+        return build(parse_json(text, what))
+    value = read_json(given, what)
+    try:
+        return build(value)
+    except Invalid as problem:
+        raise Invalid(f"{absolute(given)}: {problem.message}") from None
 
 
 def read_json(path: str | Path, what: str) -> Any:

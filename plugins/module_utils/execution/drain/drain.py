@@ -20,7 +20,7 @@ from ...planning.upgrade.planner import plan_return
 from ...work.engine import drive
 from ...work.report import SILENT, Report, Row, label_of
 from ..locate import checked, find_node, read_resources
-from ..node.identity import CERTIFICATES, ca_fingerprint
+from ..plan_origin import is_for_cluster
 from ..rights import Rights, read_rights, require
 from ..selector import Selector
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
@@ -291,7 +291,7 @@ def _may(
 
 def _refuse_other_cluster(session: Session, plan: Plan | None, what: str) -> None:
     """:raises Conflict: it is for another cluster, which may have the same name."""
-    if plan is not None and plan.ca_fingerprint != ca_fingerprint(session.get(CERTIFICATES)):
+    if plan is not None and not is_for_cluster(session, plan):
         raise Conflict(
             f"{what} is for another cluster, which may also be called {plan.cluster}: check api_host. To start again on"
             " this one, omit or remove it. Nothing was changed."

@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Any
 
 from ...api.errors import Conflict, Invalid
+from ...compat.drain_journal import current_events
 
 VERSION = 2
 
@@ -80,13 +81,14 @@ def _read(path: Path) -> tuple[list[dict[str, Any]], int]:
     for number, line in enumerate(content[:whole].splitlines(), start=1):
         try:
             events.append(json.loads(line))
-        except ValueError:
+        except (ValueError, RecursionError):
             raise Invalid(
                 f"Line {number} of the journal {path} is not valid JSON. Remove the journal, or choose another file."
             ) from None
-    if events and (events[0].get("event") != "begin" or events[0].get("version") != VERSION):
-        raise Invalid(f"{path} is not a journal of this version of pve.mobility. Remove it, or choose another file.")
-    return events, whole
+    with contextlib.suppress(KeyError, TypeError):
+        if not events or (events[0]["event"] == "begin" and events[0]["version"] in range(1, VERSION + 1)):
+            return current_events(events), whole
+    raise Invalid(f"{path} is not a journal of this version of pve.mobility. Remove it, or choose another file.")
 
 
 @contextlib.contextmanager

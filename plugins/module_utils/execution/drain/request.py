@@ -11,7 +11,8 @@ from typing import Any
 
 from ...api.errors import Invalid
 from ...checks.judge import kinds
-from ...planning.placement.plan import ParallelLimits, Plan, plan_from, plan_from_json
+from ...inputs.files import read_document
+from ...planning.placement.plan import ParallelLimits, Plan, plan_from
 from ...planning.placement.policy import Pinned, Policy
 from ..accepting import check_minimum, judging, names, requested
 from ..move.request import MoveRequest
@@ -85,17 +86,4 @@ def read_plan(value: Any) -> Plan | None:
 
     :raises Invalid: it is not a plan.
     """
-    if not value:
-        return None
-    if isinstance(value, Mapping):
-        return plan_from(value if "fingerprint" in value else value.get("plan", value))
-    text = str(value)
-    if not text.lstrip().startswith("{"):
-        path = Path(text).expanduser().absolute()
-        try:
-            text = path.read_text(encoding="utf-8")
-        except (OSError, UnicodeDecodeError) as problem:
-            raise Invalid(
-                f"The plan {path} cannot be read: {getattr(problem, 'strerror', 'it is not a text file')}."
-            ) from None
-    return plan_from_json(text)
+    return read_document(value, "plan", plan_from) if value else None

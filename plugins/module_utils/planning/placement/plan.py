@@ -22,8 +22,11 @@ from ...model.move import Mode
 from ...model.quantity import and_more
 from ...model.state import ClusterState
 
-VERSION = 1
-"""Of the shape. It grows when a reader of the old shape would misunderstand the new one."""
+VERSION = 2
+"""Of the shape. It grows when a reader of the old shape would misunderstand the new one.
+
+Version 1 lacks only fields that have defaults; see also ``compat/plans.py``.
+"""
 
 
 class How(enum.Enum):
@@ -269,15 +272,18 @@ class Plan:
 
 
 def plan_from(value: Any) -> Plan:
-    """Read a plan from its plain form. :raises Invalid: it is not a plan, or has another version."""
+    """Read a plan from its plain form, or from a result that has one. :raises Invalid: it is none, or too new."""
+    if isinstance(value, Mapping) and isinstance(value.get("plan"), Mapping):
+        value = value["plan"]
     if not isinstance(value, Mapping) or "fingerprint" not in value:
         raise Invalid("This is not a plan of upgrade_plan or drain: it has no fingerprint.")
-    if value.get("version") != VERSION:
+    if value.get("version") not in range(1, VERSION + 1):
         raise Invalid(
-            f"This plan has version {value.get('version')}, and only {VERSION} is supported: create it again."
+            f"This plan has version {value.get('version')}, and this release reads versions up to {VERSION}: update"
+            " pve.mobility, or create the plan again."
         )
     try:
-        return built(Plan, value)
+        return built(Plan, {**value, "version": VERSION})
     except Malformed as problem:
         raise Invalid(f"The plan cannot be read, {problem}: create it again.") from None
 
