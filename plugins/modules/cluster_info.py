@@ -95,11 +95,13 @@ unknown:
 nodes:
   description:
     - The nodes, sorted by name, with memory in bytes and C(maxcpu) threads. C(status) is V(online), V(offline) or
-      V(unknown), C(maintenance) means HA maintenance mode.
+      V(unknown), C(maintenance) means HA maintenance mode. With V(tasks) in O(subset), C(cordon) is the kind of work
+      that keeps guests away from the node, such as V(drain).
   returned: when V(nodes) is in O(subset)
   type: list
   elements: dict
-  sample: [{name: pve1, status: online, maintenance: false, maxmem: 137438953472, mem: 51539607552, maxcpu: 32}]
+  sample: [{name: pve1, status: online, maintenance: false, maxmem: 137438953472, mem: 51539607552, maxcpu: 32,
+    cordon: ""}]
 guests:
   description:
     - The guests, sorted by ID, with memory and disks in bytes. Status, name and memory may be ten seconds old.
@@ -308,6 +310,14 @@ tasks:
   sample:
     [{upid: "UPID:pve1:000003FD:05265C00:6B013360:vzdump:104:root@pam:", node: pve1, type: vzdump, id: "104", user:
     root@pam, start: 1795240800}]
+work:
+  description: Unfinished work that is recorded in the cluster, with Unix times and numbers of guests.
+  returned: when V(tasks) is in O(subset)
+  type: list
+  elements: dict
+  sample:
+    [{kind: drain, subject: pve1, updated: 1795240800, lease_until: 0, away: 7, stopped: 1, emptied: true,
+    readable: true}]
 history:
   description:
     - Successful migrations, newest first. C(start) is a Unix time, C(bytes) what was sent, or V(0) if the log does not

@@ -27,6 +27,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.mapping import 
 from ansible_collections.pve.mobility.plugins.module_utils.model.network import interfaces, vnet, zone
 from ansible_collections.pve.mobility.plugins.module_utils.model.node_facts import NodeFacts, status_fields
 from ansible_collections.pve.mobility.plugins.module_utils.model.options import cluster_options
+from ansible_collections.pve.mobility.plugins.module_utils.model.record import WorkSummary
 from ansible_collections.pve.mobility.plugins.module_utils.model.replication import replication_job
 from ansible_collections.pve.mobility.plugins.module_utils.model.running import RunningTask, RunningVm
 from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import (
@@ -129,6 +130,7 @@ def state() -> ClusterState:
         backup_jobs=(backup_job({"id": "acmejob", "storage": "acmenas", "pool": "acmepool"}),),
         vnets=(vnet({"vnet": "acmevnet", "zone": "acmezone"}),),
         zones=(zone({"zone": "acmezone", "type": "vlan", "nodes": "acme-n1", "bridge": "acmenet"}),),
+        work=(WorkSummary("drain", "acme-n1"),),
         tasks=(RunningTask(UPID, "acme-n1", "qmigrate", "100", "acmeadmin@pam", 1),),
         history=(ObservedMove(UPID, 100, "qmigrate", "acme-n1", "acme-n2", 1, 2),),
         unknown=(Unknown("storages", f"Proxmox VE reported an error: {ERROR}", node="acme-n2", path="/nodes/acme-n2"),),

@@ -39,6 +39,7 @@ from . import (
     storage,
     tasks,
     unjudged,
+    work,
     zfs,
 )
 from .finding import Finding, Kind, Severity
@@ -85,6 +86,7 @@ SCOPE_CHECKS: tuple[ScopeCheck, ...] = (
     cluster.quorum,
     nodes.clocks,
     tasks.backups,
+    work.unfinished,
     releases.mixed,
     migration_network.network,
     cluster.options,

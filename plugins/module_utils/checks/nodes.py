@@ -17,6 +17,7 @@ SOURCE_OFFLINE = Kind(
     "bring the node back; the HA manager recovers HA services once it has fenced the node",
 )
 MAINTENANCE = Kind("node-maintenance", Severity.BLOCK)
+CORDONED = Kind("node-cordoned", Severity.BLOCK, "choose another target, or finish that work (see pve.mobility.status)")
 UNREPORTED = "restart pvestatd there (systemctl restart pvestatd), because the node runs but does not report its state"
 """What to do about nodes of unknown status. A storage that does not respond may stop pvestatd."""
 CLOCK = Kind("node-clock", Severity.WARN, "check chrony on that node (chronyc tracking)")
@@ -33,9 +34,14 @@ def target_takes_guests(move: MoveFacts) -> Iterator[Finding]:
             f"{node.name} is in HA maintenance mode",
             "choose another target, or end the maintenance: ha-manager crm-command node-maintenance disable"
             f" {node.name}",
-            severity=Severity.BLOCK if move.managed else Severity.WARN,
             node=node.name,
         )
+    elif node.cordon:
+        yield cordoned(node.name, node.cordon)
+
+
+def cordoned(node: str, kind: str) -> Finding:
+    return CORDONED.found(f"{node} takes no guests during its {kind}", node=node, work=kind)
 
 
 def source_is_there(move: MoveFacts) -> Iterator[Finding]:

@@ -40,7 +40,7 @@ def pinned(guest: Guest, blocking: Mapping[str, Sequence[Finding]], severity: Se
 
 def no_target(node: str, others: Iterable[Node]) -> Finding:
     """:param others: the candidates."""
-    states = {item.name: "in maintenance" if item.online and item.maintenance else item.status for item in others}
+    states = {item.name: "in maintenance" if item.online and not item.takes_guests else item.status for item in others}
     told = ", ".join(f"{name} is {state}" for name, state in states.items())
     return NO_TARGET.found(
         f"no node can take guests from {node}: {told or 'there is no other node'}", node=node, others=states

@@ -84,7 +84,10 @@ class Guest:
 
 @dataclass(frozen=True, slots=True)
 class Node:
-    """A node; ``maintenance`` is HA maintenance mode. Memory in bytes."""
+    """A node; ``maintenance`` is HA maintenance mode. Memory in bytes.
+
+    ``cordon`` is the kind of recorded work that keeps guests away from it, such as ``drain``.
+    """
 
     name: NodeName
     status: str = "unknown"
@@ -92,6 +95,11 @@ class Node:
     maxmem: int = 0
     mem: int = 0
     maxcpu: float = 0.0
+    cordon: str = ""
+
+    @property
+    def takes_guests(self) -> bool:
+        return self.online and not self.maintenance and not self.cordon
 
     @property
     def online(self) -> bool:

@@ -234,13 +234,13 @@ USES: tuple[Use, ...] = (
 
 _FOLLOW = ("follow", "follow.ha", "follow.task")
 _READY = ("cluster_ready", "cluster_ready.node", "cluster_ready.backups", "cluster_ready.replication")
-_MOVE = ("migrate", "migrate.ha", *_FOLLOW)
+_MOVE = ("migrate", "migrate.ha", "record.read", *_FOLLOW)
 _NETWORK_INFO = ("migration_network_info", "migration_network_info.recent")
 _ZFS_INFO = ("zfs_storage_info", "zfs_storage_info.recent")
 
 FEATURES: dict[str, tuple[str, ...]] = {
     "audit": (
-        "cluster_info", "preflight", "upgrade_plan", "failover_info", "replication_info",
+        "cluster_info", "preflight", "upgrade_plan", "failover_info", "replication_info", "record.read",
         *_FOLLOW, *_READY, *_ZFS_INFO, *_NETWORK_INFO,
     ),
     "migrate": _MOVE,
@@ -248,12 +248,12 @@ FEATURES: dict[str, tuple[str, ...]] = {
     "sync": ("migrate.sync", "drain.sync"),
     "move_disk": ("move_disk",),
     "stop": ("move_disk.stop", "drain_storage.stop", "drain.stop"),
-    "drain": ("drain", *_MOVE, "cluster_info"),
+    "drain": ("drain", *_MOVE, "cluster_info", "record"),
     "maintenance": ("node_maintenance", "node_maintenance.api"),
     "drain_storage": ("drain_storage", "move_disk"),
     "replication": ("replication_job", "replication_policy", "replication_policy.ha", "replication_info"),
     "drill": ("failover_drill", "failover_drill.agent", "failover_drill.proof"),
-    "import": ("import_vm", "import_vm.esxi", "import_vm.start", "import_vm.proof", "import_wave"),
+    "import": ("import_vm", "import_vm.esxi", "import_vm.start", "import_vm.proof", "import_wave", "record"),
     "ha": ("replication_policy.ha_create", "drain.stop_ha"),
     "backups": ("failover_info.backups",),
     "standards": (
@@ -261,13 +261,21 @@ FEATURES: dict[str, tuple[str, ...]] = {
         "cluster_options", "cluster_options.network", *_NETWORK_INFO,
     ),
     "upgrade": (
-        "upgrade_plan", "preflight", "cluster_info", *_READY, "drain", *_MOVE,
+        "upgrade_plan", "preflight", "cluster_info", *_READY, "drain", *_MOVE, "record",
         "node_maintenance", "node_maintenance.api", "node_restart", "node_restart.api",
     ),
 }  # fmt: skip
 """What an account may be for, and the uses in it. The page of privileges says what a stolen token could do."""
 
-_BY_ID = {use.id: use for use in USES}
+RECORDS = "/pool/pve-mobility"
+_SEE_RECORDS = _less("Pool.Audit", RECORDS, "work of other controllers is not seen")
+SHARED_USES = (
+    Use("record", needs=(_SEE_RECORDS, _less("Pool.Allocate", RECORDS, "work is only recorded on the controller"))),
+    Use("record", "read", needs=(_SEE_RECORDS,)),
+)
+"""Uses of many modules, none of which fails without them."""
+
+_BY_ID = {use.id: use for use in (*USES, *SHARED_USES)}
 
 
 def needs_of(uses: Iterable[str]) -> Iterator[Need]:

@@ -11,11 +11,13 @@ import base64
 import json
 import re
 import zlib
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timezone
 
+from .cluster import Node
 from .codec import Malformed, built, plain
+from .names import TaskSubject
 
 FORMAT = 1
 PARENT_POOL = "pve-mobility"
@@ -29,6 +31,8 @@ TITLES = {
     "import": "import",
 }
 """The kinds of work, as people call them. The subject follows."""
+EMPTIED = "emptied"
+"""The flag of a node that was drained and is not back in service yet."""
 
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,99}")
 _POOL = re.compile(rf"{PARENT_POOL}/([a-z]+)(?:-({_NAME.pattern}))?-r([1-9][0-9]{{0,17}})")
@@ -108,6 +112,51 @@ class WorkRecord:
     def settled(self) -> bool:
         """Whether nothing is owed, and nothing is left to resume."""
         return not (self.cordoned or self.away or self.stopped or self.flags or self.data or self.problem)
+
+
+@dataclass(frozen=True, slots=True)
+class WorkSummary:
+    """What a snapshot keeps of a record. ``emptied``: its node was drained and is not back in service."""
+
+    kind: str
+    subject: TaskSubject = ""
+    updated: int = 0
+    lease_until: int = 0
+    away: int = 0
+    stopped: int = 0
+    emptied: bool = False
+    readable: bool = True
+
+
+def summaries(records: Iterable[WorkRecord]) -> tuple[WorkSummary, ...]:
+    """Return the unfinished work. After a drain, users may restore the node and leave the guests where they are."""
+    return tuple(
+        WorkSummary(
+            record.kind,
+            record.subject,
+            updated=record.updated,
+            lease_until=record.lease_until,
+            away=len(record.away),
+            stopped=len(record.stopped),
+            emptied=RecordFlag(EMPTIED, record.subject) in record.flags,
+            readable=not record.problem,
+        )
+        for record in records
+        if not (replace(record, away=()) if record.kind == "drain" else record).settled
+    )
+
+
+def cordons(records: Iterable[WorkRecord]) -> dict[str, str]:
+    """Return the nodes that take no guests, each with the kind of work. An unreadable drain may be in progress."""
+    return {
+        node: record.kind
+        for record in records
+        for node in ((record.subject,) if record.problem and record.kind == "drain" else record.cordoned)
+    }
+
+
+def with_cordons(nodes: Iterable[Node], kinds: Mapping[str, str]) -> tuple[Node, ...]:
+    return tuple(replace(node, cordon=kinds.get(node.name, "")) for node in nodes)
 
 
 @dataclass(frozen=True, slots=True)

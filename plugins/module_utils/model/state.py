@@ -22,6 +22,7 @@ from .names import ClusterName, Comment, NodeName
 from .network import VNet, Zone
 from .node_facts import NodeFacts
 from .options import ClusterOptions
+from .record import WorkSummary
 from .release import GUEST_IDENTITY, parse_version
 from .replication import ReplicationJob
 from .running import RunningTask, RunningVm
@@ -46,7 +47,7 @@ PARTS: dict[str, tuple[str, ...]] = {
     "mappings": ("mappings",),
     "backup": ("backup_jobs",),
     "network": ("vnets", "zones"),
-    "tasks": ("tasks",),
+    "tasks": ("tasks", "work"),
     "history": ("history",),
 }
 """Parts of a snapshot, as users name them, and the fields of :class:`ClusterState` that each fills."""
@@ -154,6 +155,7 @@ class ClusterState:
     vnets: tuple[VNet, ...] = ()
     zones: tuple[Zone, ...] = ()
     tasks: tuple[RunningTask, ...] = ()
+    work: tuple[WorkSummary, ...] = ()
     history: tuple[ObservedMove, ...] = ()
     unknown: tuple[Unknown, ...] = ()
 

@@ -14,7 +14,7 @@ from datetime import datetime, timezone
 from typing import Any
 
 from ..model.access import Access, RoleGrant, Token
-from ..model.privileges import FEATURES, Need, needs_of
+from ..model.privileges import FEATURES, RECORDS, Need, needs_of
 
 ROLES = {
     "/": "cluster",
@@ -24,6 +24,7 @@ ROLES = {
     "/sdn/zones": "sdn",
     "/sdn/zones/localnetwork": "network",
     "/mapping": "mapping",
+    RECORDS: "records",
 }
 """What the role for a path is called, after the prefix; ``guests`` and ``storages`` for those that are named."""
 SINGLE = {"/vms": "guests", "/pool": "guests", "/storage": "storages"}

@@ -15,6 +15,7 @@ from ..model.move import MoveFacts
 from ..model.state import ClusterState
 from .placement.affinity import Affinity, is_running
 from .placement.bounds import least_of, seconds_at_least
+from .placement.budgets import budget_problems, budgets_of
 from .placement.estimate import Rates
 from .placement.moves import find_node, judge_around
 from .placement.plan import Bounds, Fate, How, Plan, Stay, Step, StepKind, fingerprint
@@ -48,17 +49,17 @@ def judge_drain(state: ClusterState, node: str, policy: Policy) -> JudgedPlan:
     targets = [find_node(state, name) for name in policy.to] if policy.to is not None else state.nodes
     around = judge_around(state, options, {node, *(item.name for item in targets)}, state.guests_on(node))
     rates = Rates.of(state, options.thresholds)
-    # Guests had better go where they can return from.
+    # Guests had better go where they can return from, and not to a node that somebody has emptied.
     placing = Placing(
         state,
         node,
         Affinity.of(state),
         policy=policy,
         levels=levels(state, releases_only=True),
-        worse=one_way(state, node),
+        worse=one_way(state, node) | {work.subject for work in state.work if work.emptied},
     )
     placing.place()
-    found = timed(placing.placed.values(), rates, policy.limits)
+    found = timed(placing.placed.values(), rates, policy.limits, budgets=budgets_of(state.guests, policy.max_down))
     if not found.moves:
         # Nothing is sent.
         around = [item for item in around if not item.id.startswith("network-")]
@@ -76,6 +77,12 @@ def judge_drain(state: ClusterState, node: str, policy: Policy) -> JudgedPlan:
         findings += causes
         if blocking and stay.fate is Fate.HOLDS and policy.pinned is not Pinned.SKIP:
             problems.append(f"{stay.label} cannot leave {node}: {stay.why}; {stay.remedy}.")
+    problems += budget_problems(state.guests, policy.max_down, found.moves, held)
+    problems += [
+        f"{move.label} is excluded, but an HA rule moves it with its partners; exclude all of them, or none."
+        for move in found.moves
+        if move.guest in policy.exclude
+    ]
     leaving = sorted(move.guest for move in found.moves if move.source == node)
     least = least_of(state, leaving, options, rates).values()
     bounds = Bounds(len(least), sum(item.bytes for item in least), seconds_at_least(least, rates, policy.limits))

@@ -13,6 +13,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.checks.finding import
 from ansible_collections.pve.mobility.plugins.module_utils.checks.scope import Scope
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Node
 from ansible_collections.pve.mobility.plugins.module_utils.model.node_facts import NodeFacts
+from ansible_collections.pve.mobility.plugins.module_utils.model.record import WorkSummary
 from ansible_collections.pve.mobility.plugins.module_utils.model.unknown import Unknown
 
 from .fixtures import Fixture, ids, judged
@@ -46,17 +47,27 @@ FIXTURES = [
         lambda: move(state=nodes("pve2", maintenance=True)),
         lambda: move(state=nodes("pve1", maintenance=True)),
     ),
+    Fixture(
+        "node-cordoned",
+        lambda: move(state=nodes("pve2", cordon="drain")),
+        lambda: move(state=nodes("pve1", cordon="drain")),
+    ),
+    Fixture(
+        "work-unfinished",
+        lambda: scope(work=(WorkSummary("upgrade"),)),
+        lambda: scope(work=(WorkSummary("upgrade", lease_until=10**10),)),
+    ),
     Fixture("node-clock", lambda: clock(-90.0), lambda: clock(-9.0)),
     Fixture("quorum-lost", lambda: scope(quorate=False), lambda: scope(quorate=True)),
     Fixture("not-judged", lambda: scope(unknown=(HIDDEN,)), scope),
 ]
 
 
-@pytest.mark.parametrize(("managed_by_ha", "severity"), [(True, Severity.BLOCK), (False, Severity.WARN)])
-def test_maintenance_stops_only_guests_of_the_ha_manager(managed_by_ha: bool, severity: Severity) -> None:
+@pytest.mark.parametrize("managed_by_ha", [True, False])
+def test_maintenance_stops_all_guests(managed_by_ha: bool) -> None:
     state = nodes("pve2", maintenance=True) | (managed() if managed_by_ha else {})
     (finding,) = (item for item in judged(move(state=state)) if item.id == "node-maintenance")
-    assert finding.severity is severity
+    assert finding.severity is Severity.BLOCK
     assert "disable pve2" in finding.remedy
 
 

@@ -9,9 +9,11 @@ from typing import Any
 from ...api.errors import Locked, MobilityError, Passing, PermissionDenied, TaskFailed
 from ...api.read import cluster_time
 from ...api.session import Session
+from ...checks.nodes import MAINTENANCE
 from ...model.move import MoveFacts
 from ...work.engine import drive
 from ...work.report import SILENT, Report
+from ..node.cordon import require_in_service
 from ..replication.read import check_rights
 from ..rights import read_rights, require
 from . import outcome
@@ -112,3 +114,6 @@ def _sync(session: Session, request: MoveRequest, decision: MoveDecision, report
             # Nobody asked for it; the move only has more left to copy.
             decision.findings.append(not_synced(facts, job, refusal))
     await_quiet(session, facts, deadline)
+    if job is not None and request.preflight == "enforce" and MAINTENANCE.id not in request.accept:
+        # Minutes have passed since the checks.
+        require_in_service(session, moving.target)

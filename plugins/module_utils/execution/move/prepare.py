@@ -215,9 +215,10 @@ def _judge(session: Session, request: MoveRequest, around: Around, guest: Guest,
     check_storages(state, request.storage_map)
     judged: list[tuple[MoveFacts, list[Finding]]] = []
     for name in request.targets:
+        target = find_node(around.seen, name)
         facts = MoveFacts(
             guest=guest,
-            target=find_node(around.seen, name),
+            target=replace(target, cordon=(state.node(name) or target).cordon),
             mode=mode,
             precondition=before,
             ha=ha,

@@ -12,8 +12,11 @@ from ...api import tasks
 from ...api.errors import ApiError, Lost, MaybeSent
 from ...api.session import Session
 from ...api.upid import Upid
+from ...checks.nodes import CORDONED
 from ...model.cluster import Guest
 from ...work.engine import wait
+from ...work.owner import require_controller
+from ..node.cordon import require_uncordoned
 from .moving import Moving
 from .request import MoveRequest, print_storage_map
 
@@ -29,6 +32,9 @@ def start(session: Session, request: MoveRequest, moving: Moving, known: frozens
         ``moving.since`` is set, only tasks from then on count.
     :raises MobilityError: it was refused, or it is unknown whether it was accepted.
     """
+    require_controller()
+    if CORDONED.id not in request.accept:
+        require_uncordoned(session, moving.target)
     path = f"{moving.guest.path}/migrate"
     moving.asked_at = session.clock.monotonic()
     params = parameters(request, moving)

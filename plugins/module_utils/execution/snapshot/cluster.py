@@ -9,7 +9,7 @@ from functools import partial
 from statistics import median_low
 from typing import Any
 
-from ...api.clock import cluster_time
+from ...api.read import cluster_time
 from ...model.backup import backup_job
 from ...model.cluster import Guest
 from ...model.ha import HaStatus, ha_status
@@ -17,6 +17,7 @@ from ...model.ha_config import HaResource, HaRule, group_rules, ha_resource, ha_
 from ...model.mapping import resource_mapping
 from ...model.network import vnet, zone
 from ...model.options import cluster_options
+from ...model.record import WorkRecord, current_records, summaries
 from ...model.replication import ReplicationJob, replication_job
 from ...model.running import running_task
 from ...model.storage import Storage, storage
@@ -40,6 +41,7 @@ class ClusterReading:
         self.jobs: tuple[ReplicationJob, ...] = ()
         self.addresses: dict[str, str] = {}
         self.corosync: dict[str, Mapping[str, Any]] = {}
+        self.records: list[WorkRecord] = []
         self.ha: HaStatus | None = None
         self._resources: tuple[HaResource, ...] = ()
         self._rights: Rights | None = None
@@ -58,7 +60,7 @@ class ClusterReading:
                 partial(self._rows, "network", "vnets", "/cluster/sdn/vnets", vnet),
                 partial(self._rows, "network", "zones", "/cluster/sdn/zones", zone),
             ),
-            "tasks": (partial(self._rows, "tasks", "tasks", "/cluster/tasks", running_task),),
+            "tasks": (partial(self._rows, "tasks", "tasks", "/cluster/tasks", running_task), self._records),
             "mappings": tuple(
                 partial(self._rows, f"mappings.{kind}", kind, path=f"/cluster/mapping/{kind}", parse=parse)
                 for kind, parse in _MAPPINGS.items()
@@ -107,6 +109,7 @@ class ClusterReading:
         return {
             **self._fields,
             "votes": counted if counted.nodes else None,
+            "work": summaries(self.records),
             "ha": self.ha,
             "ha_resources": self._resources,
             "replication_jobs": tuple(jobs.get(job.id, job) for job in self.jobs if job.guest in chosen),
@@ -131,6 +134,10 @@ class ClusterReading:
     def _rows(self, part: str, name: str, path: str, parse: Callable[[Any], Any]) -> None:
         found = (parse(row) for row in self.reader.get(part, path) or ())
         self._fields[name] = tuple(item for item in found if item is not None)
+
+    def _records(self) -> None:
+        pools = self.reader.get("tasks.work", "/pools", absent=()) or ()
+        self.records = current_records({row["poolid"]: str(row.get("comment", "")) for row in pools})
 
     def _permissions(self) -> None:
         answer = self.reader.get("cluster", "/access/permissions")

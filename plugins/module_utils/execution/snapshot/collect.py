@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """One snapshot of the cluster, read concurrently.
 
-Requests, when everything but the history is asked for: at most 22 for the cluster; 5 for each node that is online, one
+Requests, when everything but the history is asked for: at most 23 for the cluster; 5 for each node that is online, one
 of them only where replicated guests are; 1 for each guest. Besides, once for each combination of QEMU packages its
 machine versions, and the processes of a node only where their machine version can matter: where QEMU is newer than on
 another node, or a guest has a VNC clipboard. A local storage with cloud-init drives, or with hook scripts, is 1 more
@@ -22,6 +22,7 @@ from typing import Any
 from ...api.session import Session
 from ...model.cluster import Guest, Node, Resources
 from ...model.grouped import grouped
+from ...model.record import cordons, with_cordons
 from ...model.state import PARTS, ClusterState
 from ...model.unknown import Unknown
 from ..locate import read_resources
@@ -66,6 +67,7 @@ def collect(session: Session, wanted: SnapshotParts, seen: Resources | None = No
         with Reader(session) as reader:
             nodes = tuple(node for node in seen.nodes if wanted.nodes is None or node.name in wanted.nodes)
             fields |= _read(reader, wanted, nodes, chosen)
+            fields["nodes"] = with_cordons(seen.nodes, fields["cordons"])
             unknown = reader.unknown
     kept = {name for part in wanted.parts for name in PARTS[part]}
     return ClusterState(
@@ -108,6 +110,7 @@ def _read(reader: Reader, wanted: SnapshotParts, asked: tuple[Node, ...], guests
     return {
         **cluster.fields(guests, nodes.jobs),
         **nodes.fields(cluster),
+        "cordons": cordons(cluster.records),
         "guests": configs.guests(),
         "guest_configs": tuple(configs.found[vmid] for vmid in sorted(configs.found)),
         "history": history.found(),

@@ -45,6 +45,7 @@ class NodeNeeds:
 class Policy:
     """:ivar judge: how moves are judged. :ivar stopped: guests that do not run move too; otherwise they stay.
     :ivar off: guests that stay while they do not run, because they were shut down for this work.
+    :ivar exclude: guests that stay in any case. :ivar max_down: by tag, how many guests may be down at once.
 
     :ivar to: the only nodes that guests may go to; None for all. :ivar only: the only nodes to upgrade; None for all.
     :ivar order: nodes to begin with, in this order. :ivar last: nodes that come last, such as the API host in use.
@@ -59,6 +60,8 @@ class Policy:
     homing: Homing = Homing.NEVER
     stopped: bool = True
     off: frozenset[int] = frozenset()
+    exclude: frozenset[int] = frozenset()
+    max_down: Mapping[str, int] = field(default_factory=dict)
     to: tuple[str, ...] | None = None
     only: tuple[str, ...] | None = None
     order: tuple[str, ...] = ()

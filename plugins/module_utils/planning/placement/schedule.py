@@ -27,6 +27,7 @@ class Job:
     """One move. ``lead`` and ``tail``: seconds before and after its bytes are sent.
 
     :ivar after: ids that must have ended. :ivar beside: id of a move that takes this one along: it begins no sooner.
+    :ivar budgets: tags for which its guest counts as down, each with the number of such moves that may run at once.
     """
 
     id: int
@@ -39,6 +40,7 @@ class Job:
     after: tuple[int, ...] = ()
     beside: int | None = None
     need: ResourceNeed = field(default_factory=ResourceNeed)
+    budgets: tuple[tuple[str, int], ...] = ()
 
     def alone(self, rate: float) -> float:
         """Return its seconds when nothing else is sent."""
@@ -175,6 +177,8 @@ class _Schedule:
             return False
         if job.beside is not None:
             return job.beside in self.started
+        if any(sum(budget in item.job.budgets for item in self.running) >= budget[1] for budget in job.budgets):
+            return False
         return self.gate is None or self.gate.may(self.units[job.id])
 
     def _start(self, job: Job) -> None:

@@ -9,7 +9,8 @@ from dataclasses import dataclass, replace
 from itertools import chain
 
 from ...model.grouped import grouped
-from ...model.move import MoveFacts
+from ...model.move import Mode, MoveFacts
+from .budgets import DisruptionBudget
 from .estimate import HA_OVERHEAD, Rates, beside, estimate_move
 from .plan import How, Move, ParallelLimits
 from .schedule import Gate, Job, schedule
@@ -90,6 +91,7 @@ def timed(
     first: int = 1,
     start: float = 0.0,
     gate: Gate | None = None,
+    budgets: Sequence[DisruptionBudget] = (),
 ) -> Timed:
     """:param first: id of the first move."""
     items = list(placed)
@@ -101,6 +103,11 @@ def timed(
             after=tuple(other for other in item.after if other in estimates),
             beside=item.along if item.along in estimates else None,
             need=item.need,
+            budgets=tuple(
+                (budget.tag, max(1, budget.limit - len(budget.down)))
+                for budget in budgets
+                if item.guest.vmid in budget.members and item.judged.facts.mode is Mode.RESTART
+            ),
         )
         for item in ordered
     ]

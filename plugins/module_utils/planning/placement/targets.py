@@ -20,6 +20,7 @@ from .policy import Pinned, Policy
 
 ENOUGH = 2
 """Targets of the same worth that pass and are compared, before the one with the fewest warnings is taken."""
+EXCLUDED = "it is excluded"
 EJECTIONS = 24
 """Guests that are asked to make room for one that finds none, before it is given up."""
 
@@ -91,13 +92,15 @@ class Placing:
         self.ledger = Ledger.of(self.state, self.policy.judge.thresholds)
         self.movers = Movers(self.state, self.policy.judge)
         self.staying = frozenset(
-            node.name for node in self.state.nodes if node.online and not node.maintenance and node.name != self.source
+            node.name for node in self.state.nodes if node.takes_guests and node.name != self.source
         )
         self.open_nodes = tuple(
             node for node in self.state.nodes if node.name in self.staying and (to is None or node.name in to)
         )
 
     def has_to_leave(self, guest: Guest) -> bool:
+        if guest.vmid in self.policy.exclude:
+            return False
         return is_running(guest) or (self.policy.stopped and guest.vmid not in self.policy.off)
 
     def place(self) -> None:
@@ -122,7 +125,9 @@ class Placing:
             Stay.of(
                 guest,
                 step,
-                f"it is {'a template' if guest.template else guest.condition.value}, so it does not have to move",
+                EXCLUDED
+                if guest.vmid in self.policy.exclude
+                else f"it is {'a template' if guest.template else guest.condition.value}, so it does not have to move",
             )
             for guest in self.state.guests_on(self.source)
             if not self.has_to_leave(guest) and guest.vmid not in self.placed
@@ -328,7 +333,7 @@ class Placing:
                 if tried >= EJECTIONS:
                     return False
                 tried += 1
-                gone = self._elsewhere(guest, node.name)
+                gone = None if guest.vmid in self.policy.exclude else self._elsewhere(guest, node.name)
                 if gone is None:
                     continue
                 freed = self.freed.get(node.name, ())

@@ -34,9 +34,7 @@ _PASSES = 3
 def choices(state: ClusterState, affinity: Affinity, policy: Policy, only: Container[int] | None = None) -> Choices:
     """Return possible targets by replicas, rules and storages: quick, never too few. :param only: these guests."""
     everywhere = frozenset(
-        node.name
-        for node in state.nodes
-        if node.online and not node.maintenance and (policy.to is None or node.name in policy.to)
+        node.name for node in state.nodes if node.takes_guests and (policy.to is None or node.name in policy.to)
     )
 
     @functools.cache

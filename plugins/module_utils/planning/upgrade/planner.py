@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 
 from ...model.cluster import Node
 from ...model.errors import Invalid
@@ -14,6 +15,7 @@ from ...model.state import ClusterState
 from ..drain import sentences, version_of
 from ..placement.affinity import Affinity
 from ..placement.bounds import forced_extra, seconds_at_least
+from ..placement.budgets import budget_problems
 from ..placement.estimate import Rates
 from ..placement.moves import find_node, judge_around
 from ..placement.plan import Bounds, How, Left, Plan, StepKind, fingerprint
@@ -32,6 +34,9 @@ ENOUGH_WORK = 2400
 def plan_upgrade(state: ClusterState, policy: Policy | None = None) -> Plan:
     """Plan the upgrade of all nodes that need it. :raises Invalid: a named node does not exist."""
     policy = policy or Policy(stopped=False)
+    # Nodes that an interrupted upgrade has left open take guests again in later steps.
+    nodes = tuple(replace(node, cordon="") if node.cordon == "upgrade" else node for node in state.nodes)
+    state = replace(state, nodes=nodes)
     for name in (*(policy.only or ()), *policy.order, *policy.last, *(policy.to or ()), *policy.needs):
         find_node(state, name)
     known = levels(state)
@@ -135,6 +140,10 @@ def _plan(
     )
     around = judge_around(state, policy.judge, {node.name for node in state.nodes}, None)
     problems = sentences(policy.judge.blocking(around))
+    for step in course.steps if policy.max_down else ():
+        moves = [move for move in course.moves if move.step == step.number]
+        stays = [stay for stay in course.stays if stay.step == step.number]
+        problems += sorted(set(budget_problems(state.guests, policy.max_down, moves, stays)) - set(problems))
     proof = prove(state, course.moves, course.steps, policy, course.stays, releases_only)
     return Plan(
         "upgrade",

@@ -14,6 +14,7 @@ from ...model.state import ClusterState
 from ..drain import stay_of, version_of
 from ..placement.affinity import Affinity, is_running
 from ..placement.bounds import least_of, seconds_at_least
+from ..placement.budgets import budgets_of
 from ..placement.capacity import need_of
 from ..placement.estimate import Rates
 from ..placement.moves import Movers
@@ -105,7 +106,8 @@ class Course:
 
     def _move(self, placed: Iterable[Placed], number: int, gate: Gate | None = None) -> Timed:
         """Add the moves of a step, and go on with the cluster as it is after them."""
-        found = timed(placed, self.rates, self.policy.limits, number, len(self.moves) + 1, self.time, gate)
+        budgets = budgets_of(self.state.guests, self.policy.max_down)
+        found = timed(placed, self.rates, self.policy.limits, number, len(self.moves) + 1, self.time, gate, budgets)
         self.moves += found.moves
         self.blind_bytes += found.blind_bytes
         where = {move.guest: move.target for move in found.moves}

@@ -1,0 +1,28 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The last check before a guest is sent to a node. Plans and snapshots may be minutes old."""
+
+from __future__ import annotations
+
+from ...api.errors import Blocked
+from ...api.session import Session
+from ...checks.nodes import cordoned
+from ...model.record import cordons
+from ...work.record import Records
+from ..locate import find_node, read_resources
+
+FRESH_S = 1.0
+"""Moves that start within this time share one request."""
+
+
+def require_uncordoned(session: Session, node: str) -> None:
+    """:raises Blocked: recorded work keeps guests away from the node."""
+    if kind := cordons(Records(session).all(FRESH_S)).get(node):
+        finding = cordoned(node, kind)
+        raise Blocked(f"{finding.message} ({finding.id}); {finding.remedy}.", findings=[finding.as_dict()])
+
+
+def require_in_service(session: Session, node: str) -> None:
+    """:raises Blocked: the node is in HA maintenance mode."""
+    if find_node(read_resources(session), node).maintenance:
+        raise Blocked(f"{node} is in HA maintenance mode. Choose another node, or end the maintenance.")

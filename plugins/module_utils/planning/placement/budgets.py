@@ -1,0 +1,73 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Disruption budgets: of the guests with a tag, only so many may be down at once.
+
+A container is down while it moves. Guests that are already down count too, as in Kubernetes.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from ...model.cluster import Guest
+from ...model.errors import Invalid
+from ...model.grouped import grouped
+from ...model.meant import meant
+from ...model.move import Mode
+from ...model.quantity import few
+from .plan import Fate, How, Move, Stay
+
+
+@dataclass(frozen=True, slots=True)
+class DisruptionBudget:
+    """``members``: the labels of the guests with the tag, by ID. ``down``: those that do not run."""
+
+    tag: str
+    limit: int
+    members: Mapping[int, str]
+    down: frozenset[int]
+
+    def excess(self, more: Iterable[int], also_down: Iterable[int] = ()) -> str:
+        """Return why ``more`` guests may not go down now; empty if they may."""
+        added = self.members.keys() & more
+        down = added | self.down | (self.members.keys() & also_down)
+        if not added or len(down) <= self.limit:
+            return ""
+        names = [self.members[vmid] + (" (already down)" if vmid not in added else "") for vmid in sorted(down)]
+        return f"max_down allows {self.limit} of the guests with the tag {self.tag} to be down, not {few(names)}"
+
+
+def parse_max_down(value: Mapping[Any, Any] | None) -> dict[str, int]:
+    """Return the option ``max_down``. :raises Invalid: a limit is not a number of guests."""
+    for tag, limit in (value or {}).items():
+        if not str(limit).strip().isdecimal():
+            raise Invalid(f"max_down: the limit of the tag {tag} must be a number of guests, such as 1, not {limit!r}.")
+    return {str(tag).strip().lower(): int(limit) for tag, limit in (value or {}).items()}
+
+
+def budgets_of(guests: Collection[Guest], max_down: Mapping[str, int]) -> list[DisruptionBudget]:
+    found = []
+    for tag, limit in max_down.items():
+        members = [guest for guest in guests if not guest.template and tag in map(str.lower, guest.tags)]
+        down = frozenset(guest.vmid for guest in members if guest.status != "running" and guest.lock != "migrate")
+        found.append(DisruptionBudget(tag, limit, members={guest.vmid: guest.label for guest in members}, down=down))
+    return found
+
+
+def budget_problems(
+    guests: Collection[Guest], max_down: Mapping[str, int], moves: Sequence[Move], stays: Sequence[Stay]
+) -> Iterator[str]:
+    """Yield a sentence for each budget that the moves and shutdowns of one round cannot keep in any order."""
+    restarts = [move for move in moves if move.mode is Mode.RESTART]
+    # The HA manager moves partners together, and in maintenance mode it waits for nobody.
+    units = grouped((move.along or move.guest, move.guest) for move in restarts)
+    at_once = [stay.guest for stay in stays if stay.fate is Fate.STOP]
+    at_once += [vmid for move in restarts if move.how is How.MAINTENANCE for vmid in units.get(move.guest, ())]
+    for budget in budgets_of(guests, max_down):
+        if not budget.members:
+            hint = meant(budget.tag, {tag for guest in guests for tag in guest.tags})
+            yield f"max_down: no guest has the tag {budget.tag}.{hint}"
+        elif why := next(filter(None, map(budget.excess, [at_once, *units.values()])), ""):
+            yield f"The disruption budget cannot be kept: {why}. Raise max_down, or move or start one of them first."
