@@ -21,6 +21,7 @@ PROGRAMS = (
     "cat",
     "ceph",
     "corosync-quorumtool",
+    "dd",
     "dpkg",
     "ethtool",
     "ha-manager",

@@ -116,3 +116,12 @@ def tee(cluster: Cluster, node: Node, words: list[str]) -> str:
             raise Die(f"tee: /etc/pve/{path}: File exists")
     cluster.write(node, path, text)
     return text
+
+
+@shell_command("dd")
+def dd(cluster: Cluster, node: Node, words: list[str]) -> None:
+    """``dd of=/etc/pve/FILE [conv=excl]``, with what it reads as another argument."""
+    path = words[0].removeprefix("of=")
+    if "conv=excl" in words and cluster.fs.exists(path.removeprefix("/etc/pve/")):
+        raise Exit(1, f"dd: failed to open '{path}': File exists\n")
+    tee(cluster, node, [path, words[-1]])

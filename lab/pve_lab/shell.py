@@ -22,7 +22,9 @@ def main(argv: list[str]) -> int:
     if missing or not argv:
         print(f"usage: {'=… '.join(_NEEDED)}=… python -m pve_lab.shell PROGRAM [ARGUMENT...]", file=sys.stderr)
         return 2
-    if argv[0] == "tee" or argv[:2] == ["zfs", "receive"]:
+    if argv[0] == "dd" and not any(word.startswith("of=/etc/pve/") for word in argv):
+        os.execv("/bin/dd", argv)
+    if argv[0] in {"dd", "tee"} or argv[:2] == ["zfs", "receive"]:
         # What it reads becomes an argument: only those are passed on.
         argv = [*argv, sys.stdin.read()]
     elif argv[-1].endswith("dd of=/dev/null bs=1M"):

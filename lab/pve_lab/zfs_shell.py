@@ -10,12 +10,14 @@ from typing import Any
 from pve_lab.control import shell_command
 from pve_lab.errors import Die
 from pve_lab.pve.cluster import Cluster
+from pve_lab.pve.formats import parse_size
 from pve_lab.pve.node import Node
 from pve_lab.pve.storage import Volume
 from pve_lab.pve.storage_place import adopt_dataset
 from pve_lab.pve.storage_status import Zpool, zpools
+from pve_lab.zfs_stream import create_zvol, rename_volume
 
-_VALUED = frozenset({"-o", "-t", "-s", "-S", "-d"})
+_VALUED = frozenset({"-o", "-t", "-s", "-S", "-d", "-V"})
 Row = Mapping[str, Any]
 
 
@@ -120,7 +122,7 @@ def _datasets(cluster: Cluster, node: Node) -> list[Row]:
 def _snapshots(cluster: Cluster, node: Node) -> list[Row]:
     return [
         {"name": f"{key}/{volume.name}@{snapshot.name}", "used": 0, "referenced": snapshot.referenced,
-         "creation": int(snapshot.created), "userrefs": 0}
+         "creation": int(snapshot.created), "userrefs": 0, "guid": snapshot.guid}
         for where, key, place in cluster.storages.backings() if where == node.name and place.kind == "zfspool"
         for volume in place.volumes.values() for snapshot in volume.snapshots
     ]  # fmt: skip
@@ -158,7 +160,7 @@ def zfs_clone(cluster: Cluster, node: Node, words: list[str]) -> None:
 
 @shell_command("zfs create")
 def zfs_create(cluster: Cluster, node: Node, words: list[str]) -> None:
-    """``zfs create [-p] DATASET``; a storage that waited for the dataset works from now on."""
+    """``zfs create [-p] [-V SIZE] DATASET``; a storage that waited for the dataset works from now on."""
     options, names = _arguments(words)
     if len(names) != 1:
         raise Die("missing filesystem argument")
@@ -167,6 +169,9 @@ def zfs_create(cluster: Cluster, node: Node, words: list[str]) -> None:
     pool = pools.get(dataset.partition("/")[0])
     if pool is None:
         raise Die(f"cannot create '{dataset}': no such pool '{dataset.partition('/')[0]}'")
+    if "-V" in options:
+        create_zvol(cluster, node, dataset, parse_size(options["-V"]))
+        return
     if dataset in pool.datasets:
         if "-p" in options:
             return
@@ -182,3 +187,14 @@ def zfs_create(cluster: Cluster, node: Node, words: list[str]) -> None:
               if item.type == "zfspool"}  # fmt: skip
     if dataset in wanted:
         adopt_dataset(cluster, node, dataset)
+
+
+@shell_command("zfs rename")
+def zfs_rename(cluster: Cluster, node: Node, words: list[str]) -> None:
+    """``zfs rename [-p] VOLUME VOLUME``."""
+    options, (old, new) = _arguments(words)
+    if old.partition("/")[0] != new.partition("/")[0]:
+        raise Die(f"cannot rename to '{new}': datasets must be within same pool")
+    if "-p" in options:
+        zfs_create(cluster, node, ["-p", new.rpartition("/")[0]])
+    rename_volume(cluster, node, old, new)

@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import dataclasses
 import json
+import re
 
 from pve_lab.control import shell_command
 from pve_lab.errors import Die
@@ -48,6 +49,29 @@ def _volume(cluster: Cluster, node: Node, dataset: str) -> tuple[Backing, str]:
     return place, name
 
 
+def _owner(name: str) -> int | None:
+    """Only its name ties a dataset to a guest (pve-storage ZFSPoolPlugin.pm:zfs_parse_zvol_list)."""
+    match = re.match(r"(?:vm|base|subvol|basevol)-(\d+)-", name)
+    return int(match[1]) if match else None
+
+
+def create_zvol(cluster: Cluster, node: Node, dataset: str, size: int) -> None:
+    place, name = _volume(cluster, node, dataset)
+    if name in place.volumes:
+        raise Die(f"cannot create '{dataset}': dataset already exists")
+    place.volumes[name] = Volume(name, "images", "raw", size, 0, _owner(name), created=cluster.engine.now)
+
+
+def rename_volume(cluster: Cluster, node: Node, old: str, new: str) -> None:
+    (source, before), (target, name) = _volume(cluster, node, old), _volume(cluster, node, new)
+    if before not in source.volumes:
+        raise Die(f"cannot open '{old}': dataset does not exist")
+    if name in target.volumes:
+        raise Die(f"cannot rename '{old}': dataset already exists")
+    volume = target.volumes[name] = source.volumes.pop(before)
+    volume.name, volume.vmid = name, _owner(name)
+
+
 def _snapshot(cluster: Cluster, node: Node, words: list[str]) -> tuple[Volume, Snapshot]:
     dataset, _at, wanted = words[-1].partition("@")
     place, name = _volume(cluster, node, dataset)
@@ -80,7 +104,7 @@ def zfs_receive(cluster: Cluster, node: Node, words: list[str]) -> None:
             f"cannot receive new filesystem stream: destination '{dataset}' exists\nmust specify -F to overwrite it"
         )
     row = json.loads(stream)
-    volume = Volume.load({**row["volume"], "name": name})
+    volume = Volume.load({**row["volume"], "name": name, "vmid": _owner(name)})
     volume.size = 0 if volume.format == "subvol" else volume.size
     try:
         receive(place, volume, Snapshot(**row["snapshot"]))

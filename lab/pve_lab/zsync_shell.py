@@ -17,8 +17,9 @@ from pve_lab.guests.migrate.copy import take_snapshot
 from pve_lab.pve.cluster import Cluster
 from pve_lab.pve.node import Node
 from pve_lab.pve.pmxcfs import VmEntry
-from pve_lab.pve.storage import Backing, Volume
+from pve_lab.pve.storage import Backing
 from pve_lab.remote_shell import reach
+from pve_lab.zfs_shell import zfs_create
 from pve_lab.zfs_stream import OutOfSpace, dataset_place, receive
 
 CRON, STATE = "/etc/cron.d/pve-zsync", "/var/lib/pve-zsync/sync_state"
@@ -59,7 +60,8 @@ class Job:
         words = f"{schedule} root pve-zsync sync --source {self.source} --dest {self.options['dest']}"
         words += f" --name {self.name} --maxsnap {self.options.get('maxsnap', '1')}"
         words += "".join(f" --{key} {self.options[key]}" for key in ("dest-maxsnap", "limit") if key in self.options)
-        return f"{words} --method {'ssh' if self.host else 'local'} --source-user root --dest-user root\n"
+        prepend = " --prepend-storage-id" if "prepend-storage-id" in self.options else ""
+        return f"{words} --method {'ssh' if self.host else 'local'} --source-user root --dest-user root{prepend}\n"
 
 
 def _typed(words: list[str]) -> Job:
@@ -200,7 +202,7 @@ def sync(cluster: Cluster, node: Node, words: list[str]) -> None:
     try:
         guest = _guest(cluster, node, job, 25)
         for place, drive in _disks(cluster, node, guest):
-            _copy(cluster, node, job, place, place.volumes[drive.volid.partition(":")[2]], f"rep_{job.name}_{stamp}")
+            _copy(cluster, node, job, place, drive, f"rep_{job.name}_{stamp}")
     except Exit as failure:
         _note(node, job, state="error")
         said = f"Job --source {job.source} --name {job.name} got an ERROR!!!\nERROR Message:\n{failure.reason}\n"
@@ -235,13 +237,13 @@ def _guest(cluster: Cluster, node: Node, job: Job, code: int) -> VmEntry:
 
 
 def _disks(cluster: Cluster, node: Node, guest: VmEntry) -> list[tuple[Backing, Drive]]:
-    """Disks in files are left out without an error, as long as one is left."""
+    """Disks in files and linked clones are left out without an error, as long as one is left."""
     found, skipped_files = [], ""
     for drive in drives(cluster.config(guest).current, guest.type):
         place = cluster.storages.backing(drive.storage, node.name) if drive.storage else None
         wanted = guest.type == "qemu" or drive.key == "rootfs" or drive.options.get("backup") == "1"
         skipped = drive.cdrom or (guest.type == "qemu" and _SKIPPED.search(drive.print())) or not wanted
-        if place is not None and place.kind == "zfspool" and not skipped:
+        if place is not None and place.kind == "zfspool" and not skipped and "/" not in drive.volid:
             found.append((place, drive))
         elif not skipped and "/" in drive.volid:
             skipped_files += (
@@ -256,14 +258,18 @@ def _disks(cluster: Cluster, node: Node, guest: VmEntry) -> list[tuple[Backing, 
     return found
 
 
-def _copy(cluster: Cluster, node: Node, job: Job, place: Backing, volume: Volume, name: str) -> None:
+def _copy(cluster: Cluster, node: Node, job: Job, place: Backing, drive: Drive, name: str) -> None:
     """One disk. The base is the newest snapshot on the target, whoever made it, if the source has it."""
-    own, target = f"{place.name}/{volume.name}", f"{job.dataset}/{volume.name}"
+    volume, folder = place.volumes[drive.volid.partition(":")[2]], job.dataset
+    if "prepend-storage-id" in job.options:
+        folder += f"/{drive.storage}"
+        zfs_create(cluster, _other(cluster, node, job, f"zfs create {folder}", 25), ["-p", folder])
+    own, target = f"{place.name}/{volume.name}", f"{folder}/{volume.name}"
     snapshot = take_snapshot(cluster, volume, name)
     way = f"ssh -o 'BatchMode=yes' root@{job.host} -- " if job.host else ""
     command = f"zfs send -- {own}@{name} | {way}zfs recv -F -- {target}"
     try:
-        there = dataset_place(cluster, _other(cluster, node, job, command, 25), job.dataset)
+        there = dataset_place(cluster, _other(cluster, node, job, command, 25), folder)
         if there is None:
             raise _failure(command, f"cannot open '{target}': dataset does not exist\n", 25)
         held = there.volumes.get(volume.name)
@@ -274,6 +280,12 @@ def _copy(cluster: Cluster, node: Node, job: Job, place: Backing, volume: Volume
             refusal = f"destination has snapshots (eg. {target}@{held.snapshots[0].name})\nmust destroy them"
             refused = _failure(command, f"cannot receive new filesystem stream: {refusal} to overwrite it\n", 25)
             raise Exit(25, f"WARN: {warning}{refused.reason}")
+        if newest is not None and newest.guid not in {item.guid for item in volume.snapshots}:
+            refusal = f"most recent snapshot of {target} does not\nmatch incremental source\n"
+            raise _failure(command, f"cannot receive incremental stream: {refusal}", 25)
+        if newest is None:
+            # With -F, a dataset without snapshots is replaced.
+            there.volumes.pop(volume.name, None)
         try:
             receive(there, replace(volume, snapshots=[]), snapshot)
         except OutOfSpace as problem:

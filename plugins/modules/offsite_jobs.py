@@ -16,10 +16,15 @@ description:
     moved away. Copies that are missing or failed are made at once.
   - A job belongs to its node, so run the module on all nodes after guests have moved. The new job continues
     incrementally if the snapshots have moved with the disks. A live migration only moves them to a replica.
+  - A guest is refused if the other host has a dataset in the place of its copy that is not a copy of it, because
+    C(pve-zsync) could overwrite that. An existing job of the guest is disabled then.
+  - If two disks of a guest have the same name, its copies are kept in one dataset for each storage. Existing copies are
+    moved there, and continue incrementally.
   - The role P(pve.mobility.offsite_copies#role) uses it, and prepares both sides for it.
 notes:
   - Run it as root on the node itself. C(pve-zsync) must be installed, and the node must be able to log in to the other
     host as root with its key.
+  - The snapshots of C(pve-zsync) block the rollback of older snapshots of the guest.
   - Removing a job removes neither its snapshots nor its copies.
 extends_documentation_fragment:
   - pve.mobility.attributes
@@ -53,6 +58,11 @@ options:
     description: Limit of each copy in KiB/s, or for example V(50M). V(0) means no limit.
     type: str
     default: "0"
+  server_facts:
+    description:
+      - The result of M(pve.mobility.offsite_info) on the other host. Check mode then needs no SSH login there.
+      - Only check mode uses it.
+    type: dict
 attributes:
   action_group:
     support: none
@@ -81,8 +91,8 @@ EXAMPLES = r"""
 RETURN = r"""
 steps:
   description:
-    - What was done, or would be done in check mode. C(action) is V(remove), V(create), V(change) or V(enable) a job, or
-      V(copy).
+    - What was done, or would be done in check mode. C(action) is V(remove), V(create), V(change), V(enable) or
+      V(disable) a job, V(rename) copies on the other host, or V(copy).
   returned: always
   type: list
   elements: dict
@@ -113,8 +123,8 @@ failure:
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ..module_utils.api.errors import MobilityError
 from ..module_utils.execution.offsite.jobs import from_options, run
+from ..module_utils.host_module import run_on_host
 
 
 def main() -> None:
@@ -127,17 +137,13 @@ def main() -> None:
             "keep": {"type": "int", "default": 1},
             "keep_offsite": {"type": "int", "default": 14},
             "bwlimit": {"type": "str", "default": "0"},
+            "server_facts": {"type": "dict"},
         },
         supports_check_mode=True,
     )
-    module.run_command_environ_update = {"LC_ALL": "C", "LANG": "C"}
-    try:
-        result = run(module.run_command, from_options(module.params), module.params["vmids"], check=module.check_mode)
-    except MobilityError as error:
-        module.fail_json(msg=error.message, failure=error.failure())
-    if result.get("failed"):
-        module.fail_json(**result)
-    module.exit_json(**result)
+    options = module.params
+    how = {"check": module.check_mode, "server_facts": options["server_facts"]}
+    run_on_host(module, lambda command: run(command, from_options(options), options["vmids"], **how))
 
 
 if __name__ == "__main__":

@@ -193,6 +193,12 @@ nodes:
     jobs: {description: Number of its jobs., type: int, sample: 12}
     busy_s: {description: Duration of all its jobs together in seconds., type: float, sample: 50.4}
     worst: {description: The worst state of its jobs., type: str, sample: ok}
+offsite_unread:
+  description: Hosts of O(offsite) that did not answer or have no ZFS pool, so that their copies are unknown.
+  returned: success
+  type: list
+  elements: str
+  sample: []
 unread:
   description: Nodes and guests that may be missing from the result, with the reason.
   returned: success

@@ -73,7 +73,7 @@ def test_a_selection_without_guests_does_not_remove_the_jobs(site: Site) -> None
 
 def test_guests_without_a_complete_copy_are_reported_with_the_reason(site: Site) -> None:
     planned = site.copies("--check", guests={"vmids": [102]})
-    assert "would be done for 102: create, copy" in planned
+    assert "would be done for 102: create the job" in planned
     made = site.copies("--limit", "pve2,pve3,backup1", guests={"vmids": [100, 102]})
     assert made.code != 0
     assert "100 db cannot be copied, because no host of this play is pve1." in made
@@ -118,4 +118,4 @@ def test_a_node_of_a_cluster_keeps_copies_too(site: Site) -> None:
     assert made.code == 0, made.text
     again = site.copies("--check", "--diff", **there)
     assert again.code == 0, again.text
-    assert "Let the node log in" not in again, "it may already"
+    assert "Authorize the SSH key" not in again, "it may already"

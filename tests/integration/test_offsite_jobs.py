@@ -4,83 +4,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from pathlib import Path
-from typing import Any
 
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Invalid
-from ansible_collections.pve.mobility.plugins.module_utils.execution.offsite.jobs import from_options, run
-from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.other_tools import zsync_jobs
+from ansible_collections.pve.mobility.plugins.module_utils.execution.offsite.jobs import from_options
 from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.read import read_zfs
-from pve_lab.control import execute
-from tests.conformance.client import Lab
 from tests.integration.as_user import call
+from tests.integration.offsite_site import OPTIONS, Site
 
-OPTIONS: dict[str, Any] = {
-    "name": "offsite",
-    "destination": "backup1:vault/offsite",
-    "schedule": "0 2 * * *",
-    "keep": 1,
-    "keep_offsite": 3,
-    "bwlimit": "50M",
-}
-DISK = {"storage": "tank", "size": "8G", "used": "2G"}
 FIRST = [(104, "create"), (104, "copy")]
-
-
-class Site:
-    """Two nodes and a host for copies, with programs but without jobs."""
-
-    def __init__(self) -> None:
-        self.lab = Lab.from_dict(
-            {
-                "nodes": ["pve1", "pve2", "pve3"],
-                "others": {"backup1": {"pools": {"vault": "10G"}}},
-                "storages": {
-                    "tank": {"type": "zfspool", "pool": "tank", "size": "1T"},
-                    "local": {"type": "dir", "path": "/srv"},
-                },
-                "guests": {
-                    104: {"node": "pve1", "disk": DISK, "running": False},
-                    105: {"node": "pve1", "disk": DISK, "running": False},
-                    106: {"node": "pve1", "disk": {**DISK, "used": "8G"}, "running": False},
-                    107: {"node": "pve1", "disk": "local:8G", "running": False},
-                    108: {"node": "pve1", "disk": DISK, "ha": True, "replicate": ["pve2"]},
-                },
-                "ha": {"settled": True},
-            }
-        )
-        for node in self.lab.cluster.nodes:
-            self.do(node, "apt-get install -y pve-zsync")
-        self.do("backup1", "zfs create vault/offsite")
-
-    def do(self, node: str, command: str | Sequence[str]) -> tuple[int, str, str]:
-        cluster = self.lab.cluster
-        words = command.split() if isinstance(command, str) else list(command)
-        done = execute(cluster, {**cluster.nodes, **cluster.others}[node], words)
-        return done["exit"], done["output"], ""
-
-    def keep(self, node: str, *vmids: int, check: bool = False, **more: Any) -> dict[str, Any]:
-        return run(lambda words: self.do(node, words), from_options(OPTIONS | more), vmids, check=check)
-
-    def steps(self, node: str, *vmids: int, **more: Any) -> list[tuple[int, str]]:
-        result = self.keep(node, *vmids, **more)
-        assert not result.get("failed"), result["msg"]
-        return [(step["vmid"], step["action"]) for step in result["steps"]]
-
-    def copies(self, vmid: int) -> list[str]:
-        names = self.do("backup1", "zfs list -H -t snapshot -o name")[1].split()
-        return [name for name in names if f"vm-{vmid}-" in name]
-
-    def cron(self, vmid: int) -> None:
-        """What cron does at two o'clock, whatever comes of it."""
-        row = next(
-            row for row in zsync_jobs(self.do("pve1", "cat /etc/cron.d/pve-zsync")[1]) if row["source"] == str(vmid)
-        )
-        place = f"--dest {row['destination']} --name {row['name']}"
-        self.do("pve1", f"pve-zsync sync --source {vmid} {place} --maxsnap 1 --dest-maxsnap {row['dest_maxsnap']}")
 
 
 @pytest.fixture
@@ -125,8 +59,8 @@ def test_a_live_migration_leaves_the_snapshots_behind(site: Site) -> None:
     result = site.keep("pve2", 104)
     assert result["failure"]["kind"] == "conflict"
     assert "Rename vault/offsite/vm-104-disk-0 on backup1 to copy all data again" in result["msg"]
-    site.do("backup1", "zfs destroy -r vault/offsite/vm-104-disk-0")
-    assert site.steps("pve2", 104) == [(104, "copy")]
+    site.do("backup1", "zfs rename vault/offsite/vm-104-disk-0 vault/offsite/old-104-disk-0")
+    assert site.steps("pve2", 104) == FIRST
 
 
 def test_after_its_node_has_failed_the_copies_continue_from_the_replica(site: Site) -> None:
@@ -218,7 +152,7 @@ def test_a_first_copy_that_fails_is_no_success(site: Site) -> None:
     result = site.keep("pve1", 104)
     assert (result["failed"], result["failure"]["kind"]) == (True, "conflict")
     site.do("backup1", "zfs destroy vault/offsite/vm-104-disk-0@by-hand")
-    assert site.steps("pve1", 104) == [(104, "copy")]
+    assert site.steps("pve1", 104) == FIRST
 
 
 def test_audits_know_the_copies(site: Site) -> None:
@@ -235,6 +169,9 @@ def test_audits_know_the_copies(site: Site) -> None:
     ("option", "value"),
     [
         ("schedule", "daily"),
+        *(("schedule", text) for text in ("0 24 * * *", "60 2 * * *", "0 2 0 * *", "0 2 * 13 *", "0 2 * * 8")),
+        *(("schedule", text) for text in ("*/0 2 * * *", "5/10 * * * *", "0 22-2 * * *", "0 2, * * *", "0 2 30 2 *")),
+        ("schedule", "0 2 * * monday"),
         ("schedule", "* * * * * reboot"),
         ("schedule", "0 2 * * %x"),
         ("destination", "vault/offsite"),
@@ -247,3 +184,61 @@ def test_audits_know_the_copies(site: Site) -> None:
 def test_what_cron_or_a_shell_would_misunderstand_is_refused(option: str, value: object) -> None:
     with pytest.raises(Invalid, match=option):
         from_options(OPTIONS | {option: value})
+
+
+@pytest.mark.parametrize("schedule", ["*/15 8-18/2 * * Mon-Fri", "59 23 31 dec 7", "0,30 02 29 2 *"])
+def test_schedules_that_cron_knows_are_accepted(schedule):
+    assert from_options(OPTIONS | {"schedule": schedule}).schedule == schedule
+
+
+def test_pve_zsync_alone_overwrites_a_foreign_disk(site):
+    site.do("backup1", "zfs create -V 5M vault/offsite/vm-104-disk-0")
+    site.do("pve1", "pve-zsync sync --source 104 --dest backup1:vault/offsite")
+    assert site.volumes("backup1") == {"vault/offsite/vm-104-disk-0": 8192}
+
+
+@pytest.mark.parametrize("check", [False, True])
+def test_a_foreign_disk_gets_no_job(site, check):
+    site.do("backup1", "zfs create -V 5M vault/offsite/vm-104-disk-0")
+    result = site.keep("pve1", 104, 105, check=check)
+    assert "vault/offsite/vm-104-disk-0 exists on backup1 and is not a copy of scsi0" in result["msg"]
+    assert {step["vmid"] for step in result["steps"]} == {105}
+    site.cron(104)
+    assert site.volumes("backup1")["vault/offsite/vm-104-disk-0"] == 5
+
+
+def test_a_job_is_disabled_before_a_new_disk_overwrites_a_foreign_one(site):
+    site.steps("pve1", 104)
+    site.do("backup1", "zfs create -V 5M vault/offsite/vm-104-disk-1")
+    site.add_disk(104, scsi1="tank:1")
+    assert site.keep("pve1", 104)["failure"]["kind"] == "conflict"
+    site.cron(104)
+    assert site.volumes("backup1")["vault/offsite/vm-104-disk-1"] == 5
+    site.do("backup1", "zfs rename vault/offsite/vm-104-disk-1 vault/other")
+    assert site.steps("pve1", 104) == [(104, "enable"), (104, "copy")]
+
+
+@pytest.mark.parametrize("key", ["scsi1", "sata0"])
+def test_a_second_disk_of_the_same_name_is_copied_and_the_first_continues(site, key):
+    site.steps("pve1", 104)
+    (first,) = site.copies(104)
+    site.add_disk(104, **{key: "fast:1"})
+    site.cron(104)
+    assert site.audit() == [("vault/offsite", 0, "never")]
+    assert site.steps("pve1", 104) == [(104, "rename"), (104, "change"), (104, "copy")]
+    assert first.replace("offsite/", "offsite/tank/") in site.copies(104)
+    assert site.volumes("backup1") == {
+        "vault/offsite/tank/vm-104-disk-0": 8192,
+        "vault/offsite/fast/vm-104-disk-0": 1024,
+    }
+    site.cron(104)
+    assert site.audit() == [("vault/offsite", 2, "ok")]
+    assert site.steps("pve1", 104) == []
+
+
+def test_check_mode_promises_no_copy_that_pve_zsync_refuses(site):
+    site.add_disk(105, scsi1="thin:1")
+    result = site.keep("pve1", 105, 107, 999, check=True)
+    assert (result["changed"], result["diff"]["after"]) == (False, "")
+    assert [step["kind"] for step in result["failed_steps"]] == ["unsupported", "unsupported", "not_found"]
+    assert "scsi1 is not on a ZFS storage (thin:vm-105-disk-0)" in result["msg"]

@@ -29,7 +29,8 @@ REPLICATED: dict[int, Any] = {
     vmid: {"node": node, "name": name, "agent": 1, "disk": "tank:8G", "tags": [name], "replicate": "pve3"}
     for vmid, node, name in ((100, "pve1", "web"), (101, "pve2", "web"), (103, "pve1", "db"))
 }
-OTHERWISE = {"failover_drill": REPLICATED, "migrate": LVM, "move_disk": RAW}
+LOST = {150: {"node": "pve1", "disk": "tank:1G", "running": False}}
+OTHERWISE = {"offsite_restore": LOST, "failover_drill": REPLICATED, "migrate": LVM, "move_disk": RAW}
 """Guests that are otherwise for the examples of a module."""
 
 BEFORE: dict[str, str] = {
@@ -45,6 +46,23 @@ BEFORE: dict[str, str] = {
 - name: Keys and the dataset
   ansible.builtin.include_role: {name: pve.mobility.offsite_copies, tasks_from: connect.yml}
   vars: {offsite_copies_host: backup1.example.org, offsite_copies_dataset: vault/offsite}
+""",
+    "offsite_restore": """
+- name: A copy
+  ansible.builtin.include_role: {name: pve.mobility.offsite_copies}
+  vars:
+    offsite_copies_host: backup1.example.org
+    offsite_copies_dataset: vault/offsite
+    offsite_copies_guests: {vmids: [150]}
+- name: The guest is lost
+  ansible.builtin.command: pvesh delete /nodes/pve1/qemu/150
+- name: Its removal takes a moment
+  pve.mobility.cluster_info: {subset: [guests]}
+  delegate_to: localhost
+  register: left
+  until: 150 not in left.guests | map(attribute='vmid')
+  retries: 30
+  delay: 1
 """,
     "preflight": """
 - name: A snapshot
@@ -71,7 +89,12 @@ BEFORE: dict[str, str] = {
 }
 """Tasks whose results the examples of a module use."""
 
-HOSTS = {"node_maintenance": "pve3", "offsite_jobs": "pve1", "zfs_info": "pve1:pve2:pve3:pve4"}
+HOSTS = {
+    "node_maintenance": "pve3",
+    "offsite_jobs": "pve1",
+    "offsite_restore": "pve1",
+    "zfs_info": "pve1:pve2:pve3:pve4",
+}
 """Where modules run that look at a node itself."""
 
 

@@ -23,7 +23,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.guest_config im
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import ClusterState
 from ansible_collections.pve.mobility.plugins.module_utils.model.storage import Storage
 from ansible_collections.pve.mobility.plugins.module_utils.planning.failover.drill import stand_in
-from ansible_collections.pve.mobility.plugins.module_utils.planning.offsite import offsite_copies
+from ansible_collections.pve.mobility.plugins.module_utils.planning.offsite.copies import offsite_copies
 from ansible_collections.pve.mobility.plugins.module_utils.planning.replication.freshness import AgeLimits
 from tools.area import COLLECTIONS
 from tools.zfs import Corner, corner

@@ -15,7 +15,7 @@
   changed_when: false
   check_mode: false
 
-- name: Make the node know it
+- name: Trust the SSH host key of {{ offsite_copies_host }}
   ansible.builtin.lineinfile:
     path: ~/.ssh/known_hosts
     regexp: "^{{ offsite_copies_address | regex_escape }} ssh-ed25519 "
@@ -28,7 +28,7 @@
     src: ~/.ssh/id_rsa.pub
   register: offsite_copies_node_key
 
-- name: Let the node log in
+- name: Authorize the SSH key of a node for root
   ansible.builtin.lineinfile:
     path: ~/.ssh/authorized_keys
     line: "{{ offsite_copies_node_key.content | b64decode | trim }}"
@@ -48,7 +48,7 @@
   failed_when: false
   check_mode: false
 
-- name: Create it
+- name: Create dataset {{ offsite_copies_dataset }}
   ansible.builtin.command:
     argv: [zfs, create, -p, "{{ offsite_copies_dataset }}"]
   delegate_to: "{{ offsite_copies_host }}"

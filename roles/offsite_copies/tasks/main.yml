@@ -52,7 +52,15 @@
     - offsite_copies_state == 'present'
     - offsite_copies_identity.node is defined
 
-- name: Manage the jobs, and make missing copies
+- name: Read the other host, to which the nodes may not be able to log in yet
+  pve.mobility.offsite_info:
+    dataset: "{{ offsite_copies_dataset }}"
+  delegate_to: "{{ offsite_copies_host }}"
+  run_once: true
+  register: offsite_copies_server
+  when: ansible_check_mode
+
+- name: Update the jobs of pve-zsync, and make missing copies
   pve.mobility.offsite_jobs:
     vmids: >-
       {{ offsite_copies_cluster.guests | rejectattr('template') | selectattr('node', 'eq', offsite_copies_identity.node)
@@ -65,6 +73,7 @@
     keep: "{{ offsite_copies_keep }}"
     keep_offsite: "{{ offsite_copies_keep_offsite }}"
     bwlimit: "{{ offsite_copies_bwlimit }}"
+    server_facts: "{{ offsite_copies_server if ansible_check_mode else omit }}"
   register: offsite_copies_jobs
   failed_when: offsite_copies_jobs is failed and offsite_copies_jobs.steps is not defined
   when: offsite_copies_identity.node is defined
@@ -92,17 +101,17 @@
 
 - name: Make sure that every guest has a new copy
   ansible.builtin.assert:
-    that: (offsite_copies_failed + offsite_copies_none) | length == 0
+    that: offsite_copies_why | trim | length == 0
     fail_msg: "{{ offsite_copies_why | trim }}"
     quiet: true
   vars:
     offsite_copies_why: >-
       {{ offsite_copies_failed | map(attribute='message') | join(' ') }}
-      {%- for guest in offsite_copies_none %}
+      {%- for guest in offsite_copies_none if not ansible_check_mode %}
       {{ guest.label }} {{ 'cannot be copied, because no host of this play is ' ~ guest.node
          if guest.node not in offsite_copies_nodes else 'has no complete copy yet: ' ~ (offsite_copies_found
          | selectattr('guest', 'eq', guest.vmid) | map(attribute='problems') | flatten | join('; ')
          or 'the first one is in progress') }}.
       {%- endfor %}
   run_once: true
-  when: offsite_copies_state == 'present' and not ansible_check_mode
+  when: offsite_copies_state == 'present'

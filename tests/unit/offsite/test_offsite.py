@@ -8,12 +8,8 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.planning.offsite import (
-    OffsiteJob,
-    offsite_copies,
-    offsite_guests,
-    steps,
-)
+from ansible_collections.pve.mobility.plugins.module_utils.planning.offsite.copies import offsite_copies, offsite_guests
+from ansible_collections.pve.mobility.plugins.module_utils.planning.offsite.jobs import OffsiteJob, own_jobs, steps
 from ansible_collections.pve.mobility.plugins.module_utils.planning.replication.freshness import AgeLimits
 from tests.unit.checks.made import NOW, cluster
 
@@ -27,6 +23,7 @@ FINE = {
     "maxsnap": 1,
     "dest_maxsnap": 14,
     "limit": None,
+    "prepend_storage_id": False,
     "state": "ok",
     "last_sync": "2026-11-23_02:00:00",
 }
@@ -45,15 +42,15 @@ HOUR = 3600
         ({"dest_maxsnap": None}, ["change"]),
         ({"destination": "b2:vault/off"}, ["change"]),
         ({"name": "hourly"}, ["create", "copy"]),
-        ({"source": "105"}, ["remove", "create", "copy"]),
+        ({"source": "105"}, ["create", "copy"]),
     ],
 )
 def test_only_what_is_wrong_is_repaired(changed: dict[str, Any], wanted: list[str]) -> None:
-    assert [step.action for step in steps([FINE | changed], WANTED, [104])] == wanted
+    assert [step.action for step in steps(own_jobs([FINE | changed], "offsite").get(104), WANTED, 104)] == wanted
 
 
 def test_jobs_for_datasets_are_nobodys_guests() -> None:
-    assert list(steps([FINE | {"source": "rpool/data"}], WANTED, [])) == []
+    assert own_jobs([FINE | {"source": "rpool/data"}], "offsite") == {}
 
 
 def copied(*names: str, host: str = "b1") -> dict[str, Any]:

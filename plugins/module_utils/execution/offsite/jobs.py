@@ -6,23 +6,33 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Mapping
+from dataclasses import asdict, dataclass, field, replace
 from typing import Any
 
-from ...api.errors import Invalid
+from ...api.errors import Invalid, MobilityError
 from ...model.quantity import kib
-from ...planning.offsite import JobStep, OffsiteJob, steps
+from ...planning.offsite.cron import check_schedule
+from ...planning.offsite.jobs import (
+    CopyLayout,
+    CopyObstacle,
+    JobStep,
+    OffsiteJob,
+    own_jobs,
+    plan_layout,
+    split_destination,
+    steps,
+)
+from ...planning.offsite.layout import Datasets, by_owner, disks_of, is_sent, owner, volume_lines
 from ..changes import file_diff
 from ..zfs.other_tools import ZSYNC_CRON, ZSYNC_STATE, zsync_jobs
-from ..zfs.read import Run
+from .hosts import FULL, REFUSED, UNREACHABLE, Command, LoginRefused, ZfsHost, checked, config_path
+from .info import from_result
 
-_NAME = re.compile(r"[A-Za-z0-9][\w.-]*")
-_DESTINATION = re.compile(r"(?:[\w.-]+|\[[0-9A-Fa-f:]+\]):[A-Za-z][\w-]*(?:/[\w.:-]+)*")
-_SCHEDULE = re.compile(r"(?:[\w*/,-]+ ){4}[\w*/,-]+")
 _UNREACHABLE, _REFUSED, _RUNNING = "node_unreachable", "permission", "locked"
 _CAUSES = (
     (_RUNNING, r"is already scheduled to sync", "it is in progress"),
-    (_UNREACHABLE, r"ssh: .*|Connection (?:closed|reset) .*", "{host} cannot be reached: {0}"),
-    (_REFUSED, r"Host key verification failed|Permission denied.*", "SSH to {host} is refused: {0}"),
+    (_UNREACHABLE, UNREACHABLE, "{host} cannot be reached: {0}"),
+    (_REFUSED, REFUSED, "SSH to {host} is refused: {0}"),
     ("not_found", r"Pool \S+ does not exist", "{dataset} does not exist on {host}"),
     (
         "conflict",
@@ -39,7 +49,7 @@ _CAUSES = (
         r"destination has snapshots.*|.*does not\s+match incremental source",
         "{dataset} on {host} has a disk of this name that is not a copy of this one: rename or remove it there",
     ),
-    ("task_failed", r".*(?:out of space|[Nn]o space left|quota exceeded).*", "the pool on {host} is full"),
+    ("task_failed", FULL, "the pool on {host} is full"),
     ("unsupported", r"Guest does not include any ZFS volumes.*", "none of its disks is on a ZFS storage"),
     (
         "unsupported",
@@ -53,13 +63,10 @@ _CAUSES = (
 def from_options(options: Mapping[str, Any]) -> OffsiteJob:
     """:raises Invalid: a value that pve-zsync or cron would misunderstand."""
     schedule = " ".join(str(options["schedule"]).split())
-    for name, value, pattern, example in (
-        ("name", options["name"], _NAME, "offsite"),
-        ("destination", options["destination"], _DESTINATION, "backup1.example.org:tank/offsite"),
-        ("schedule", schedule, _SCHEDULE, "0 2 * * *"),
-    ):
-        if not pattern.fullmatch(value):
-            raise Invalid(f"{name} is '{value}': give a value such as {example}.")
+    try:
+        check_schedule(schedule)
+    except ValueError as problem:
+        raise Invalid(f"schedule is '{schedule}': {problem}. For example, '0 2 * * *' is every day at 2:00.") from None
     for name in ("keep", "keep_offsite"):
         if options[name] < 1:
             raise Invalid(f"{name} is {options[name]}: the next copy needs at least 1 snapshot on both sides.")
@@ -68,8 +75,8 @@ def from_options(options: Mapping[str, Any]) -> OffsiteJob:
     except ValueError as problem:
         raise Invalid(f"bwlimit: {problem}") from None
     return OffsiteJob(
-        name=options["name"],
-        destination=options["destination"],
+        name=checked("name", options["name"]),
+        destination=checked("destination", options["destination"]),
         schedule=schedule,
         keep=options["keep"],
         keep_offsite=options["keep_offsite"],
@@ -77,56 +84,138 @@ def from_options(options: Mapping[str, Any]) -> OffsiteJob:
     )
 
 
-def run(command: Run, wanted: OffsiteJob, vmids: Collection[int], *, check: bool) -> dict[str, Any]:
+def run(
+    command: Command,
+    wanted: OffsiteJob,
+    vmids: Collection[int],
+    *,
+    check: bool,
+    server_facts: Mapping[str, Any] | None = None,
+) -> dict[str, Any]:
     """Return the module's result. After a failure the other guests are still copied, unless the host is the cause."""
-    cron = command(["cat", f"/{ZSYNC_CRON}"])[1]
-    rows = zsync_jobs(cron, command(["cat", f"/{ZSYNC_STATE}"])[1])
-    done: list[dict[str, Any]] = []
-    failed: dict[int, dict[str, Any]] = {}
-    for step in steps(rows, wanted, vmids):
-        if step.vmid in failed:
-            continue
-        problem = None if check else _carry_out(command, wanted, step)
-        if problem is None:
-            done.append({"vmid": step.vmid, "action": step.action, "why": step.why})
-            continue
-        if problem["kind"] == _RUNNING:
-            # The next run sees what becomes of it.
-            continue
-        failed[step.vmid] = {"vmid": step.vmid, "action": step.action, **problem}
-        if problem["kind"] in (_UNREACHABLE, _REFUSED):
-            break
-    before = "".join(f"{line}\n" for line in sorted(cron.splitlines()) if f" --name {wanted.name} " in line)
-    after = "".join(f"{line}\n" for line in sorted(map(wanted.line, vmids)))
+    node = ZfsHost(command)
+    cron = node.text(f"/{ZSYNC_CRON}")
+    rows = own_jobs(zsync_jobs(cron, node.text(f"/{ZSYNC_STATE}")), wanted.name)
+    before = {vmid: line for line in cron.splitlines() for vmid in own_jobs(zsync_jobs(line), wanted.name)}
+    jobs = NodeJobs(node=node, wanted=wanted, check=check, lines=dict(before))
+    for vmid in sorted(rows.keys() - set(vmids)):
+        jobs.apply(JobStep("remove", vmid, "the guest is not on this node or not to be copied"), CopyLayout())
+    if vmids and (there := jobs.read_server(min(vmids), server_facts)) is not None:
+        for vmid, layout in _layouts(node, wanted, {vmid: rows.get(vmid) for vmid in sorted(vmids)}, there).items():
+            jobs.repair(vmid, rows.get(vmid), layout)
+            if jobs.failed and jobs.failed[-1]["kind"] in (_UNREACHABLE, _REFUSED):
+                break
+    texts = ("".join(f"{lines[vmid]}\n" for vmid in sorted(lines)) for lines in (before, jobs.lines))
     result = {
-        "changed": bool(done),
-        "steps": done,
-        "failed_steps": list(failed.values()),
-        "diff": file_diff(f"/{ZSYNC_CRON}", before, after),
+        "changed": bool(jobs.done),
+        "steps": [asdict(step) for step in jobs.done],
+        "failed_steps": jobs.failed,
+        "warnings": jobs.warnings,
+        "diff": file_diff(f"/{ZSYNC_CRON}", *texts),
     }
-    if failed:
-        first = next(iter(failed.values()))
-        more = f" {len(failed) - 1} more failed." if len(failed) > 1 else ""
+    if jobs.failed:
+        first, *others = jobs.failed
+        more = f" {len(others)} more failed." if others else ""
         result |= {"failed": True, "msg": first["message"] + more, "failure": {"kind": first["kind"]}}
     return result
 
 
-def _carry_out(command: Run, wanted: OffsiteJob, step: JobStep) -> dict[str, str] | None:
-    """Return the problem, if there is one."""
-    own = ["--source", str(step.vmid), "--name", wanted.name]
-    # A failed first copy would remove the job again, with exit code 0. With --skip, the step "copy" makes it.
-    orders = {
-        "remove": [["pve-zsync", "destroy", *own]],
-        "create": [["pve-zsync", "create", *wanted.options(step.vmid), "--skip"], _edit(wanted, step.vmid)],
-        "change": [_edit(wanted, step.vmid)],
-        "enable": [["pve-zsync", "enable", *own]],
-        "copy": [["pve-zsync", "sync", *wanted.options(step.vmid)]],
-    }
-    for order in orders[step.action]:
-        code, output, errors = command(order)
-        if code != 0:
-            return explain(output + errors, wanted.destination, step.vmid)
-    return None
+def _is_running(row: Mapping[str, Any] | None) -> bool:
+    return row is not None and row["state"] in ("syncing", "waiting")
+
+
+def _layouts(
+    node: ZfsHost, wanted: OffsiteJob, rows: Mapping[int, Mapping[str, Any] | None], there: Datasets
+) -> dict[int, CopyLayout]:
+    """Read the disks of the guests, and compare them with the server. :param rows: the job of each guest."""
+    name, here, copies = node.node_name(), node.datasets(), by_owner(there)
+    pools = {row["storage"]: row["pool"] for row in node.api("/storage") if row["type"] == "zfspool"}
+    found = dict.fromkeys(rows, CopyLayout(obstacle=CopyObstacle("not_found", f"it is not on {name}")))
+    for vmid, row in rows.items():
+        for kind in ("qemu", "lxc"):
+            if config := node.text(config_path(name, kind, vmid)):
+                disks = list(filter(is_sent, disks_of(kind, volume_lines(kind, config))))
+                own = {key: held for disk in disks for key, held in copies.get(owner(disk.volid), {}).items()}
+                found[vmid] = plan_layout(wanted, disks, pools, here=here, there=own, running=_is_running(row))
+                break
+    return found
+
+
+@dataclass(slots=True, kw_only=True)
+class NodeJobs:
+    """Changes the jobs of a node, and notes the outcome. :ivar lines: of the cron file by guest, for the diff."""
+
+    node: ZfsHost
+    wanted: OffsiteJob
+    check: bool
+    lines: dict[int, str]
+    done: list[JobStep] = field(default_factory=list)
+    failed: list[dict[str, Any]] = field(default_factory=list)
+    warnings: list[str] = field(default_factory=list)
+
+    def read_server(self, first: int, facts: Mapping[str, Any] | None) -> Datasets | None:
+        """Return its datasets. If they cannot be read, nothing may be copied: the ``first`` guest fails."""
+        if self.check and facts:
+            return from_result(facts)[0]
+        address, dataset = split_destination(self.wanted.destination)
+        try:
+            return ZfsHost(self.node.command, address).datasets(dataset)
+        except MobilityError as error:
+            if self.check and isinstance(error, LoginRefused):
+                # The tasks that exchange the keys have run in check mode too.
+                self.warnings.append(f"It is unknown whether a disk on {address} is in the way. {error.message}")
+                return {}
+            self._refuse(first, error.kind, error.message)
+            return None
+
+    def repair(self, vmid: int, row: Mapping[str, Any] | None, layout: CopyLayout) -> None:
+        """Give a guest its job and a copy. :param row: the job that it has."""
+        if (obstacle := layout.obstacle) is not None:
+            self._refuse(vmid, obstacle.kind, f"{obstacle.cause}.")
+            if obstacle.harmful and row is not None and row["enabled"]:
+                self.apply(JobStep("disable", vmid, "it could overwrite data on the server"), layout)
+            return
+        for step in steps(row, replace(self.wanted, by_storage=layout.by_storage), vmid, rename=bool(layout.renames)):
+            if not self.apply(step, layout):
+                return
+
+    def _refuse(self, vmid: int, kind: str, why: str) -> None:
+        message = f"{vmid} cannot be copied to {self.wanted.destination}: {why}"
+        self.failed.append({"vmid": vmid, "action": "copy", "kind": kind, "message": message})
+
+    def apply(self, step: JobStep, layout: CopyLayout) -> bool:
+        """Carry out a step, unless in check mode. Return whether it is done."""
+        job = replace(self.wanted, by_storage=layout.by_storage)
+        for words in [] if self.check else self._commands(step, job, layout):
+            code, output, errors = self.node.command(words)
+            if code != 0:
+                problem = explain(output + errors, job.destination, step.vmid)
+                # The next run sees what becomes of a copy in progress.
+                if problem["kind"] != _RUNNING:
+                    self.failed.append({"vmid": step.vmid, "action": step.action, **problem})
+                return False
+        self.done.append(step)
+        if step.action == "remove":
+            del self.lines[step.vmid]
+        else:
+            self.lines[step.vmid] = f"#{self.lines[step.vmid]}" if step.action == "disable" else job.line(step.vmid)
+        return True
+
+    def _commands(self, step: JobStep, job: OffsiteJob, layout: CopyLayout) -> list[list[str]]:
+        own = ["--source", str(step.vmid), "--name", job.name]
+        address, dataset = split_destination(job.destination)
+        server = ZfsHost(self.node.command, address)
+        renames = [["zfs", "rename", "-p", f"{dataset}/{old}", f"{dataset}/{new}"] for old, new in layout.renames]
+        return {
+            "remove": [["pve-zsync", "destroy", *own]],
+            "rename": [server.words(words) for words in renames],
+            # A failed first copy would remove the job again, with exit code 0. With --skip, the step "copy" makes it.
+            "create": [["pve-zsync", "create", *job.options(step.vmid), "--skip"], _edit(job, step.vmid)],
+            "change": [_edit(job, step.vmid)],
+            "enable": [["pve-zsync", "enable", *own]],
+            "disable": [["pve-zsync", "disable", *own]],
+            "copy": [["pve-zsync", "sync", *job.options(step.vmid)]],
+        }[step.action]
 
 
 def _edit(wanted: OffsiteJob, vmid: int) -> list[str]:
@@ -137,7 +226,7 @@ def _edit(wanted: OffsiteJob, vmid: int) -> list[str]:
 
 def explain(text: str, destination: str, vmid: int) -> dict[str, str]:
     """Return the kind of a failure and one sentence, from what pve-zsync printed."""
-    host, _colon, dataset = destination.rpartition(":")
+    host, dataset = split_destination(destination)
     for kind, pattern, sentence in _CAUSES:
         if match := re.search(pattern, text):
             cause = sentence.format(match[match.lastindex or 0], host=host, dataset=dataset)

@@ -23,7 +23,7 @@ from ...model.propstring import size
 from ...model.replication import ReplicationJob
 from ...model.state import ClusterState
 from ...planning.failover.copies import PARTS, Contents, Start, Starts
-from ...planning.offsite import offsite_copies, offsite_guests
+from ...planning.offsite.copies import offsite_copies, offsite_guests, unread_servers
 from ...planning.replication.freshness import AgeLimits, Freshness, JobState, Run, freshness, worst
 from ...work.engine import wait
 from ..locate import checked, read_resources
@@ -127,6 +127,7 @@ def run(session: Session, request: InfoRequest) -> dict[str, Any]:
         "nodes": _nodes(judged),
         "unread": unread(reader, look, request.offsite),
         "offsite": offsite_rows(look, request.offsite, request.limits),
+        "offsite_unread": unread_servers(request.offsite),
     }
 
 
@@ -147,8 +148,7 @@ def _best(start: Start) -> JobState:
 def unread(reader: Reader, look: Look, offsite: Mapping[str, Any]) -> list[str]:
     """Return a sentence for everything that could not be read."""
     found = {f"{item.node or item.part}: {item.why}" for item in (*reader.unknown, *look.state.unknown)}
-    hosts = (host for host, facts in offsite.items() if "snapshots" not in facts)
-    return sorted(found | {f"{host}: its offsite copies could not be read" for host in hosts})
+    return sorted(found | {f"{host}: its offsite copies could not be read" for host in unread_servers(offsite)})
 
 
 def read(

@@ -109,6 +109,7 @@ def zsync_jobs(cron: str, state: str = "") -> list[dict[str, Any]]:
                 "maxsnap": numbers.get("maxsnap"),
                 "dest_maxsnap": numbers.get("dest-maxsnap"),
                 "limit": numbers.get("limit"),
+                "prepend_storage_id": "prepend-storage-id" in options,
                 "state": row.get("state") or None,
                 "last_sync": row.get("lsync") or None,
             }

@@ -1,0 +1,135 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Commands on the two sides of an offsite copy: the node, and the server that it reaches by SSH."""
+
+from __future__ import annotations
+
+import json
+import re
+import shlex
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from ...api.errors import Invalid, Lost, MobilityError, TaskFailed
+from ...planning.offsite.layout import Datasets, leaf, owner, times, volume_lines
+from ...planning.offsite.restore import SavedCopy
+
+Command = Callable[..., tuple[int, str, str]]
+"""Runs a list of words, with the keyword ``data`` as their input: exit code, output, errors."""
+
+UNREACHABLE = r"ssh: .*|Connection (?:closed|reset|timed out) .*|Timeout, server .*"
+REFUSED = r"Host key verification failed|Permission denied \(.*"
+FULL = r".*(?:out of space|[Nn]o space left|quota exceeded).*"
+
+_DATASET = r"[A-Za-z][\w-]*(?:/[\w.:-]+)*"
+_PLACE = (rf"(?:\w[\w.-]*|\[[0-9A-Fa-f:]+\]):{_DATASET}", "backup1.example.org:tank/offsite")
+_FORMATS = {
+    "name": (r"[A-Za-z0-9][\w.-]*", "offsite"),
+    "dataset": (_DATASET, "tank/offsite"),
+    "destination": _PLACE,
+    "source": _PLACE,
+}
+
+
+def checked(option: str, value: str) -> str:
+    """Return the value. :raises Invalid: pve-zsync, cron or a shell would misunderstand it."""
+    pattern, example = _FORMATS[option]
+    if not re.fullmatch(pattern, value, re.ASCII):
+        raise Invalid(f"{option} is '{value}': give a value such as {example}.")
+    return value
+
+
+def config_path(node: str, guest_type: str, vmid: int) -> str:
+    """Return the configuration file of a guest."""
+    return f"/etc/pve/nodes/{node}/{'qemu-server' if guest_type == 'qemu' else 'lxc'}/{vmid}.conf"
+
+
+class LoginRefused(MobilityError):
+    """The node and the server do not know each other's keys."""
+
+    kind = "permission"
+
+
+@dataclass(frozen=True, slots=True)
+class ZfsHost:
+    """The host on which the module runs, or the one at ``address``."""
+
+    command: Command
+    address: str = ""
+
+    def words(self, words: Sequence[str]) -> list[str]:
+        """Return what runs a command on this host."""
+        if not self.address:
+            return list(words)
+        options = ["-o", "BatchMode=yes", "-o", "ConnectTimeout=20", "-o", "ServerAliveInterval=30"]
+        return ["ssh", *options, f"root@{self.address}", "--", shlex.join(words)]
+
+    def run(self, *words: str, absent: str = "") -> str:
+        """Return the output. :param absent: text of an error that means no output. :raises MobilityError: others."""
+        code, output, errors = self.command(self.words(words))
+        if code and not (absent and absent in output + errors):
+            raise self.error(f"{' '.join(words[:2])} on {self.address or 'this host'}", errors or output)
+        return "" if code else output
+
+    def error(self, what: str, said: str) -> MobilityError:
+        """Return the error for what a failed command has printed."""
+        if match := re.search(REFUSED, said):
+            remedy = "The playbooks offsite_copies and offsite_restore exchange the keys"
+            return LoginRefused(f"SSH to {self.address} is refused: {match[0].strip().rstrip('.')}. {remedy}.")
+        if match := re.search(UNREACHABLE, said):
+            return Lost(f"{self.address} cannot be reached: {match[0].strip().rstrip('.')}.")
+        return TaskFailed(f"{what} failed: {' '.join(said.split())[-300:].rstrip('.') or 'no reason is given'}.")
+
+    def node_name(self) -> str:
+        return self.run("uname", "-n").strip().partition(".")[0]
+
+    def api(self, path: str, *options: str) -> Any:
+        """Return an answer of the node's own API."""
+        return json.loads(self.run("pvesh", "get", path, *options, "--output-format", "json"))
+
+    def text(self, path: str) -> str:
+        """Return the text of a file, empty if it does not exist."""
+        return self.run("cat", path, absent="No such file")
+
+    def datasets(self, below: str = "") -> Datasets:
+        """Return all datasets, or those below one and relative to it: none if that does not exist."""
+        listing, where = ("zfs", "list", "-H", "-r", "-t"), [below] if below else []
+        names = self.run(*listing, "filesystem,volume", "-o", "name", *where, absent="does not exist")
+        found: dict[str, dict[str, str]] = {name: {} for name in names.splitlines()}
+        snapshots = self.run(*listing, "snapshot", "-s", "creation", "-o", "name,guid", *where) if found else ""
+        for dataset, name, guid in re.findall(r"^(.+)@(.+)\t(.+)$", snapshots, re.MULTILINE):
+            found.setdefault(dataset, {})[name] = guid
+        return {name.removeprefix(f"{below}/"): held for name, held in found.items() if name != below}
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class GuestCopies:
+    """The copies that a job has made of a guest."""
+
+    server: ZfsHost
+    dataset: str
+    job: str
+    vmid: int
+
+    def snapshot(self, time: str) -> str:
+        return f"rep_{self.job}_{time}"
+
+    def config(self, guest_type: str, time: str) -> str:
+        """Return a saved configuration, which may hold passwords; empty if there is none."""
+        folder = f"/{self.dataset.rpartition('/')[2]}" if "/" in self.dataset else ""
+        return self.server.text(f"/var/lib/pve-zsync{folder}/{self.vmid}.conf.{guest_type}.{self.snapshot(time)}")
+
+    def newest_first(self, datasets: Datasets) -> Iterator[SavedCopy]:
+        """Read one copy after the other. :param datasets: those below ``dataset``."""
+        near = {name: held for name, held in datasets.items() if name.count("/") <= 1}
+        own = {time: name for name in near if owner(name) == self.vmid for time in times(near[name], self.job)}
+        for time, name in sorted(own.items(), reverse=True):
+            guest_type = "lxc" if leaf(name).startswith(("subvol-", "basevol-")) else "qemu"
+            yield SavedCopy(
+                time=time,
+                type=guest_type,
+                # A guest can also have volumes that are named after another one.
+                datasets=tuple(item for item, held in near.items() if self.snapshot(time) in held),
+                volumes=volume_lines(guest_type, self.config(guest_type, time)),
+            )

@@ -1,0 +1,44 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What modules have in common that run commands on their host instead of using the API.
+
+PRIVATE to the collection: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import Any
+
+from ansible.module_utils.basic import AnsibleModule
+
+from .execution.offsite.hosts import Command
+from .model.errors import Invalid, MobilityError
+
+
+def run_on_host(module: AnsibleModule, work: Callable[[Command], dict[str, Any]]) -> None:
+    """Do the work, and end the module with its result or with one sentence."""
+
+    def command(words: Sequence[str], data: str | None = None) -> tuple[int, str, str]:
+        program = module.get_bin_path(words[0])
+        if program is None:
+            raise Invalid(f"{words[0]} is not installed on this host. Install it, or check the host of the task.")
+        code, output, errors = module.run_command(
+            [program, *words[1:]],
+            data=data,
+            binary_data=True,
+            expand_user_and_vars=False,
+            environ_update={"LC_ALL": "C", "LANG": "C"},
+        )
+        return code, output, errors
+
+    try:
+        result = work(command)
+    except MobilityError as error:
+        changed = bool(error.details.get("changed"))
+        result = {"failed": True, "changed": changed, "msg": error.message, "failure": error.failure()}
+    for text in result.pop("warnings", ()):
+        module.warn(text)
+    if result.get("failed"):
+        module.fail_json(**result)
+    module.exit_json(**result)

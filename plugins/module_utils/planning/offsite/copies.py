@@ -1,0 +1,135 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Which offsite copies a host has, and whether they have all disks of their guests (docs/proxmox-ve.md §11)."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from ...model.cluster import Guest
+from ...model.disk import Disk
+from ...model.state import ClusterState
+from ..replication.freshness import AgeLimits, JobState, by_age
+from .layout import SNAPSHOT, holds_data, leaf, locate, names_collide, owner
+
+USUAL = AgeLimits(26 * 3600, 50 * 3600)
+"""For copies whose schedule is unknown: one and two missed nights."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class OffsiteCopy:
+    """Copies of a guest on a host.
+
+    :ivar copies: how many have all disks. :ivar last: Unix time of the newest of them, 0 for none.
+    :ivar missing: keys of disks that the newest one lacks. :ivar foreign: a snapshot that makes the next copy fail.
+    """
+
+    guest: Guest
+    host: str
+    dataset: str
+    name: str
+    copies: int
+    last: int
+    missing: tuple[str, ...]
+    foreign: str | None
+
+    def row(self, now: int | None, limits: AgeLimits) -> dict[str, Any]:
+        """For results."""
+        age = max(0, now - self.last) if now is not None and self.last else None
+        problems = [f"it lacks {', '.join(self.missing)}"] if self.missing else []
+        if self.foreign:
+            problems.append(f"the next copy will fail, because pve-zsync did not make {self.foreign}")
+        state = JobState.UNKNOWN if self.last else JobState.NEVER
+        if age is not None:
+            limits = AgeLimits(limits.warn or USUAL.warn, limits.crit or max(limits.warn or 0, USUAL.crit or 0))
+            state = by_age(age, limits.warn, limits.crit, failing=self.foreign is not None)
+        return {
+            "guest": self.guest.vmid,
+            "label": self.guest.label,
+            "host": self.host,
+            "dataset": self.dataset,
+            "name": self.name,
+            "state": state.value,
+            "copies": self.copies,
+            "last_sync": self.last,
+            "age_s": age,
+            "problems": problems,
+        }
+
+
+def offsite_guests(facts: Mapping[str, Mapping[str, Any]]) -> set[int]:
+    """Return the IDs of guests that have copies, from results of ``zfs_info`` by host."""
+    return {vmid for _host, vmid, _row in _snapshots(facts)}
+
+
+def unread_servers(facts: Mapping[str, Mapping[str, Any]]) -> list[str]:
+    """Return the hosts that did not answer, or have no ZFS pool any more."""
+    return sorted(host for host, found in facts.items() if "snapshots" not in found or found.get("pools") == [])
+
+
+def _snapshots(facts: Mapping[str, Mapping[str, Any]]) -> Iterator[tuple[str, int, Mapping[str, Any]]]:
+    for host, found in facts.items():
+        for row in found.get("snapshots") or ():
+            if (vmid := owner(str(row["dataset"]))) is not None:
+                yield host, vmid, row
+
+
+def offsite_copies(facts: Mapping[str, Mapping[str, Any]], state: ClusterState) -> Iterator[OffsiteCopy]:
+    """Return the copies of each guest on each host.
+
+    :param facts: results of ``zfs_info`` by host, with all snapshots, oldest first.
+    """
+    created: dict[tuple[int, str, str], dict[str, dict[str, int]]] = defaultdict(lambda: defaultdict(dict))
+    newest: dict[tuple[str, str], str] = {}
+    for host, vmid, row in _snapshots(facts):
+        newest[host, row["dataset"]] = row["name"]
+        if match := SNAPSHOT.match(row["name"]):
+            created[vmid, host, match[1]][row["dataset"]][match[2]] = int(row["creation"] or 0)
+    for (vmid, host, name), volumes in sorted(created.items()):
+        guest, config = state.guest(vmid), state.config(vmid)
+        if guest is None:
+            continue
+        disks = [disk for disk in config.disks if holds_data(disk) and disk.backup] if config is not None else []
+        for dataset, by_time in sorted(_runs(volumes, disks).items()):
+            last = by_time[max(by_time)]
+            complete = [held for held in by_time.values() if len(locate(disks, held)) == len(disks)]
+            if not disks:
+                # Its node does not answer. An interrupted copy has fewer disks than the one before.
+                needed = {volume for time in sorted(by_time)[-2:] for volume in by_time[time]}
+                complete = [held for held in complete if needed <= held.keys()]
+            tops = {f"{dataset}/{volume}": newest[host, f"{dataset}/{volume}"] for volume in last}
+            yield OffsiteCopy(
+                guest=guest,
+                host=host,
+                dataset=dataset,
+                name=name,
+                copies=len(complete),
+                last=max((max(held.values()) for held in complete), default=0),
+                missing=tuple(disk.key for disk in disks if disk.key not in locate(disks, last)),
+                foreign=next((f"{volume}@{top}" for volume, top in tops.items() if not SNAPSHOT.match(top)), None),
+            )
+
+
+def _runs(volumes: Mapping[str, Mapping[str, int]], disks: Collection[Disk]) -> dict[str, dict[str, dict[str, int]]]:
+    """Sort the creation times of a job's snapshots by destination, time of the copy, and dataset in the destination."""
+    folders = {_parent(volume) for volume in volumes}
+    storages = {disk.storage for disk in disks}
+    found: dict[str, dict[str, dict[str, int]]] = defaultdict(lambda: defaultdict(dict))
+    for volume, snapshots in volumes.items():
+        folder = _parent(volume)
+        siblings = {leaf(item) for item in folders if "/" in item and _parent(item) == _parent(folder)}
+        # Without the configuration, a copy that is spread over several folders is the only sign.
+        spread = any(_parent(other) != folder and snapshots.keys() & held.keys() for other, held in volumes.items())
+        named = bool(siblings & storages)
+        by_storage = (named or spread) if len(siblings) > 1 else (named and names_collide(disks))
+        destination = _parent(folder) if by_storage else folder
+        for time, creation in snapshots.items():
+            found[destination][time][volume.removeprefix(f"{destination}/")] = creation
+    return found
+
+
+def _parent(dataset: str) -> str:
+    return dataset.rpartition("/")[0]

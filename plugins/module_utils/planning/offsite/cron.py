@@ -1,0 +1,51 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Schedules of cron. One invalid line makes it ignore the whole file, with the jobs of all guests."""
+
+from __future__ import annotations
+
+import re
+from calendar import monthrange
+
+_MONTHS = "jan feb mar apr may jun jul aug sep oct nov dec".split()
+_DAYS = "sun mon tue wed thu fri sat".split()
+_FIELDS: tuple[tuple[str, range, list[str]], ...] = (
+    ("minute", range(60), []),
+    ("hour", range(24), []),
+    ("day of the month", range(1, 32), []),
+    ("month", range(1, 13), _MONTHS),
+    ("day of the week", range(8), _DAYS),
+)
+_PART = re.compile(r"(?P<single>\w{1,3})|(?:\*|(?P<first>\w{1,3})-(?P<last>\w{1,3}))(?:/(?P<step>\d{1,3}))?", re.ASCII)
+_LEAP_YEAR = 2000
+
+
+def check_schedule(schedule: str) -> None:
+    """:raises ValueError: with the reason why cron would refuse it, or never run it."""
+    fields = schedule.lower().split()
+    if len(fields) != len(_FIELDS):
+        raise ValueError("cron needs five fields")
+    days, months = [_values(text, *field) for text, field in zip(fields, _FIELDS, strict=True)][2:4]
+    if fields[4].startswith("*") and all(min(days) > monthrange(_LEAP_YEAR, month)[1] for month in months):
+        raise ValueError("that date does not exist")
+
+
+def _values(text: str, title: str, allowed: range, names: list[str]) -> set[int]:
+    def number(word: str) -> int:
+        value = int(word) if word.isdigit() else allowed[names.index(word)] if word in names else -1
+        if value not in allowed:
+            by_name = f" or {names[0]} to {names[-1]}" if names else ""
+            raise ValueError(f"the {title} must be {allowed[0]} to {allowed[-1]}{by_name}")
+        return value
+
+    found: set[int] = set()
+    for part in text.split(","):
+        match = _PART.fullmatch(part)
+        if match is None or int(match["step"] or 1) == 0:
+            raise ValueError(f"'{part}' is not a valid {title}")
+        first = number(match["single"] or match["first"] or str(allowed[0]))
+        last = number(match["single"] or match["last"] or str(allowed[-1]))
+        if first > last:
+            raise ValueError(f"the range {part} ends before it starts")
+        found.update(range(first, last + 1, int(match["step"] or 1)))
+    return found

@@ -1,0 +1,160 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What to change in the pve-zsync jobs of a node, and what must not be copied (docs/proxmox-ve.md §11)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from ...model.disk import Disk
+from .layout import Datasets, leaf, names_collide, times
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class OffsiteJob:
+    """What a job is to do. ``keep`` and ``keep_offsite``: numbers of snapshots; ``limit`` in KiB/s, 0 for none."""
+
+    name: str
+    destination: str
+    schedule: str
+    keep: int
+    keep_offsite: int
+    limit: int
+    by_storage: bool = False
+
+    def options(self, vmid: int) -> list[str]:
+        """What pve-zsync takes."""
+        words = ["--source", str(vmid), "--dest", self.destination, "--name", self.name]
+        words += ["--maxsnap", str(self.keep), "--dest-maxsnap", str(self.keep_offsite)]
+        words += ["--limit", str(self.limit)] if self.limit else []
+        words += ["--method", "ssh", "--source-user", "root", "--dest-user", "root"]
+        return words + (["--prepend-storage-id"] if self.by_storage else [])
+
+    def line(self, vmid: int) -> str:
+        """Its line in the cron file, as pve-zsync writes it."""
+        return f"{self.schedule} root pve-zsync sync {' '.join(self.options(vmid))}"
+
+    def matches(self, row: Mapping[str, Any]) -> bool:
+        """Whether a job of ``zfs_info`` does all of it, enabled or not."""
+        has = (row["destination"], row["schedule"], row["maxsnap"], row["dest_maxsnap"], row["limit"] or 0)
+        wants = (self.destination, self.schedule, self.keep, self.keep_offsite, self.limit)
+        return has == wants and row["prepend_storage_id"] == self.by_storage
+
+
+@dataclass(frozen=True, slots=True)
+class JobStep:
+    """``action``: remove, create, change, rename, enable, disable or copy; ``why`` completes "because"."""
+
+    action: str
+    vmid: int
+    why: str
+
+
+@dataclass(frozen=True, slots=True)
+class CopyObstacle:
+    """Why a guest cannot be copied. ``harmful``: its job could overwrite data that is not a copy."""
+
+    kind: str
+    cause: str
+    harmful: bool = False
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CopyLayout:
+    """Where the copies of a guest go. ``renames``: old and new names of copies, so that they continue incrementally."""
+
+    by_storage: bool = False
+    renames: tuple[tuple[str, str], ...] = ()
+    obstacle: CopyObstacle | None = None
+
+
+def own_jobs(rows: Iterable[Mapping[str, Any]], name: str) -> dict[int, Mapping[str, Any]]:
+    """Return the jobs of that name by guest. Jobs can also have a dataset as their source."""
+    return {int(row["source"]): row for row in rows if row["name"] == name and str(row["source"]).isdigit()}
+
+
+def steps(row: Mapping[str, Any] | None, wanted: OffsiteJob, vmid: int, *, rename: bool = False) -> Iterator[JobStep]:
+    """Return what is missing for a guest, and nothing else. :param row: its job."""
+    if rename:
+        yield JobStep("rename", vmid, "its copies belong in another folder on the server")
+    if row is None:
+        yield JobStep("create", vmid, "there was no job")
+    elif not wanted.matches(row):
+        yield JobStep("change", vmid, "its settings differ")
+    if row is not None and not row["enabled"]:
+        yield JobStep("enable", vmid, "it was disabled")
+    if row is None or not row["last_sync"]:
+        yield JobStep("copy", vmid, "there was no copy from this node yet")
+    elif row["state"] != "ok":
+        yield JobStep("copy", vmid, f"the state of the last one is {row['state'] or 'unknown'}")
+    elif row["prepend_storage_id"] != wanted.by_storage:
+        yield JobStep("copy", vmid, "its disks have changed")
+
+
+def plan_layout(
+    job: OffsiteJob, disks: Sequence[Disk], pools: Mapping[str, str], *, here: Datasets, there: Datasets, running: bool
+) -> CopyLayout:
+    """Compare the disks of a guest with what the server has.
+
+    :param disks: those that pve-zsync sends. :param pools: the dataset of each ZFS storage.
+    :param here: datasets of the node. :param there: those of the guest on the server, relative to the destination.
+    :param running: its job is copying, so snapshots come and go.
+    """
+    others = [disk for disk in disks if disk.storage not in pools]
+    if len(others) == len(disks):
+        cause = "none of its disks is on a ZFS storage, or they are linked clones or have backup=0"
+        return CopyLayout(obstacle=CopyObstacle("unsupported", cause))
+    if others:
+        cause = f"{others[0].key} is not on a ZFS storage ({others[0].volid}). Set backup=0 to leave it out"
+        return CopyLayout(obstacle=CopyObstacle("unsupported", cause))
+    copies = [name for name, snapshots in there.items() if times(snapshots, job.name) and name.count("/") <= 1]
+    folders = {name.partition("/")[0] for name in copies if "/" in name}
+    by_storage = names_collide(disks) or len(folders) > 1
+    renames, obstacles = [], []
+    for disk in disks:
+        volume = leaf(disk.volid)
+        own = here.get(f"{pools[str(disk.storage)]}/{volume}", {})
+        target = f"{disk.storage}/{volume}" if by_storage else volume
+        if target not in there:
+            related = [name for name in copies if leaf(name) == volume and {*own.values()} & {*there[name].values()}]
+            renames += [(name, target) for name in related[:1]]
+        # A dataset has no snapshot until its first stream has arrived.
+        elif not (running and times(own, job.name)) and (found := _obstacle(job, disk, own, target, there[target])):
+            obstacles.append(found)
+    worst = max(obstacles, key=lambda item: item.harmful, default=None)
+    return CopyLayout(by_storage=by_storage, renames=tuple(renames), obstacle=worst)
+
+
+def _obstacle(
+    job: OffsiteJob, disk: Disk, own: Mapping[str, str], target: str, held: Mapping[str, str]
+) -> CopyObstacle | None:
+    """Judge a dataset that is where the copy of a disk belongs. :param own, held: snapshots of the two."""
+    host, dataset = split_destination(job.destination)
+    name = f"{dataset}/{target}"
+    common = [snapshot for snapshot, guid in held.items() if guid in own.values()]
+    if common:
+        newest = list(held)[-1]
+        cause = (
+            f"{disk.key} does not have {name}@{newest}, the newest snapshot on {host}. Remove it, or rename the copy"
+        )
+        return None if newest in common else CopyObstacle("conflict", cause)
+    if times(held, job.name):
+        return CopyObstacle(
+            "conflict",
+            f"{disk.key} lost its snapshots, as in a live migration, or the copy is of another guest with this ID."
+            f" Rename {name} on {host} to copy all data again",
+        )
+    return CopyObstacle(
+        "conflict",
+        f"{name} exists on {host} and is not a copy of {disk.key}, so pve-zsync could overwrite it."
+        " Choose another dataset, or rename it there",
+        harmful=True,
+    )
+
+
+def split_destination(destination: str) -> tuple[str, str]:
+    """Return the address and the dataset of ``backup1:vault/offsite`` or ``[2001:db8::9]:vault/offsite``."""
+    host, _colon, dataset = destination.partition("]:" if destination.startswith("[") else ":")
+    return host.removeprefix("["), dataset
