@@ -37,6 +37,8 @@ def describe(server: Server, authority: Authority) -> dict[str, Any]:
         "token_id": TOKEN if TOKEN in secrets else None,
         "token_secret": secrets.get(TOKEN),
         "pid": os.getpid(),
+        **({"remote": describe(server.remote, server.remote.authority)} if server.remote is not None else {}),
+        **({"name": cluster.name} if cluster.second else {}),
     }
 
 
@@ -74,6 +76,20 @@ def _programs(inventory: Path) -> str:
     return lines
 
 
+def write_inventory(info: Mapping[str, Any], folder: Path) -> Path:
+    """Write the inventory of a lab. A second cluster is a host with its name, and its nodes are a group."""
+    path = write(folder, info["control"], info["nodes"], others=info["others"])
+    if remote := info.get("remote"):
+        groups = json.loads(path.read_bytes())
+        nodes = json.loads(write(folder / "remote", remote["control"], remote["nodes"]).read_bytes())["pve_nodes"]
+        connection = variables(remote) | {"pve_api_token_secret": remote["token_secret"]}
+        groups["all"]["hosts"][remote["name"]] = groups["all"]["hosts"]["localhost"] | connection
+        # Both clusters may have nodes of the same name.
+        hosts = {f"{name}.{remote['name']}": host for name, host in nodes["hosts"].items()}
+        path.write_text(json.dumps(groups | {"remote_nodes": {"hosts": hosts}}, indent=2) + "\n", encoding="utf-8")
+    return path
+
+
 def hand_out(info: Mapping[str, Any], speed: float, folder: Path, scratch: Path) -> str:
     """Write both files to ``folder``, and return what to tell the person.
 
@@ -83,13 +99,15 @@ def hand_out(info: Mapping[str, Any], speed: float, folder: Path, scratch: Path)
     folder = folder.resolve()
     shell, inventory = folder / "env.sh", folder / "nodes.yml"
     exports = "".join(f"export {name}={shlex.quote(value)}\n" for name, value in environment(info, speed).items())
-    hosts = write(scratch, info["control"], info["nodes"], others=info["others"]).read_text(encoding="utf-8")
+    hosts = write_inventory(info, scratch).read_text(encoding="utf-8")
     for path in (shell, inventory):
         if path.exists() and not path.read_text(encoding="utf-8", errors="replace").startswith(MARK):
             raise ValueError(f"{path} is not the lab's file. Choose another folder with --folder.")
     folder.mkdir(parents=True, exist_ok=True)
     inventory.write_text(MARK + hosts, encoding="utf-8")
     shell.write_text(MARK + exports + _programs(inventory), encoding="utf-8")
+    remote = info.get("remote")
+    second = f"\n\nThe second cluster, at {remote['url']}, is the inventory host {remote['name']}." if remote else ""
     return f"""\
 The lab serves {len(info["nodes"])} nodes at {info["url"]} until you press Ctrl-C. Paste this into another terminal:
 
@@ -98,4 +116,4 @@ The lab serves {len(info["nodes"])} nodes at {info["url"]} until you press Ctrl-
 Then run playbooks:
 
   ansible-playbook pve.mobility.audit
-  ansible-playbook pve.mobility.rolling_upgrade --check"""
+  ansible-playbook pve.mobility.rolling_upgrade --check{second}"""

@@ -60,6 +60,8 @@ def save(cluster: Cluster, folder: Path | str) -> None:
     for stale in (root / "etc").rglob("*"):
         if stale in earlier and stale not in written:
             stale.unlink()
+    if cluster.remote is not None and not cluster.second:
+        save(cluster.remote, root / "remote_cluster")
 
 
 def _earlier(root: Path) -> set[Path]:
@@ -160,11 +162,11 @@ def _values(root: Path) -> dict[str, Any]:
     return values
 
 
-def _load(root: Path, values: dict[str, Any], speed: float) -> Cluster:
-    engine = Engine(values["now"], speed)
+def _load(root: Path, values: dict[str, Any], speed: float, beside: Cluster | None = None) -> Cluster:
+    engine = Engine(values["now"], speed) if beside is None else beside.engine
     version, numbers, gauss = values["random"]
     engine.random.setstate((version, tuple(numbers), gauss))
-    cluster = Cluster(engine, values["name"])
+    cluster = Cluster(engine, values["name"], beside)
     for path in values["files"]:
         cluster.fs.write(path, (root / "etc/pve" / path).read_text(encoding="utf-8"))
     for name in values["nodes"]:
@@ -178,6 +180,8 @@ def _load(root: Path, values: dict[str, Any], speed: float) -> Cluster:
     cluster.traits = {int(vmid): Traits(**traits) for vmid, traits in values["traits"].items()}
     cluster.file = values["file"]
     start_daemons(cluster)
+    if is_state(remote := root / "remote_cluster"):
+        _load(remote, _values(remote), speed, cluster)
     return cluster
 
 

@@ -15,6 +15,7 @@ import yaml
 
 from pve_lab.cluster_file.accounts import read_accounts
 from pve_lab.cluster_file.availability import read_ha, read_replication
+from pve_lab.cluster_file.definitions import read_definitions
 from pve_lab.cluster_file.foreign import read_foreign_snapshots
 from pve_lab.cluster_file.guests import GuestReader
 from pve_lab.cluster_file.nodes import read_nodes
@@ -54,7 +55,16 @@ def load(source: dict[str, Any] | str | Path, *, speed: float = 1.0) -> Cluster:
     start = top.take("start", DEFAULT_START)
     epoch = Map("", {"start": start})
     engine = Engine(epoch.time("start"), speed, top.integer("seed", 1))
-    cluster = Cluster(engine, top.text("name", "lab"))
+    remote = top.take("remote")
+    cluster = _read(top, Cluster(engine, top.text("name", "lab")))
+    if remote is not None:
+        other = Map("remote", remote)
+        if _read(other, Cluster(engine, other.text("name", "remote"), cluster)).name == cluster.name:
+            fail("remote.name", "must differ from the name of the first cluster")
+    return cluster
+
+
+def _read(top: Map, cluster: Cluster) -> Cluster:
     states = read_nodes(top, cluster)
     read_votes(top, cluster)
     read_storages(top, cluster)
@@ -66,6 +76,7 @@ def load(source: dict[str, Any] | str | Path, *, speed: float = 1.0) -> Cluster:
     read_vnets(top, cluster)
     read_mappings(top, cluster)
     read_backup_jobs(top, cluster)
+    read_definitions(top, cluster)
     read_ceph(top, cluster)
     read_ha(top, cluster, guests)
     read_replication(top, cluster, guests)

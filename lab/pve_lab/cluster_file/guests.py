@@ -281,6 +281,10 @@ class GuestReader:
         for index, net in enumerate(nets):
             current[f"net{index}"] = self._net(guest, index, as_text(spec.at("net"), net))
 
+    def _seed(self, guest: Guest) -> int:
+        """Guests with the same number in two clusters have different addresses and UUIDs."""
+        return -guest.vmid if self._cluster.second else guest.vmid
+
     def _net(self, guest: Guest, index: int, value: str) -> str:
         """``vmbr0`` or ``vmbr0,tag=20`` → a full network device; anything with a model stays as it is."""
         bridge, _comma, rest = value.partition(",")
@@ -288,8 +292,8 @@ class GuestReader:
             return value
         more = f",{rest}" if rest else ""
         if guest.type == "lxc":
-            return f"name=eth{index},bridge={bridge},hwaddr={mac(guest.vmid, index)},ip=dhcp{more},type=veth"
-        return f"virtio={mac(guest.vmid, index)},bridge={bridge}{more}"
+            return f"name=eth{index},bridge={bridge},hwaddr={mac(self._seed(guest), index)},ip=dhcp{more},type=veth"
+        return f"virtio={mac(self._seed(guest), index)},bridge={bridge}{more}"
 
     def _plain_keys(self, guest: Guest) -> None:
         """Whatever is left must be keys of the configuration itself."""
@@ -307,7 +311,8 @@ class GuestReader:
         """What the web interface would have put into a new guest."""
         current, vmid, node = guest.config.current, guest.vmid, guest.node
         created = int(self._cluster.engine.epoch - 90 * 86400)
-        own = new_identity(vmid, created) if node.release >= IDENTITY else {}
+        seed = self._seed(guest)
+        own = new_identity(seed, created) if node.release >= IDENTITY else {}
         if guest.type == "lxc":
             defaults = {
                 "arch": "amd64", "cores": "1", "hostname": f"ct{vmid}", "memory": "512", "ostype": "debian",
@@ -320,8 +325,8 @@ class GuestReader:
                 "boot": f"order={disks[0]}" if disks else "", "cores": "2", "cpu": "x86-64-v2-AES", "memory": "2048",
                 "meta": print_property_string({"creation-qemu": profile(node.release).qemu, "ctime": created, **own}),
                 "name": f"vm{vmid}",
-                "numa": "0", "ostype": "l26", "scsihw": "virtio-scsi-single", "smbios1": f"uuid={uuid(vmid, 'smbios')}",
-                "sockets": "1", "vmgenid": uuid(vmid, "vmgenid"),
+                "numa": "0", "ostype": "l26", "scsihw": "virtio-scsi-single", "smbios1": f"uuid={uuid(seed, 'smbios')}",
+                "sockets": "1", "vmgenid": uuid(seed, "vmgenid"),
             }  # fmt: skip
             if "efidisk0" in current:
                 defaults["bios"] = "ovmf"

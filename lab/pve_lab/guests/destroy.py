@@ -12,11 +12,19 @@ from pve_lab.guests.drives import CT_DISK, VM_DISK, drives, parse_drive, volume_
 from pve_lab.guests.locks import check_lock, config_lock, locked
 from pve_lab.guests.replication.jobs import check_no_jobs, of_guest, save
 from pve_lab.ha.config import RESOURCES, print_resources
-from pve_lab.pve.formats import GuestConfig, format_size, parse_size
+from pve_lab.pve.formats import (
+    GuestConfig,
+    format_size,
+    parse_section_config,
+    parse_size,
+    print_section_config,
+    split_list,
+)
 from pve_lab.pve.node import Node
 from pve_lab.pve.pmxcfs import VmEntry
 from pve_lab.pve.policy import note_destroyed
 from pve_lab.pve.storage_types import storage_type
+from pve_lab.pve.usercfg import UserCfg
 from pve_lab.sim.engine import Sim
 
 if TYPE_CHECKING:
@@ -72,6 +80,8 @@ def destroy(
             node.running.pop(entry.vmid, None)
         yield cluster.engine.sleep(DESTROY_SECONDS)
         _free_volumes(cluster, node, entry, config, unreferenced)
+        _forget_access(cluster, entry.vmid)
+        cluster.fs.delete(f"firewall/{entry.vmid}.fw")
         if purge:
             task.log(f"purging {label} {entry.vmid} from related configurations..")
             _purge(cluster, node, entry, task)
@@ -104,8 +114,32 @@ def _free_volumes(cluster: Cluster, node: Node, entry: VmEntry, config: GuestCon
                     storages.free(f"{name}:{volume.name}", node.name)
 
 
+def _forget_access(cluster: Cluster, vmid: int) -> None:
+    """AccessControl.pm:remove_vm_access."""
+
+    def change(cfg: UserCfg) -> None:
+        cfg.acl.pop(f"/vms/{vmid}", None)
+        for pool in cfg.pools.values():
+            pool.vms.pop(vmid, None)
+
+    cluster.users.edit(change)
+
+
+def _purge_backup_jobs(cluster: Cluster, vmid: int) -> None:
+    """A job that has no other guest is removed."""
+    jobs = parse_section_config(cluster.fs.read("jobs.cfg") or "")
+    kept = [job for job in jobs.values() if job.values.get("vmid") != str(vmid)]
+    for job in kept:
+        for key in ("vmid", "exclude"):
+            if others := [item for item in split_list(job.values.pop(key, None)) if item != str(vmid)]:
+                job.values[key] = ",".join(others)
+    if jobs:
+        cluster.fs.write("jobs.cfg", print_section_config(kept))
+
+
 def _purge(cluster: Cluster, node: Node, entry: VmEntry, task: Task) -> None:
     label = "VM" if entry.type == "qemu" else "CT"
+    _purge_backup_jobs(cluster, entry.vmid)
     jobs = of_guest(cluster, entry.vmid)
     if jobs:
         save(cluster, node, {job.id: None for job in jobs})

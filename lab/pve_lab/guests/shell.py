@@ -4,12 +4,17 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 from pve_lab.control import shell_command
 from pve_lab.errors import Die
+from pve_lab.guests.destroy import destroy
 from pve_lab.guests.inside import run_inside
+from pve_lab.guests.locks import check_lock
 from pve_lab.guests.replication.jobs import jobs, save
 from pve_lab.pve.cluster import Cluster
 from pve_lab.pve.node import Node
+from pve_lab.pve.pmxcfs import VmEntry
 
 
 def _vmid(arguments: list[str]) -> int:
@@ -46,12 +51,44 @@ def pct_exec(cluster: Cluster, node: Node, arguments: list[str]) -> None:
         raise Die("")
 
 
-@shell_command("qm set")
-def qm_set(cluster: Cluster, node: Node, arguments: list[str]) -> None:
-    """``qm set <vmid> --lock <lock>``: the only key that the API does not set."""
-    if len(arguments) != 3 or arguments[1] != "--lock":
-        raise Die("400 only 'qm set <vmid> --lock <lock>' is known here")
-    cluster.set_lock(cluster.entry_on(node, "qemu", _vmid(arguments[:1])), arguments[2])
+def _guest(cluster: Cluster, node: Node, type: str, words: list[str], *known: str) -> tuple[VmEntry, dict[str, str]]:
+    """Read ``<vmid> [--option value]…``. :raises Die: locked, without ``--skiplock``, which only qm has."""
+    entry = cluster.entry_on(node, type, _vmid(words[:1]))
+    options = {name.removeprefix("--"): value for name, value in zip(words[1::2], words[2::2], strict=False)}
+    if type != "qemu" or options.pop("skiplock", "0") != "1":
+        check_lock(cluster.config(entry), type)
+    for name in options.keys() - set(known):
+        raise Die(f"Unknown option: {name}\n400 unable to parse option")
+    return entry, options
+
+
+def _set(type: str, cluster: Cluster, node: Node, arguments: list[str]) -> None:
+    entry, options = _guest(cluster, node, type, arguments, "lock", "protection")
+    config = cluster.config(entry).copy()
+    config.current |= options
+    cluster.write_config(node, entry, config)
+
+
+def _destroy(type: str, cluster: Cluster, node: Node, arguments: list[str]) -> None:
+    entry, options = _guest(cluster, node, type, arguments, "purge")
+    cluster.check_quorum(node)
+    worker = partial(destroy, cluster, node, entry, purge=options.get("purge") == "1", skiplock=True)
+    name = "qmdestroy" if type == "qemu" else "vzdestroy"
+    task = cluster.tasks.fork_worker(node, name, str(entry.vmid), "root@pam", worker)
+    while task.running:
+        cluster.engine.advance(0.5)
+    if task.exitstatus != "OK":
+        raise Die(str(task.exitstatus))
+
+
+for _program, _type in (("qm", "qemu"), ("pct", "lxc")):
+    shell_command(f"{_program} set")(partial(_set, _type))
+    shell_command(f"{_program} destroy")(partial(_destroy, _type))
+
+
+@shell_command("qm stop")
+def qm_stop(cluster: Cluster, node: Node, arguments: list[str]) -> None:
+    node.running.pop(_guest(cluster, node, "qemu", arguments)[0].vmid, None)
 
 
 @shell_command("pvesr delete")

@@ -12,7 +12,7 @@ from typing import Any
 KEPT = 200_000
 """Entries; older ones are forgotten, the counters are not."""
 
-_SECRET = frozenset({"password", "secret", "otp", "tfa-challenge", "new-format", "keys"})
+_SECRET = frozenset({"password", "secret", "otp", "tfa-challenge", "new-format", "keys", "target-endpoint"})
 
 
 @dataclass(slots=True)

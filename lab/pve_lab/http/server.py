@@ -61,7 +61,7 @@ class Server:
         self.cluster = cluster
         self.gateway = Gateway(cluster)
         self.control = Control(cluster, self.gateway)
-        self._authority = authority
+        self.authority = authority
         self._host = host
         self._ports: dict[str, Port] = {}
         self._control_port: Port | None = None
@@ -69,6 +69,11 @@ class Server:
         self._waiting = 0
         self._clock: asyncio.Task[None] | None = None
         self._chores: set[asyncio.Task[None]] = set()
+        self.remote: Server | None = None
+        """Of the second cluster, which has its own CA, and the ports after those of the first."""
+        if cluster.remote is not None and not cluster.second:
+            self.remote = Server(cluster.remote, Authority(authority.ca_file.with_name("remote_cluster")), host)
+            self.remote._woken = self._woken
 
     async def start(self, port: int = 0) -> None:
         """Node ``i`` listens on ``port + i``; with 0 each gets any free port. The control port is always a free one.
@@ -80,17 +85,20 @@ class Server:
             raise ValueError(f"port {port} leaves no room for {len(self.cluster.nodes)} nodes, a port each")
         extra = self._host if self._host not in {"0.0.0.0", "::", "localhost"} else None
         for number, node in enumerate(self.cluster.nodes.values()):
-            tls = self._authority.context(node.name, extra)
+            tls = self.authority.context(node.name, extra)
             handler = self._handler(self._api_handler(node))
             self._ports[node.name] = Port(handler, self._host, port + number if port else 0, tls)
-            self.cluster.fs.write(certificates.own(node.name), self._authority.certificate(node.name))
-        self.cluster.fs.write(certificates.CA, self._authority.ca_file.read_text(encoding="ascii"))
+            self.cluster.fs.write(certificates.own(node.name), self.authority.certificate(node.name))
+        self.cluster.fs.write(certificates.CA, self.authority.ca_file.read_text(encoding="ascii"))
         self._control_port = Port(self._handler(self._control_request), "127.0.0.1", 0, None)
         await self._control_port.become(Fate.SEND)
         await self._settle()
         self.cluster.on_change.append(lambda node: self._chore(self._apply(node)))
-        self.cluster.engine.start_wall_clock()
-        self._clock = asyncio.create_task(self._run_clock())
+        if self.remote is not None:
+            await self.remote.start(port and port + len(self.cluster.nodes))
+        if not self.cluster.second:
+            self.cluster.engine.start_wall_clock()
+            self._clock = asyncio.create_task(self._run_clock())
 
     async def serve(self, stop: asyncio.Event) -> None:
         """Serve until ``stop`` is set; an error in the simulation ends it too."""
@@ -104,6 +112,8 @@ class Server:
     async def close(self) -> None:
         if self._clock is not None:
             self._clock.cancel()
+        if self.remote is not None:
+            await self.remote.close()
         for port in (*self._ports.values(), self._control_port):
             if port is not None:
                 await port.close()

@@ -44,7 +44,13 @@ class Cluster:
     :ivar statd: what the nodes' pvestatd told about guests and storages.
     """
 
-    def __init__(self, engine: Engine, name: str = "lab") -> None:
+    def __init__(self, engine: Engine, name: str = "lab", beside: Cluster | None = None) -> None:
+        """:param beside: the first cluster of the lab, if this is the second. They share clock and network."""
+        self.remote: Cluster | None = beside
+        """The other cluster, to which guests can be migrated."""
+        self.second = beside is not None
+        if beside is not None:
+            beside.remote = self
         self.engine = engine
         self.name = name
         self.on_membership: list[Callable[[Node], None]] = []
@@ -55,7 +61,7 @@ class Cluster:
         """Hosts that are not part of the cluster, such as a server for offsite copies."""
         self.locks = Locks(engine)
         self.tasks = Tasks(self)
-        self.network = Network(engine)
+        self.network: Network = Network(engine) if beside is None else beside.network
         self.users = Users(self)
         self.storages = Storages(self)
         self.faults = Faults()
