@@ -1,0 +1,117 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Let a release store its files: ``python -m tests.releases.store CHECKOUT NAME [SCENE ...]``.
+
+CHECKOUT ends in ``ansible_collections/pve/mobility``. Its playbooks run against its own lab. What they leave behind
+becomes ``tests/releases/NAME/SCENE.json``: the text of each file by its path. ``stored.py`` unpacks it.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+import re
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+from tests.integration.harness import Lab
+from tests.releases.stored import FOLDER, HERE
+from tests.releases.surface import lab_package
+
+SPEED = 15
+DRAIN = "pve.mobility.evacuate_node -e node=pve1 -e pinned=stop -e parallel=1"
+UPGRADE = 'pve.mobility.rolling_upgrade -e auto=true -e pinned=stop -e parallel=1 -e {"rolling_upgrade_order":["pve1"]}'
+SCENES = {
+    "files": ("files.yml pve.mobility.replication_audit -e output={folder}/replication.json", None),
+    "drain-finished": (DRAIN, None),
+    "drain-moving": (DRAIN, "/migrate .*/migrate"),
+    "drain-stopping": (DRAIN, "/120/status/shutdown"),
+    "upgrade-emptied": (UPGRADE + " -e before={folder}/before.yml", "hook"),
+    "upgrade-second-node": (UPGRADE, "/110/migrate"),
+}
+"""The arguments of ansible-playbook, and after which writes to the API it is killed."""
+TASKS = {
+    "before.yml": """
+- copy: {content: "", dest: "{folder}/hook"}
+- wait_for: {timeout: 600}
+""",
+    "files.yml": """
+- hosts: localhost
+  gather_facts: false
+  tasks:
+    - {pve.mobility.cluster_info: {subset: all}, register: snapshot}
+    - copy: {content: "{{ snapshot | to_json }}", dest: "{folder}/snapshot.json"}
+    - {pve.mobility.migrate: {guest: 110, target: pve3, wait: false}, register: started}
+    - copy: {content: "{{ started.follow | to_json }}", dest: "{folder}/follow.json"}
+    - pve.mobility.follow: {guests: ["{{ started.follow }}"]}
+    - {pve.mobility.upgrade_plan: {pinned: stop, order: [pve1]}, register: planned}
+    - copy: {content: "{{ planned.plan | to_json }}", dest: "{folder}/plan.json"}
+""",
+}
+INVENTORY = "import {0}.node_hosts as n, pathlib, sys; n.write(pathlib.Path(sys.argv[1]), sys.argv[2], sys.argv[3:])"
+
+
+def store(checkout: Path, scene: str, folder: Path) -> dict[str, str]:
+    package = lab_package(checkout)
+    serve = [sys.executable, "-m", package.name, *(["serve", "--json"] if package.name == "pve_lab" else [])]
+    serve += [f"--cluster={HERE}/cluster.yml", "--port=0", f"--speed={SPEED}", f"--state={folder}/lab"]
+    with subprocess.Popen(serve, cwd=package.parent, stdout=subprocess.PIPE) as server:
+        try:
+            lab = Lab(json.loads(server.stdout.readline()), SPEED)
+            inventory = [INVENTORY.format(package.name), folder / "hosts", lab.info["control"], *lab.info["nodes"]]
+            subprocess.run([sys.executable, "-c", *inventory], cwd=package.parent, check=True)
+            _play(checkout, scene, folder, lab)
+            # A cluster finishes its tasks without the controller.
+            lab.control("POST", "/advance", {"seconds": 300})
+        finally:
+            server.terminate()
+    files = [path for pattern in ("*.json", "lab/**/*", "state/**/*") for path in folder.glob(pattern)]
+    return {
+        str(path.relative_to(folder)): path.read_text(encoding="utf-8").replace(str(folder), FOLDER)
+        for path in sorted(files)
+        if path.is_file() and path.parent.name != "tls"
+    }
+
+
+def _play(checkout: Path, scene: str, folder: Path, lab: Lab) -> None:
+    arguments, kill_after = SCENES[scene]
+    for name, text in TASKS.items():
+        (folder / name).write_text(text.replace("{folder}", str(folder)), encoding="utf-8")
+    own = {
+        "PROXMOX_HOST": ",".join(lab.info["hosts"]),
+        "ANSIBLE_COLLECTIONS_PATH": str(checkout.parents[2]),
+        "ANSIBLE_PIPELINING": "1",
+        "XDG_STATE_HOME": str(folder / "state"),
+    }
+    command = ["ansible-playbook", "-i", "hosts/nodes.yml", *arguments.replace("{folder}", str(folder)).split()]
+    with subprocess.Popen(command, cwd=folder, env=os.environ | lab.environment | own) as run:
+        while kill_after and run.poll() is None:
+            if (folder / "hook").exists() or re.search(kill_after, " ".join(row["path"] for row in lab.writes())):
+                _kill(run.pid)
+                return
+            time.sleep(0.4)
+    assert run.returncode == 0
+    assert not kill_after, "the run was not interrupted"
+
+
+def _kill(pid: int) -> None:
+    """End a process and its descendants. Ansible's workers leave the process group."""
+    os.kill(pid, signal.SIGSTOP)
+    for path in Path("/proc").glob("[0-9]*/stat"):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            if int(path.read_text(encoding="utf-8").rpartition(")")[2].split()[1]) == pid:
+                _kill(int(path.parent.name))
+    os.kill(pid, signal.SIGKILL)
+
+
+if __name__ == "__main__":
+    for wanted in sys.argv[3:] or SCENES:
+        with tempfile.TemporaryDirectory() as scratch:
+            stored = json.dumps(store(Path(sys.argv[1]), wanted, Path(scratch)), indent=0, ensure_ascii=False)
+        (HERE / sys.argv[2]).mkdir(exist_ok=True)
+        (HERE / sys.argv[2] / f"{wanted}.json").write_text(stored + "\n", encoding="utf-8")
