@@ -12,8 +12,6 @@ from typing import Any
 # Ansible loads this file by the name of its own plugin, which is needed now.
 sys.modules.pop("ansible.plugins.callback.default", None)
 
-from ansible.plugins.callback.default import CallbackModule as Default  # noqa: E402
-
 from ansible_collections.pve.mobility.plugins.callback import changes  # noqa: E402
 
 DOCUMENTATION = changes.DOCUMENTATION
@@ -24,5 +22,5 @@ class CallbackModule(changes.CallbackModule):
 
     def v2_playbook_on_start(self, playbook: Any) -> None:
         super().v2_playbook_on_start(playbook)
-        if self._display.verbosity or Path(playbook._file_name).resolve().parent != Path(__file__).resolve().parents[1]:
-            self.__class__ = Default
+        ours = Path(playbook._file_name).resolve().parent == Path(__file__).resolve().parents[1]
+        self.brief = ours and not self._display.verbosity

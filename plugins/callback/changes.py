@@ -16,6 +16,8 @@ description:
     modules of the collection print. Messages are text, not JSON.
   - Tasks with a variable whose name ends in C(_quiet) are only printed if they take long or fail. Use it for settings
     that the same role restores.
+  - The failure of a task with a variable whose name ends in C(_rescued) is not printed.
+    Use it where C(rescue) reports it.
   - The playbooks of the collection use it instead of P(ansible.builtin.default#callback). To see all tasks, add C(-v),
     or set E(ANSIBLE_STDOUT_CALLBACK) to V(ansible.builtin.default).
   - To use it for your own playbooks, set E(ANSIBLE_STDOUT_CALLBACK) to V(pve.mobility.changes).
@@ -26,6 +28,8 @@ requirements:
   - set as stdout in the configuration
 """
 
+from collections.abc import Callable
+from functools import wraps
 from threading import Timer
 from typing import Any
 
@@ -34,8 +38,21 @@ from ansible.plugins.callback.default import CallbackModule as Default
 
 SLOW = 30.0
 """Seconds after which a task is named while it runs."""
-TELLING = {f"pve.mobility.{name}" for name in ("drain", "drain_storage", "follow", "migrate", "move_disk")}
+TELLING = {
+    f"pve.mobility.{name}"
+    for name in ("drain", "drain_storage", "follow", "migrate", "move_disk", "remote_migrate", "upgrade_step")
+}
 """Modules that print what they do, so that the name of the task adds nothing."""
+
+
+def _if_brief(method: Callable[..., Any]) -> Callable[..., Any]:
+    """Use the method for the short output, and otherwise that of Ansible's default output."""
+
+    @wraps(method)
+    def choose(self: CallbackModule, *arguments: Any, **named: Any) -> Any:
+        return (method if self.brief else getattr(Default, method.__name__))(self, *arguments, **named)
+
+    return choose
 
 
 class CallbackModule(Default):
@@ -45,14 +62,24 @@ class CallbackModule(Default):
     CALLBACK_TYPE = "stdout"
     CALLBACK_NAME = "pve.mobility.changes"
 
+    brief = True
     _slow = Timer(SLOW, str)
     _named = False
     """Whether the task was named while it ran."""
 
+    @_if_brief
     def v2_playbook_on_play_start(self, play: Any) -> None:
         self._play = play
 
+    @_if_brief
     def v2_playbook_on_task_start(self, task: Any, is_conditional: bool = False) -> None:
+        self._begin(task)
+
+    @_if_brief
+    def v2_playbook_on_handler_task_start(self, task: Any) -> None:
+        self._begin(task)
+
+    def _begin(self, task: Any) -> None:
         self._last_task_name = task.get_name().strip()
         self._slow.cancel()
         self._named = False
@@ -61,8 +88,7 @@ class CallbackModule(Default):
             self._slow.daemon = True
             self._slow.start()
 
-    v2_playbook_on_handler_task_start = v2_playbook_on_task_start
-
+    @_if_brief
     def v2_playbook_on_stats(self, stats: Any) -> None:
         self._slow.cancel()
         super().v2_playbook_on_stats(stats)
@@ -76,6 +102,7 @@ class CallbackModule(Default):
         """Return the name of the task without that of its role."""
         return str(self._last_task_name).rpartition(" : ")[2]
 
+    @_if_brief
     def v2_runner_on_ok(self, result: Any) -> None:
         self._handle_warnings(result.result)
         if self._run_is_verbose(result):
@@ -85,18 +112,29 @@ class CallbackModule(Default):
             where = "" if host == "localhost" else f"{host}  "
             self._display.display(f"{where}{self._short}", color=constants.config.get_config_value("COLOR_CHANGED"))
 
+    @_if_brief
     def v2_runner_on_skipped(self, result: Any) -> None:
         """Nothing has changed."""
 
-    v2_runner_item_on_skipped = v2_runner_on_skipped
+    @_if_brief
+    def v2_runner_item_on_skipped(self, result: Any) -> None:
+        """Nothing has changed."""
 
+    @_if_brief
+    def v2_runner_on_failed(self, result: Any, ignore_errors: bool = False) -> None:
+        if self._display.verbosity or not any(name.endswith("_rescued") for name in result.task.get_vars()):
+            super().v2_runner_on_failed(result, ignore_errors)
+
+    @_if_brief
     def v2_playbook_on_include(self, included_file: Any) -> None:
         """Nothing has changed."""
 
+    @_if_brief
     def v2_runner_item_on_ok(self, result: Any) -> None:
         if self._run_is_verbose(result):
             self._display.display(self._dump_results(result.result))
 
+    @_if_brief
     def _dump_results(self, result: Any, *arguments: Any, **named: Any) -> str:
         """Return what a task says. Other values of its result are for playbooks."""
         message = result.get("msg")
@@ -107,6 +145,7 @@ class CallbackModule(Default):
             lines += [result[name] for name in ("stdout", "stderr") if result.get(name)]
         return "\n".join(lines)
 
+    @_if_brief
     def _handle_exception(self, *arguments: Any, **named: Any) -> None:
         """Do nothing: the message of a failure is in its result too."""
         if self._display.verbosity:
