@@ -38,6 +38,8 @@
   tasks:
     - name: Read the variables
       pve.mobility.variables:
+        role: api_access
+        role_names: {account: user}
         takes:
           state: present
           features: []

@@ -47,6 +47,8 @@
   tasks:
     - name: Read the variables
       pve.mobility.variables:
+        role: drain_storage
+        role_names: {start_until: until}
         needs: [storage]
         takes:
           targets: []

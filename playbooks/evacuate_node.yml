@@ -54,6 +54,8 @@
   tasks:
     - name: Read the variables
       pve.mobility.variables:
+        role: drain_node
+        role_names: {node: name, targets: to, node_host: host}
         needs: [node]
         takes:
           targets: []

@@ -40,6 +40,8 @@
   tasks:
     - name: Read the variables
       pve.mobility.variables:
+        role: offsite_copies
+        role_names: {job: name}
         needs: [host, dataset]
         takes:
           host: ""

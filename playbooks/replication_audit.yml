@@ -97,7 +97,7 @@
 
     - name: Write the output for monitoring
       ansible.builtin.copy:
-        content: "{{ audit_copies | dict2items | rejectattr('key', 'in', ['failed', 'changed']) | items2dict | to_nice_json }}\n"
+        content: "{{ audit_copies | dict2items | rejectattr('key', 'in', ['failed', 'changed', 'ansible_stats']) | items2dict | to_nice_json }}\n"
         dest: "{{ audit_output }}"
         mode: "0644"
       delegate_to: localhost

@@ -55,6 +55,8 @@
   tasks:
     - name: Read the variables
       pve.mobility.variables:
+        role: rolling_upgrade
+        role_names: {targets: to, node_hosts: hosts, report: reports}
         takes:
           nodes: []
           targets: []

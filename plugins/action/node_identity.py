@@ -16,5 +16,6 @@ class ActionModule(NodeAction):
     """A host that cannot be reached is a failure like any other: ``rescue`` sees it, and the play does not end."""
 
     def act(self) -> dict[str, Any]:
-        options = self.options()
-        return {"changed": False, "node": self.on_node(Session(from_options(options)), options["node"])}
+        with self._environment():
+            options = self.options()
+            return {"changed": False, "node": self.on_node(Session(from_options(options)), options["node"])}

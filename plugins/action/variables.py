@@ -5,20 +5,28 @@
 
 from __future__ import annotations
 
+import contextlib
+import re
 from collections.abc import Callable, Iterable, Mapping
-from pathlib import Path
 from typing import Any
 
+from ansible import context
 from ansible.module_utils.common.validation import check_type_bool, check_type_dict, check_type_int, check_type_list
 from ansible.parsing.dataloader import DataLoader
+from ansible.utils.display import Display
 from ansible.utils.vars import load_extra_vars
 
+from ..module_utils.inputs.files import read_text
 from ..module_utils.model.errors import Invalid
-from ..module_utils.model.meant import misspelt
-from ..module_utils.surface import CONNECTION_SPEC
-from ..plugin_utils.action import Action
+from ..module_utils.model.quantity import joined
+from ..module_utils.surface import CONNECTION_SPEC, GUESTS, with_selectors
+from ..plugin_utils.action import ROLES, Action
+from ..plugin_utils.extra_vars import cut_message, refuse_dry_run, refuse_misspelt, uncut, unused
+from ..plugin_utils.stats import STATS
 
-_ROLES = Path(__file__).parents[2] / "roles"
+_COMMON = frozenset(
+    {STATS, "pve_hosts", "pve_notify_url", "pve_notify_fields", *(f"pve_{name}" for name in CONNECTION_SPEC)}
+)
 
 
 def _text(value: Any) -> str:
@@ -48,16 +56,49 @@ class ActionModule(Action):
             **dict.fromkeys(options["needs"]),
             **{str(name): default for name, default in options["takes"].items()},
         }
-        given, there = load_extra_vars(self._loader), self._vars
-        _refuse_misspelt(given, takes, self._loader)
+        given = load_extra_vars(self._loader)
+        whole = self._checked(given, takes)
         found = {}
         for name, default in takes.items():
             # What was typed just now counts more than another spelling in the inventory.
-            spelled = _spelled(name, given) or _spelled(name, there)
-            found[name] = _as(name, default, self._templar.template(there[spelled]) if spelled else None)
+            of_role = f"{options['role']}_{options['role_names'].get(name, name)}" if options["role"] else ""
+            source = of_role if of_role in given else _spelled(name, given) or _spelled(name, self._vars) or of_role
+            value = whole.get(source, self._vars.get(source))
+            found[name] = _as(name, default, None if value is None else self._templar.template(value))
             if name in options["needs"] and found[name] in (None, "", []):
                 raise Invalid(f"{name} is missing. Set it with -e {name}=….")
         return {"changed": False, "given": found}
+
+    def check_extra_vars(self) -> None:
+        """Leave it to :meth:`_checked`, which knows the variables of the playbook."""
+
+    def _checked(self, given: Mapping[str, Any], takes: Mapping[str, Any]) -> dict[str, str]:
+        """Warn of variables on the command line that have no effect. Return the whole of values that Ansible has cut.
+
+        :raises Invalid: the playbook would not do what was probably meant.
+        """
+        # The user's own playbook, and files of tasks such as those of hooks, may use other variables.
+        files = {str(self.playbook), *context.CLIARGS.get("args", ()), *map(str, given.values())}
+        text = "".join(_playbook_text(file) for file in files)
+        roles = _role_variables(self._loader)
+        taken = {name for name in given if _spelled(name, takes)}
+        ours = {*taken, *_COMMON, *_names_in(_playbook_text(str(self.playbook)))}
+        ours.update(*(names for role, names in roles.items() if f"pve.mobility.{role}\n" in text))
+        used = ours | _names_in(f"{text} {given}")
+        whole = uncut(context.CLIARGS.get("extra_vars", ()), given, used)
+        for name, value in whole.items():
+            if not name or (name in ours and (name not in taken or " --" in value or "{{" in value)):
+                raise Invalid(cut_message(name))
+        if not self._task.check_mode:
+            refuse_dry_run(given, ours)
+        others = [name for name in unused(given, used) if not any(f" {name}=" in value for value in whole.values())]
+        there = {*given, *(name for name in takes if _spelled(name, given))}
+        refuse_misspelt(others, {*takes, *_COMMON}.union(*roles.values()), there)
+        if others:
+            Display().warning(
+                f"The playbook {self.playbook.stem} does not use {joined(others)}. It takes: {', '.join(takes)}."
+            )
+        return whole
 
 
 def _spelled(name: str, given: Iterable[str]) -> str | None:
@@ -70,7 +111,12 @@ def _as(name: str, default: Any, value: Any) -> Any:
     if value is None:
         return default
     if isinstance(default, list) and isinstance(value, str):
-        return [item.strip() for item in value.split(",") if item.strip()]
+        # Only the names of files have blanks.
+        return [
+            item.strip() for item in re.split("," if "." in value or "/" in value else r"[,\s]", value) if item.strip()
+        ]
+    if isinstance(default, dict) and name == "guests" and not (isinstance(value, str) and value.startswith("{")):
+        return with_selectors({name: GUESTS}, {name: value})[name]
     for kind, (convert, example) in _KINDS.items():
         if isinstance(default, kind):
             try:
@@ -80,22 +126,22 @@ def _as(name: str, default: Any, value: Any) -> Any:
     return value
 
 
-def _refuse_misspelt(given: Mapping[str, Any], takes: Mapping[str, Any], loader: DataLoader) -> None:
-    """Variables for something else are none of our business, unless a name is close to one that was not given.
+def _role_variables(loader: DataLoader) -> dict[str, set[str]]:
+    return {
+        file.parents[1].name: {
+            name for entry in loader.load_from_file(str(file))["argument_specs"].values() for name in entry["options"]
+        }
+        for file in ROLES.glob("*/meta/argument_specs.yml")
+    }
 
-    :param given: on the command line. :raises Invalid: another one was probably meant.
-    """
-    known = {*takes, "pve_hosts", "pve_notify_url", "pve_notify_fields", *(f"pve_{name}" for name in CONNECTION_SPEC)}
-    for file in _ROLES.glob("*/meta/argument_specs.yml"):
-        for entry in loader.load_from_file(str(file))["argument_specs"].values():
-            known |= set(entry["options"])
-    there = {*given, *(name for name in takes if _spelled(name, given))}
-    for name in given:
-        if name in known or _spelled(name, takes):
-            continue
-        meant = next((item for item in misspelt(name, sorted(known)) if item not in there), None)
-        if meant:
-            raise Invalid(
-                f"This playbook has no variable {name}. Did you mean {meant}? If {name} is for something else, set"
-                f" {meant} too."
-            )
+
+def _playbook_text(path: str) -> str:
+    with contextlib.suppress(Invalid):
+        if path.endswith((".yml", ".yaml")):
+            return read_text(path, "playbook")
+    return ""
+
+
+def _names_in(playbook: str) -> set[str]:
+    """Return the variables that expressions of a playbook begin with, such as ``{{ timeout | default(0) }}``."""
+    return set(re.findall(r"{{\s*(\w+)", playbook))

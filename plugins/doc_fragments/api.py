@@ -70,6 +70,8 @@ options:
     type: str
     default: 35s
 notes:
+  - A connection option that the task does not set is taken from the variable with C(pve_) before its name, such as
+    C(pve_api_host), and otherwise from the environment.
   - Durations can be given in seconds or as V(90s), V(15m) and V(1h); rates in the unit of the option or as V(100M).
   - Relative paths start in the folder where you run Ansible or, on a remote host, in the module's working directory.
   - To rehearse against a simulated cluster that runs faster than real time, set E(PVE_MOBILITY_SPEED) to its speed.

@@ -62,10 +62,17 @@ options:
     GUESTS = r"""
 options:
   guests:
-    description: Which guests to include. A guest must match one value of each option that is given. Defaults to all
-      guests that the user may see.
+    description:
+      - Which guests to include. A guest must match one value of each option that is given. Defaults to all guests that
+        the user may see.
+      - Text such as V(100-105,db) or V(tags=web) works too.
+        See R(Input, ansible_collections.pve.mobility.docsite.input).
     type: dict
     suboptions:
+      listed:
+        description: IDs, ranges and names. Each must match a guest.
+        type: list
+        elements: str
       vmids:
         description: IDs.
         type: list

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Mapping, Set
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, NoReturn
 
 from ansible.module_utils.basic import AnsibleModule, _load_params
@@ -21,6 +21,8 @@ from .api.connection import from_options
 from .api.errors import Invalid, MobilityError, NotFound, Unsupported
 from .api.session import Session
 from .execution.rights import explained
+from .inputs.guests import KEYS, parse_guests
+from .inputs.nodes import respell_nodes, typed_nodes
 from .model.quantity import kib, megabytes, seconds
 from .model.thresholds import Thresholds
 from .work.report import Report
@@ -86,10 +88,7 @@ ONE_IMPORT: dict[str, dict[str, Any]] = {
 }
 GUESTS: dict[str, Any] = {
     "type": "dict",
-    "options": {
-        name: {"type": "list", "elements": "int" if name == "vmids" else "str"}
-        for name in ("vmids", "names", "tags", "pools", "nodes")
-    },
+    "options": {name: {"type": "list", "elements": "int" if name == "vmids" else "str"} for name in KEYS},
 }
 LIMITS: dict[str, Any] = {
     "type": "dict",
@@ -129,6 +128,27 @@ def settle(options: dict[str, Any], spec: Mapping[str, Any]) -> dict[str, Any]:
     return options
 
 
+def with_selectors(spec: Spec, arguments: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the arguments of a task with each selector of guests as the dictionary that Ansible checks.
+
+    :raises Invalid: see :func:`parse_guests`.
+    """
+    found = dict(arguments)
+    for name, row in spec.items():
+        value = found.get(name)
+        if row is GUESTS and value is not None and not (isinstance(value, str) and value.startswith("{")):
+            selector = found[name] = parse_guests(value, name)
+            if not selector and not isinstance(value, Mapping):
+                raise Invalid(f"{name} is empty. Omit it to select all guests, or add values.")
+            if "listed" not in selector and any("-" in word for word in selector.get("vmids", ())):
+                selector["listed"] = selector.pop("vmids")
+        elif "options" in row and isinstance(value, list):
+            found[name] = [
+                with_selectors(row["options"], item) if isinstance(item, Mapping) else item for item in value
+            ]
+    return found
+
+
 def _number(name: str, value: Any) -> Any:
     if isinstance(value, Mapping):
         return {key: _number(name, item) for key, item in value.items() if item is not None}
@@ -162,7 +182,7 @@ def result_of(spec: Spec, work: Work, params: dict[str, Any], *, check: bool, re
         session = Session(from_options(params))
         session.clock.announce = report.say
         try:
-            return work(Call(params=params, check=check, session=session, report=report))
+            return _forgiving_case(work, Call(params=params, check=check, session=session, report=report))
         except NotFound as error:
             raise explained(session, error) from None
         except (ArithmeticError, AttributeError, LookupError, RecursionError, TypeError, ValueError) as problem:
@@ -176,6 +196,23 @@ def result_of(spec: Spec, work: Work, params: dict[str, Any], *, check: bool, re
         findings = failure.pop("findings", [])
         changed = bool(failure.get("changed"))
         return {"failed": True, "changed": changed, "msg": error.message, "failure": failure, "findings": findings}
+
+
+def _forgiving_case(work: Work, call: Call) -> dict[str, Any]:
+    """Do the work with the cluster's spelling of nodes. Names in lower case cost a request only if one is unknown."""
+
+    def respelled() -> Call:
+        nodes = [row["node"] for row in call.session.get("/nodes")]
+        return replace(call, params=respell_nodes(call.params, nodes))
+
+    if any(name != name.lower() or " " in name for name in typed_nodes(call.params)):
+        return work(respelled())
+    try:
+        return work(call)
+    except (Invalid, NotFound) as error:
+        if "cluster has no node" not in error.message or (again := respelled()).params == call.params:
+            raise
+    return work(again)
 
 
 def invalid(sentence: str) -> dict[str, Any]:

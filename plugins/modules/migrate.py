@@ -42,6 +42,8 @@ options:
   guest:
     description:
       - ID (VMID) of the guest, or its name if that is unique in the cluster.
+      - V(100-105), V(web*) and V(tags=web) select several.
+        See R(Input, ansible_collections.pve.mobility.docsite.input).
       - With several guests, RV(guests) has the result for each, and one that fails does not stop the others.
     type: list
     aliases: [guests]
@@ -258,9 +260,11 @@ failure:
 from typing import Any
 
 from ..module_utils.execution.accepting import check_minimum
+from ..module_utils.execution.locate import read_resources
 from ..module_utils.execution.move.migrate import run as migrate
 from ..module_utils.execution.move.request import from_options
 from ..module_utils.execution.move.several import migrate_all
+from ..module_utils.inputs.guests import select_guests, single_guests
 from ..module_utils.surface import FINDINGS, Call, main, spec
 
 SPEC = spec(
@@ -286,9 +290,12 @@ SPEC = spec(
 
 def work(call: Call) -> dict[str, Any]:
     check_minimum(call.params, parallel=1)
-    guests = list(dict.fromkeys(call.params["guest"]))
+    typed = call.params["guest"]
+    guests = singles = single_guests(typed, "guest")
+    if guests is None:
+        guests = [str(guest.vmid) for guest in select_guests(typed, read_resources(call.session).guests, "guest")]
     request = from_options({**call.params, "guest": "".join(guests[:1])}, call.session.connection)
-    if len(guests) > 1:
+    if len(guests) > 1 or singles is None:
         parallel = call.params["parallel"]
         return migrate_all(call.session, request, call.report, guests, parallel, call.check)
     return migrate(call.session, request, call.report, check=call.check, wait=call.params["wait"])

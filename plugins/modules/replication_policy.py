@@ -50,6 +50,10 @@ options:
           all.
         type: dict
         suboptions:
+          listed:
+            description: IDs, ranges and names. Each must match a guest.
+            type: list
+            elements: str
           vmids:
             description: IDs.
             type: list

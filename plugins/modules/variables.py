@@ -14,8 +14,9 @@ author: pve.mobility contributors (@pve-mobility)
 description:
   - Returns the variables of a playbook, with their defaults. Singular and plural names are the same variable. Lists may
     be separated by commas, and C(-e auto=no) means false.
-  - A misspelt variable on the command line is refused with a suggestion. Other unknown variables are ignored, because
-    they may be for something else.
+  - A misspelt variable on the command line is refused with a suggestion. So is C(dry_run) outside check mode. Other
+    unknown variables get a warning, because they may be for something else.
+  - A value that Ansible has cut at a blank, as in C(-e rpo="15 min"), is returned whole.
   - The playbooks of the collection use it.
 notes:
   - This is an action plugin. It runs on the controller and does not connect to a cluster.
@@ -34,6 +35,14 @@ options:
     default: []
   takes:
     description: Names and defaults of optional variables. The default also sets the type, if it is a list or a boolean.
+    type: dict
+    default: {}
+  role:
+    description: The role to which the playbook hands its variables. One that is not set is taken from the role's
+      variable, for example C(bwlimit) from C(drain_node_bwlimit) in the inventory.
+    type: str
+  role_names:
+    description: The names in O(role) that differ from those in the playbook, without the role's prefix.
     type: dict
     default: {}
 """

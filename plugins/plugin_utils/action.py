@@ -9,10 +9,12 @@ import sys
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from importlib import import_module
+from pathlib import Path
 from types import ModuleType
 from typing import Any
 
 from ansible import constants as C
+from ansible import context
 from ansible.errors import AnsibleActionFail
 from ansible.module_utils.common.arg_spec import ModuleArgumentSpecValidator
 from ansible.module_utils.errors import UnsupportedError
@@ -22,14 +24,18 @@ from ansible.utils.display import Display
 from ansible.utils.plugin_docs import get_docstring
 
 from ..module_utils.model.errors import Invalid, MobilityError
-from ..module_utils.surface import CONNECTION_SPEC, Work, bad_value, invalid, masked, result_of, settle
+from ..module_utils.surface import CONNECTION_SPEC, Work, bad_value, invalid, masked, result_of, settle, with_selectors
 from ..module_utils.work.report import SILENT, Report
+from .extra_vars import cut_message, uncut
 from .reports import lists as list_report
 from .reports import maintenance as work_report
 from .reports import page
+from .stats import published
 from .terminal.printer import Terminal, interruptible
 
 MODULES = "ansible_collections.pve.mobility.plugins.modules"
+ROLES = Path(__file__).resolve().parents[2] / "roles"
+_PLAYBOOKS = ROLES.with_name("playbooks")
 _REPORTS = {
     "drain": work_report.write_drain,
     "drain_storage": list_report.write_storage,
@@ -64,9 +70,50 @@ class Action(ActionBase):
         self._vars = task_vars or {}
         super().run(tmp, task_vars)
         try:
-            return self.act()
+            self.check_extra_vars()
+            result = self.act()
         except MobilityError as error:
             return failed(error)
+        if self.playbook.parent == _PLAYBOOKS:
+            result |= published(self._vars["inventory_hostname"], self.name, result, check=self._task.check_mode)
+        return result
+
+    @property
+    def playbook(self) -> Path:
+        """The file of the play."""
+        place = self._task.get_play().get_path() if self._task._parent else ""
+        return Path(place.rpartition(":")[0]).resolve()
+
+    def check_extra_vars(self) -> None:
+        """:raises Invalid: a variable of a role or of the connection has lost a part of its value."""
+        if "_raw_params" not in self._vars or "variables" in self._vars:
+            return
+        ours = ("pve_", *(f"{role.name}_" for role in ROLES.iterdir()))
+        for name in uncut(context.CLIARGS.get("extra_vars", ()), self._vars):
+            if name.startswith(ours):
+                raise Invalid(cut_message(name))
+            Display().warning(cut_message(name))
+
+    def connected(self, arguments: Mapping[str, Any]) -> dict[str, Any]:
+        """Return the arguments, and the connection options that they leave to the variables ``pve_api_host`` and so on.
+
+        A task that names another cluster or account gets none of them, and neither does a rehearsal.
+        """
+        there = {name: self._vars[f"pve_{name}"] for name in CONNECTION_SPEC if f"pve_{name}" in self._vars}
+        if there.keys() <= arguments.keys() or os.environ.get("PVE_MOBILITY_REHEARSAL"):
+            return dict(arguments)
+        there = dict(self._templar.template(there))
+        environment: dict[str, Any] = {}
+        self._compute_environment_string(environment)
+        other = (
+            any(name in arguments and arguments[name] != there.get(name) for name in ("api_host", "api_password"))
+            or any(
+                name in arguments and name in there and arguments[name] != there[name]
+                for name in ("api_user", "api_token_id")
+            )
+            or ("api_host" not in arguments and environment.keys() & {"PROXMOX_HOST", "PVE_MOBILITY_HOSTS"})
+        )
+        return dict(arguments) if other else {**there, **arguments}
 
     @property
     def name(self) -> str:
@@ -78,6 +125,8 @@ class Action(ActionBase):
         documentation = get_docstring(import_module(f"{MODULES}.{self.name}").__file__, fragment_loader)[0]
         spec = _spec(documentation["options"])
         spec |= {name: row for name, row in CONNECTION_SPEC.items() if name in spec}
+        if "api_host" in spec:
+            self._task.args = self.connected(self._task.args)
         if wrong := bad_value(spec, self._task.args):
             raise Invalid(wrong)
         try:
@@ -121,6 +170,7 @@ class Action(ActionBase):
         Then nothing is packed, copied and started, and progress is printed as it happens. Everywhere else Ansible runs
         the same ``work`` as an ordinary module.
         """
+        arguments = with_selectors(import_module(f"{MODULES}.{name}").SPEC, self.connected(arguments))
         found = self._inside(name, arguments) if self._is_here() else None
         if found is None:
             found = self.ordinary(f"pve.mobility.{name}", arguments)
@@ -180,6 +230,7 @@ class Action(ActionBase):
         self._compute_environment_string(wanted)
         before = dict(os.environ)
         os.environ.update({name: str(value) for name, value in wanted.items()})
+        avoid_system_proxies()
         try:
             yield
         finally:
@@ -197,6 +248,17 @@ class Action(ActionBase):
             )
         finally:
             self._loader.set_basedir(folder)
+
+
+def avoid_system_proxies() -> None:
+    """Keep Python from asking macOS for its proxies, which crashes a forked process such as Ansible's worker.
+
+    Python asks only if the environment has no proxy setting, so one that the user has made stays in force.
+    """
+    if sys.platform == "darwin" and not any(
+        value for name, value in os.environ.items() if name.lower().endswith("_proxy")
+    ):
+        os.environ["no_proxy"] = "*"
 
 
 def _places(python: str) -> tuple[str, str]:

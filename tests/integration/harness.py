@@ -163,7 +163,10 @@ def play(
     :param folder: where the operator is.
     :param inventory: of :mod:`pve_lab.node_hosts`, whose hosts have a Python of their own.
     """
-    given = {**stage(lab), **(variables or {})}
+    given = dict(variables or {})
+    # The collection's playbooks warn of variables that neither they nor their hooks use.
+    if ".yml" in f"{playbook} {arguments} {given}":
+        given = stage(lab) | given
     if inventory is None:
         command = ["ansible-playbook", "-i", "localhost,", "-c", "local", str(playbook), *arguments]
         given = {"ansible_python_interpreter": sys.executable, **given}

@@ -6,14 +6,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
 
 import pytest
 import yaml
-from ansible.parsing.dataloader import DataLoader
 
-from ansible_collections.pve.mobility.plugins.action import variables
-from ansible_collections.pve.mobility.plugins.module_utils.model.errors import Invalid
 from tests.integration.clusters import STORAGES
 from tests.integration.harness import Lab, play, running_lab
 from tools.area import CHECKOUT
@@ -34,26 +30,6 @@ def lab() -> Iterator[Lab]:
 def test_each_playbook_takes_its_variables_first(playbook: Path) -> None:
     (play,) = yaml.safe_load(playbook.read_text(encoding="utf-8"))
     assert "pve.mobility.variables" in play["tasks"][0]
-
-
-@pytest.mark.parametrize(
-    ("given", "meant"),
-    [
-        ({"tagret": 1}, "targets"),
-        ({"pve_host": 1}, "pve_hosts"),
-        ({"rolling_upgrade_paralel": 1}, "rolling_upgrade_parallel"),
-        ({"target": 1, "target_node": 1}, "node"),
-        ({"node": 1, "target": 1, "target_node": 1}, None),
-        ({"nodes": 1, "pve_api_host": 1, "rolling_upgrade_order": 1, "ansible_user": 1, "region": 1}, None),
-    ],
-)
-def test_a_variable_is_misspelt_when_the_meant_one_is_missing(given: dict[str, Any], meant: str | None) -> None:
-    try:
-        variables._refuse_misspelt(given, dict.fromkeys(("node", "targets", "report")), DataLoader())
-    except Invalid as refused:
-        assert f"Did you mean {meant}?" in str(refused)
-    else:
-        assert meant is None
 
 
 def test_a_misspelt_variable_is_refused_and_others_are_not(lab: Lab) -> None:

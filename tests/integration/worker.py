@@ -44,7 +44,9 @@ def _plugin(name: str) -> str:
     return found.action_plugin or f"pve.mobility.{name}"
 
 
-def run_task(name: str, arguments: Mapping[str, Any], *, check: bool = False) -> dict[str, Any]:
+def run_task(
+    name: str, arguments: Mapping[str, Any], *, check: bool = False, variables: Mapping[str, Any] | None = None
+) -> dict[str, Any]:
     """Return the result of a module, which prints no progress. What Ansible would print as a traceback is raised."""
     place = _place()
     task = Task.load({f"pve.mobility.{name}": {}, "no_log": True, "check_mode": check})
@@ -53,6 +55,6 @@ def run_task(name: str, arguments: Mapping[str, Any], *, check: bool = False) ->
     task._resolved_action = task.action
     action = action_loader.get(_plugin(name), task=task, **place)
     try:
-        return dict(action.run(task_vars=dict(_VARIABLES)))
+        return dict(action.run(task_vars={**_VARIABLES, **(variables or {})}))
     except AnsibleActionFail as failure:
         return {**failure.result, "failed": True, "msg": failure.message}

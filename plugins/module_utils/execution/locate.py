@@ -10,7 +10,7 @@ import re
 from ..api.errors import ApiError, Invalid, NodeUnreachable, NotFound
 from ..api.session import Session
 from ..model.cluster import Guest, Node, Resources, resources, unnamed
-from ..model.meant import meant
+from ..model.meant import meant, spelled
 
 _NAMES = {
     "node": re.compile(r"[A-Za-z0-9](?:[A-Za-z0-9-]*[A-Za-z0-9])?"),
@@ -73,7 +73,7 @@ def find_guest(seen: Resources, wanted: str) -> Guest:
     if not wanted:
         # This would find a guest whose name is unknown.
         raise Invalid("guest is empty. Set it to the ID or name of a guest.")
-    if wanted.isdigit():
+    if wanted.isdecimal():
         guest = seen.guest(int(wanted))
         if guest is None:
             raise NotFound(
@@ -82,7 +82,7 @@ def find_guest(seen: Resources, wanted: str) -> Guest:
                 privileges=["VM.Audit"],
             )
         return guest
-    found = seen.named(wanted)
+    found = seen.named(spelled(wanted, {guest.name for guest in seen.guests}))
     if len(found) > 1:
         listed = ", ".join(f"{guest.vmid} on {guest.node}" for guest in found)
         raise Invalid(f"The name {wanted} is not unique: {listed}. Use the VMID.")

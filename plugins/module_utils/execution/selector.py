@@ -5,12 +5,14 @@
 from __future__ import annotations
 
 import fnmatch
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection
 from dataclasses import dataclass
 from typing import Any
 
 from ..api.errors import Invalid
+from ..inputs.guests import matching_names, parse_guests, select_guests, words_of
 from ..model.cluster import Guest
+from ..model.meant import spelled
 
 
 @dataclass(frozen=True, slots=True)
@@ -18,6 +20,7 @@ class Selector:
     """Guests that match one of each kind that is given; names may have ``*`` and ``?``. Empty: every guest.
 
     A guest whose name is unknown, because its node is off, may be one of those that are named: it matches.
+    ``listed`` are IDs, ranges and names that have to exist; see :meth:`resolved`.
     """
 
     vmids: frozenset[int] = frozenset()
@@ -25,15 +28,12 @@ class Selector:
     tags: frozenset[str] = frozenset()
     pools: frozenset[str] = frozenset()
     nodes: frozenset[str] = frozenset()
+    listed: tuple[str, ...] = ()
 
     @classmethod
-    def from_options(cls, options: Mapping[str, Any] | None) -> Selector:
+    def from_options(cls, options: Any) -> Selector:
         """Read the module's option ``guests``. :raises Invalid: an empty list, or something else than a VMID."""
-        given = {name: value for name, value in (options or {}).items() if value is not None}
-        for name, value in given.items():
-            if not value:
-                # It would be left out, and more guests would match than meant.
-                raise Invalid(f"guests.{name} is empty. Omit it, or add values.")
+        given = parse_guests(options)
         if wrong := [number for number in given.get("vmids", ()) if not str(number).isdecimal()]:
             raise Invalid(f"vmids: {wrong[0]} is not a VMID.")
         return cls(
@@ -42,10 +42,11 @@ class Selector:
             frozenset(given.get("tags", ())),
             pools=frozenset(given.get("pools", ())),
             nodes=frozenset(given.get("nodes", ())),
+            listed=tuple(given.get("listed", ())),
         )
 
     def __bool__(self) -> bool:
-        return bool(self.vmids or self.names or self.tags or self.pools or self.nodes)
+        return bool(self.vmids or self.names or self.tags or self.pools or self.nodes or self.listed)
 
     def matches(self, guest: Guest) -> bool:
         return (
@@ -56,5 +57,30 @@ class Selector:
             and (not self.nodes or guest.node in self.nodes)
         )
 
-    def chosen(self, guests: Iterable[Guest]) -> tuple[Guest, ...]:
-        return tuple(guest for guest in guests if self.matches(guest))
+    def resolved(self, guests: Collection[Guest]) -> Selector:
+        """Return it in the cluster's letter case, and with IDs for ``listed``. :raises Invalid: one matches nothing."""
+
+        def known(key: str) -> set[str]:
+            return {word for guest in guests for word in words_of(guest, key)}
+
+        def respelled(key: str) -> frozenset[str]:
+            return frozenset(spelled(value, known(key)) for value in getattr(self, key))
+
+        names = known("names") if self.names else set()
+        listed = select_guests({"listed": self.listed, "vmids": self.vmids or None}, guests) if self.listed else ()
+        return Selector(
+            vmids=frozenset(guest.vmid for guest in listed) or self.vmids,
+            names=tuple(name for pattern in self.names for name in _respelled_pattern(pattern, names)),
+            tags=respelled("tags"),
+            pools=respelled("pools"),
+            nodes=respelled("nodes"),
+        )
+
+    def chosen(self, guests: Collection[Guest]) -> tuple[Guest, ...]:
+        return tuple(filter(self.resolved(guests).matches, guests))
+
+
+def _respelled_pattern(pattern: str, names: Collection[str]) -> list[str]:
+    return (
+        [pattern] if pattern in names or fnmatch.filter(names, pattern) else matching_names(pattern, names) or [pattern]
+    )

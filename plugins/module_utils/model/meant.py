@@ -5,7 +5,7 @@
 from __future__ import annotations
 
 import difflib
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 
 
 def meant(written: str, known: Iterable[str]) -> str:
@@ -23,3 +23,9 @@ def misspelt(written: str, known: Iterable[str]) -> list[str]:
     words = [word.removesuffix("s") for word in written.split("_")]
     close = difflib.get_close_matches(single, singles, cutoff=0.85)
     return [singles[name] for name in (*swapped, *close, *(words if singles.keys() >= set(words) else ()))]
+
+
+def spelled(written: str, known: Collection[str]) -> str:
+    """Return the one known name that differs only in letter case; otherwise what was written."""
+    alike = set() if written in known else {name for name in known if name.lower() == written.lower()}
+    return alike.pop() if len(alike) == 1 else written

@@ -8,7 +8,7 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-_SIZE = re.compile(r"^(\d+(?:[.,]\d+)?) ?([KMGTPE]?)(?:i?B)?(?:/s)?$", re.IGNORECASE)
+_SIZE = re.compile(r"^(\d{1,30}(?:[.,]\d+)?) ?([KMGTPE]?)(?:i?B)?(?:/s)?$", re.IGNORECASE | re.ASCII)
 
 
 def properties(text: str, default: str = "") -> dict[str, str]:
@@ -46,7 +46,7 @@ def words(value: Any) -> tuple[str, ...]:
 
 def natural(name: str) -> list[tuple[int, str]]:
     """Return a key to sort by: ``scsi2`` before ``scsi10``."""
-    return [(int(part), "") if part.isdigit() else (-1, part) for part in re.findall(r"\d+|\D+", name)]
+    return [(int(part), "") if part.isdecimal() else (-1, part) for part in re.findall(r"\d+|\D+", name)]
 
 
 def whole(row: Mapping[str, Any], key: str, default: int = 0) -> int:
@@ -54,5 +54,5 @@ def whole(row: Mapping[str, Any], key: str, default: int = 0) -> int:
     value = row.get(key)
     try:
         return int(float(value)) if value not in (None, "") else default
-    except (TypeError, ValueError):
+    except (OverflowError, TypeError, ValueError):
         return default

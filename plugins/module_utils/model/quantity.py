@@ -11,8 +11,21 @@ from typing import Any
 
 from .propstring import size
 
-_UNITS = {"s": 1, "sec": 1, "m": 60, "min": 60, "h": 3600, "d": 86400, "day": 86400, "days": 86400}
-_PART = re.compile(rf"(\d+(?:\.\d+)?) ?({'|'.join(sorted(_UNITS, reverse=True))})(?![A-Za-z]) ?")
+_UNITS = {
+    unit: length
+    for length, units in (
+        (1, "s sec secs second seconds"),
+        (60, "m min mins minute minutes"),
+        (3600, "h hr hrs hour hours"),
+        (86400, "d day days"),
+        (604800, "w week weeks"),
+    )
+    for unit in units.split()
+}
+# A single M may be a month, or a megabyte in the wrong option.
+_PART = re.compile(rf"(?<![\d.,])(\d+(?:[.,]\d+)?) ?(?!M(?![A-Za-z]))((?ai:{'|'.join(_UNITS)}))(?![A-Za-z]) ?")
+_BITS = re.compile(r"(\d+(?:[.,]\d+)?) ?([kKmMgG])(?:[bB]it(?:/s)?|bps)")
+_THOUSANDS = re.compile(r"(?<![\d.,])[1-9]\d{0,2}(?:,\d{3}|\.000)(?!\d)")
 
 
 def count(number: int, word: str) -> str:
@@ -62,9 +75,9 @@ def duration(seconds: float) -> str:
 
 def seconds(value: Any) -> float:
     """Read ``90``, ``15m``, ``1h30m`` or ``1 h 30 min``. :raises ValueError: with a sentence."""
-    text = str(value).strip()
+    text = unambiguous(value)
     if text and not _PART.sub("", text):
-        text = str(sum(float(number) * _UNITS[unit] for number, unit in _PART.findall(text)))
+        text = str(sum(float(number.replace(",", ".")) * _UNITS[unit.lower()] for number, unit in _PART.findall(text)))
     return _number(text, "a duration: give seconds, or for example 90s, 15m or 1h")
 
 
@@ -78,8 +91,23 @@ def megabytes(value: Any) -> float:
     return _rate(value, 2**20, "MB/s")
 
 
+def unambiguous(value: Any) -> str:
+    """Return a typed quantity as text. :raises ValueError: a separator may be for thousands or for decimals."""
+    text = " ".join(str(value).split())
+    if found := _THOUSANDS.search(text):
+        number = found[0].replace(",", ".")
+        readings = (text.replace(found[0], one) for one in (number.replace(".", ""), f"{float(number):g}"))
+        raise ValueError(f"{text} is ambiguous: write {' or '.join(readings)}.")
+    return text
+
+
 def _rate(value: Any, unit: int, name: str) -> float:
-    text = str(value).strip()
+    text = unambiguous(value)
+    if bits := _BITS.fullmatch(text):
+        rate = float(bits[1].replace(",", ".")) * 1000 ** " kmg".index(bits[2].lower()) / 8
+        text = f"{max(rate / 1024, bool(rate)):.0f}K"
+    elif re.search(r"[KMGT]b(?:/s)?$", text):
+        raise ValueError(f"{text} is ambiguous: write MB/s for bytes, or Mbit/s for bits.")
     found = size(text) if text[-1:].isalpha() else None
     return _number(text if found is None else found / unit, f"a rate: give {name}, or for example 100M")
 

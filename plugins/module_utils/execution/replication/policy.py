@@ -9,7 +9,7 @@ configurations and the storages of their nodes, because the obstacle may be gone
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from functools import partial
 from typing import Any
 
@@ -103,6 +103,7 @@ def _plan(session: Session, request: PolicyRequest) -> PolicyPlan:
     for name in request.nodes:
         find_node(resources, name)
     nodes = {node.name: node for node in resources.nodes}
+    request = replace(request, rules=tuple((guests.resolved(resources.guests), rule) for guests, rule in request.rules))
     rules = {guest.vmid: rule for guest in resources.guests if (rule := _rule_of(request, guest)) is not None}
     jobs = read.replication_jobs(session)
     plans = plan_policy(resources.guests, rules, jobs, {}, nodes)

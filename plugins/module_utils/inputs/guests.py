@@ -1,0 +1,128 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The one syntax for guests: ``100 101``, ``100-105,db,web*``, or ``tags=web,db nodes=pve1``."""
+
+from __future__ import annotations
+
+import fnmatch
+import re
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any
+
+from ..model.cluster import Guest
+from ..model.errors import Invalid
+from ..model.meant import meant, spelled
+
+KEYS = ("vmids", "names", "tags", "pools", "nodes", "listed")
+"""Of a selector. ``listed`` holds the IDs, ranges and names that were typed without a key."""
+_RANGE = re.compile(r"([0-9]{1,9})(?:[-\u2013]([0-9]{1,9}))?")
+
+
+def selector_key(word: str) -> str | None:
+    """Return the key that a word stands for, in singular or plural and in any letter case."""
+    return next((key for key in KEYS if word.lower() in (key, key.removesuffix("s"))), None)
+
+
+def parse_guests(typed: Any, option: str = "guests") -> dict[str, list[str]]:
+    """Return the values of each key, from text, a number, a list or a dictionary.
+
+    :raises Invalid: a key is unknown or has no value, or the meaning is ambiguous.
+    """
+    given: list[tuple[str, list[str]]] = []
+    if isinstance(typed, Mapping):
+        given = [(str(word), _words(value)) for word, value in typed.items() if value is not None]
+    for word in () if isinstance(typed, Mapping) else _words(typed):
+        name, equals, value = word.partition("=")
+        if equals and given and given[0][0] == "listed":
+            raise Invalid(
+                f"{option}: it is not clear whether {word} adds to {given[0][1][0]} or narrows it. Give either IDs and"
+                " names, or conditions that must all hold, such as names=web* tags=prod."
+            )
+        if equals or not given:
+            given.append((name if equals else "listed", []))
+        given[-1][1].extend(filter(None, [value if equals else word]))
+    found: dict[str, list[str]] = {}
+    for word, values in given:
+        key = selector_key(word)
+        if key is None:
+            raise Invalid(f"{option} has no option {word}: use {', '.join(KEYS[:-1])}.")
+        if not values:
+            # It would be left out, and more guests would match than meant.
+            raise Invalid(f"{option}.{key} is empty. Omit it, or add values.")
+        found.setdefault(key, []).extend(values)
+    return found
+
+
+def _words(typed: Any) -> list[str]:
+    items = typed if isinstance(typed, list | tuple | set | frozenset) else [typed]
+    return [word for item in items if item is not None for word in re.findall(r"[^,;\s\"']+", str(item))]
+
+
+def single_guests(typed: Any, option: str = "guests") -> list[str] | None:
+    """Return the IDs and names, each once, if none of them can stand for several guests; otherwise None."""
+    selector = parse_guests(typed, option)
+    words = selector.pop("listed", [])
+    several = selector or any(_is_pattern(word) or (_RANGE.fullmatch(word) and not word.isdigit()) for word in words)
+    return None if several else list(dict.fromkeys(words))
+
+
+def select_guests(typed: Any, guests: Iterable[Guest], option: str = "guests") -> tuple[Guest, ...]:
+    """Return the guests that match one value of each key, in the order in which they were typed.
+
+    :param guests: all of the cluster. :return: none if nothing was typed.
+    :raises Invalid: a value matches no guest, so that a typing error never leaves a guest out unnoticed.
+    """
+    known = sorted(guests, key=lambda guest: guest.vmid)
+    selector = parse_guests(typed, option)
+    first, *others = [_matching(key, values, known, option) for key, values in selector.items()] or [{}]
+    found = tuple(guest for vmid, guest in first.items() if all(vmid in other for other in others))
+    if selector and not found:
+        conditions = " and ".join(f"{key}={','.join(values)}" for key, values in selector.items())
+        raise Invalid(f"{option} selects no guest: none matches {conditions} together.")
+    return found
+
+
+def _matching(key: str, values: Sequence[str], guests: Sequence[Guest], option: str) -> dict[int, Guest]:
+    by_word: dict[str, list[Guest]] = {}
+    for guest in guests:
+        for word in words_of(guest, key):
+            by_word.setdefault(word, []).append(guest)
+    by_id = {str(guest.vmid): [guest] for guest in guests}
+    found = {}
+    for value in values:
+        numbers = _RANGE.fullmatch(value) if key in ("vmids", "listed") else None
+        if numbers and not numbers[2]:
+            hits = by_id.get(str(int(value)), [])
+        elif numbers and value not in by_word:
+            hits = [guest for guest in guests if int(numbers[1]) <= guest.vmid <= int(numbers[2])]
+        elif _is_pattern(value):
+            hits = [guest for word in matching_names(value, by_word) for guest in by_word[word]]
+        else:
+            hits = by_word.get(spelled(value, by_word), [])
+            if key == "listed" and len(hits) > 1:
+                listed = ", ".join(f"{guest.vmid} on {guest.node}" for guest in hits)
+                raise Invalid(f"{option}: the name {value} is not unique: {listed}. Use the VMID.")
+        if not hits:
+            unnamed = key in ("names", "listed") and not numbers and not all(guest.name for guest in guests)
+            hint = " Use the VMID of a guest whose node is offline." if unnamed else meant(value, by_word)
+            what = value if key == "listed" else f"{key}={value}"
+            raise Invalid(f"{option}: {what} selects no guest that the user may see (VM.Audit).{hint}")
+        found |= {guest.vmid: guest for guest in hits}
+    return found
+
+
+def words_of(guest: Guest, key: str) -> list[str]:
+    """Return what a guest has that the values of a key are compared with."""
+    words = {"tags": guest.tags, "pools": (guest.pool,), "nodes": (guest.node,), "vmids": ()}
+    return [word for word in words.get(key, (guest.name,)) if word]
+
+
+def matching_names(pattern: str, names: Iterable[str]) -> list[str]:
+    """Return the names that match as typed, or if there are none, those that match in another letter case."""
+    known = list(names)
+    exact = [name for name in known if fnmatch.fnmatchcase(name, pattern)]
+    return exact or [name for name in known if fnmatch.fnmatchcase(name.lower(), pattern.lower())]
+
+
+def _is_pattern(word: str) -> bool:
+    return not set(word).isdisjoint("*?[")

@@ -1,0 +1,44 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Names of nodes in options, as the cluster spells them."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from typing import Any
+
+from ..model.meant import spelled
+
+_NODE_OPTIONS = frozenset({"node", "nodes", "target", "to", "replicas", "order", "last"})
+_NESTED = ("policy", "rules")
+
+
+def typed_nodes(options: Mapping[str, Any]) -> list[str]:
+    """Return the names of nodes in the options of a module."""
+    found = []
+    for name, value in options.items():
+        for item in value if isinstance(value, list) else [value]:
+            if name in _NESTED and isinstance(item, Mapping):
+                found += typed_nodes(item)
+            elif name in _NODE_OPTIONS and isinstance(item, str):
+                found.append(item)
+    return found
+
+
+def respell_nodes(options: Mapping[str, Any], nodes: Collection[str], *more: str) -> dict[str, Any]:
+    """Return the options with ``pve2`` for ``PVE2``, and with two entries for ``pve2 pve3`` in a list.
+
+    :param more: other options of this module that name nodes.
+    """
+    found = dict(options)
+    for name, value in options.items():
+        if name in _NESTED and isinstance(value, Mapping):
+            found[name] = respell_nodes(value, nodes)
+        elif name in _NESTED and isinstance(value, list):
+            found[name] = [respell_nodes(item, nodes) if isinstance(item, Mapping) else item for item in value]
+        elif name in _NODE_OPTIONS or name in more:
+            if isinstance(value, str):
+                found[name] = spelled(value.strip(), nodes)
+            elif isinstance(value, list) and all(isinstance(item, str) for item in value):
+                found[name] = [spelled(word, nodes) for item in value for word in item.split() or [item]]
+    return found

@@ -1,0 +1,26 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Results of the collection's playbooks as custom statistics, which AWX hands to the next job of a workflow."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+STATS = "pve_mobility"
+_HELPERS = frozenset({"cluster_info", "cluster_ready", "node_identity", "variables"})
+# Text is taken only by name, because a result may hold the secret of a new token.
+_TEXTS = frozenset({"answer", "counts", "node", "report", "source", "state", "storage", "summary", "target", "title"})
+
+
+def published(host: str, module: str, result: Mapping[str, Any], *, check: bool) -> dict[str, Any]:
+    """Return what ``ansible.builtin.set_stats`` would return for a short form of the result."""
+    if module in _HELPERS or result.get("failed"):
+        return {}
+    short: dict[str, Any] = {"changed": False, "check_mode": check}
+    for name, value in result.items():
+        if isinstance(value, list):
+            short[f"{name}_count"] = len(value)
+        elif name in _TEXTS or (isinstance(value, int | float) and not name.startswith("_")):
+            short[name] = value
+    return {"ansible_stats": {"data": {STATS: {host: {module: short}}}, "per_host": False, "aggregate": True}}

@@ -1,0 +1,94 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Variables as people type them after -e, read by the first task of the collection's playbooks."""
+
+from __future__ import annotations
+
+from unittest import mock
+
+import pytest
+import yaml
+from ansible import context
+from ansible.parsing.dataloader import DataLoader
+from ansible.utils.display import Display
+from ansible.utils.vars import load_extra_vars
+
+from ansible_collections.pve.mobility.plugins.plugin_utils.action import Action
+from tests.integration.worker import run_task
+from tools.area import CHECKOUT
+
+
+def read(playbook, *typed, inventory=None, check=False):
+    path = CHECKOUT / f"playbooks/{playbook}.yml"
+    arguments = yaml.safe_load(path.read_bytes())[0]["tasks"][0]["pve.mobility.variables"]
+    with (
+        mock.patch.object(context, "CLIARGS", {"extra_vars": typed}),
+        mock.patch.object(load_extra_vars, "extra_vars", None, create=True),
+        mock.patch.object(Action, "playbook", path),
+        mock.patch.object(Display(), "warning") as warning,
+    ):
+        variables = (inventory or {}) | load_extra_vars(DataLoader())
+        result = run_task("variables", arguments, check=check, variables=variables)
+    return result | {"warnings": [call.args[0] for call in warning.call_args_list]}
+
+
+@pytest.mark.parametrize(
+    ("playbook", "typed", "meant"),
+    [
+        ("migrate", ["guests=100 101", "target=pve2"], {"guest": "100 101"}),
+        ("migrate", ["guests=tags=web nodes=pve1 target=pve2"], {"guest": "tags=web nodes=pve1", "target": "pve2"}),
+        ("evacuate_node", ["bwlimit=100 MB/s node=pve1", "target=a b"], {"bwlimit": "100 MB/s", "targets": ["a", "b"]}),
+        ("failover_check", ["rpo=15 min"], {"rpo": "15 min"}),
+        ("failover_check", ["rpo=15 min", "rpo=15"], {"rpo": "15"}),
+        ("failover_check", ["rpo=15 min", '{"rpo": 60}'], {"rpo": 60}),
+        ("failover_check", ["guests=100-105, db"], {"guests": {"listed": ["100-105", "db"]}}),
+        ("failover_check", ["guests=tags=a,b node=pve1"], {"guests": {"tags": ["a", "b"]}, "node": "pve1"}),
+        ("rolling_upgrade", ["report=my report.html,b.md"], {"report": ["my report.html", "b.md"]}),
+    ],
+)
+def test_a_value_with_blanks_arrives_whole(playbook, typed, meant):
+    result = read(playbook, *typed)
+    assert {name: result["given"][name] for name in meant} == meant
+    assert result["warnings"] == []
+
+
+@pytest.mark.parametrize(
+    ("typed", "cause"),
+    [
+        ("dry_run=true", "--check"),
+        ("DryRun=1", "--check"),
+        ("check_mode=yes", "--check"),
+        ("dry_run", "sets no variable"),
+        ("drain_node_bwlimit=100 MB/s", "cut the value of drain_node_bwlimit"),
+        ("journal=a --check", "cut the value of journal"),
+        ("tagret=pve2", "Did you mean targets?"),
+        ("target_node=pve2", "Did you mean targets?"),
+        ("BWLIMIT=1M", "Did you mean bwlimit?"),
+        ("pve_host=a", "Did you mean pve_hosts?"),
+        ("drain_node_paralel=1", "Did you mean drain_node_parallel?"),
+    ],
+)
+def test_what_would_not_work_as_meant_is_refused(typed, cause):
+    assert cause in read("evacuate_node", "node=pve1", typed)["msg"]
+
+
+def test_dry_run_is_accepted_where_it_is_true():
+    assert "given" in read("evacuate_node", "node=pve1 dry_run=true", check=True)
+    assert "given" in read("evacuate_node", "node=pve1 dry_run=no")
+
+
+def test_only_variables_that_nothing_uses_get_a_warning(tmp_path):
+    (tmp_path / "hook.yml").write_text("- debug: {msg: '{{ ticket }}'}")
+    used = f"awx_job_id=7 pve_api_port=443 rolling_upgrade_order=a before={tmp_path}/hook.yml ticket=1 target=a"
+    (warning,) = read("rolling_upgrade", used, "region=far north", "target_node=b node=c")["warnings"]
+    assert "does not use region and target_node." in warning
+
+
+@pytest.mark.parametrize(
+    ("playbook", "role"), [("evacuate_node", "drain_node"), ("rolling_upgrade", "rolling_upgrade")]
+)
+def test_variables_of_the_role_in_the_inventory_count_unless_others_are_typed(playbook, role):
+    inventory = {f"{role}_to": ["pve3"], f"{role}_bwlimit": 5000, f"{role}_target_storage": {"a": "b"}}
+    given = read(playbook, "node=pve1", inventory=inventory)["given"]
+    assert (given["targets"], given["bwlimit"], given["target_storage"]) == (["pve3"], "5000", {"a": "b"})
+    assert read(playbook, "node=pve1 target=pve2", inventory=inventory)["given"]["targets"] == ["pve2"]
