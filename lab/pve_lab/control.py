@@ -26,6 +26,8 @@ ShellCommand = Callable[["Cluster", "Node", list[str]], str | None]
 
 _ORDERS: dict[tuple[str, str], Order] = {}
 _SHELL: dict[str, ShellCommand] = {}
+_WRAPPERS = frozenset({"env", "setsid", "sh", "start-stop-daemon", "timeout", "unshare"})
+"""Faults apply to the programs that these run."""
 
 MOST_ADVANCE = 366 * 86400.0
 
@@ -258,11 +260,14 @@ def _shell(control: Control, fields: Mapping[str, Any]) -> dict[str, Any]:
     return execute(control.cluster, node, [str(word) for word in argv])
 
 
-def execute(cluster: Cluster, node: Node, words: list[str]) -> dict[str, Any]:
-    """Run a program on a node: ``exit`` and ``output``. :raises BadOrder: the lab has no such program."""
-    if not node.up:
+def execute(cluster: Cluster, node: Node, words: list[str], connected: bool = True) -> dict[str, Any]:
+    """Run a program on a node: ``exit`` and ``output``.
+
+    :param connected: it is run over the network, not by a script there. :raises BadOrder: the lab has no such program.
+    """
+    if connected and not node.up:
         return {"exit": 255, "output": f"ssh: connect to host {node.address} port 22: No route to host\n"}
-    effect = cluster.faults.shell(node.name, " ".join(words))
+    effect = None if words[0] in _WRAPPERS else cluster.faults.shell(node.name, " ".join(words))
     if effect is not None:
         return {"exit": 100, "output": f"{effect.text}\n"}
     for length in range(len(words), 0, -1):

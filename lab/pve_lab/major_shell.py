@@ -11,12 +11,14 @@ from itertools import pairwise
 
 from pve_lab.control import shell_command
 from pve_lab.errors import Die, Exit
+from pve_lab.file_shell import files_of
+from pve_lab.pve.ceph import installed_version
 from pve_lab.pve.cluster import Cluster
 from pve_lab.pve.node import Node
 from pve_lab.pve.releases import parts
 from pve_lab.pve.sources import NEW, OLD, places
 
-_COLOURS = {"PASS": "\x1b[32m", "WARN": "\x1b[33m", "FAIL": "\x1b[1;31m"}
+_COLOURS = {"PASS": "\x1b[32m", "NOTICE": "\x1b[1m", "WARN": "\x1b[33m", "FAIL": "\x1b[1;31m"}
 _COUNTED = {"PASSED:  ": "PASS", "SKIPPED: ": "SKIP", "WARNINGS:": "WARN", "FAILURES:": "FAIL"}
 _SCRIPT = re.compile(r"s(\W)(?:(?!\1).)+\1(?:(?!\1).)*\1g")
 _CEPH = {17: "Quincy", 18: "Reef", 19: "Squid", 20: "Tentacle"}
@@ -31,7 +33,7 @@ def pve8to9(cluster: Cluster, node: Node, _words: list[str]) -> str:
     for level, line in (*_packages(node), *_cluster(cluster, node), *_storages(cluster, node), *_others(cluster, node)):
         counts[level] += 1
         text += f"\n= {line} =\n\n" if level == "=" else f"{_COLOURS.get(level, '')}{level}: {line}\n\x1b[0m"
-    total = sum(counts[level] for level in _COUNTED.values())
+    total = sum(counts[level] for level in (*_COUNTED.values(), "NOTICE"))
     text += f"\n= SUMMARY =\n\nTOTAL:    {total}\n"
     return text.lstrip("\n") + "".join(f"{name} {counts[level]}\n" for name, level in _COUNTED.items())
 
@@ -57,7 +59,7 @@ def _cluster(cluster: Cluster, node: Node) -> Iterator[Line]:
     if offline := sum(not cluster.sees_online(node, other) for other in cluster.nodes.values()):
         yield "FAIL", f"{offline} nodes are offline!"
     yield "=", "CHECKING HYPER-CONVERGED CEPH STATUS"
-    number = parts(node.packages["ceph-fuse"])[0]
+    number = parts(installed_version(node))[0]
     if cluster.file.get("ceph") is None:
         yield "SKIP", "no hyper-converged ceph setup detected!"
     elif number < 19:
@@ -90,6 +92,10 @@ def _others(cluster: Cluster, node: Node) -> Iterator[Line]:
     else:
         yield "PASS", "no running guest detected."
     yield "=", "MISCELLANEOUS CHECKS"
+    if (free := node.rootfs[0] - node.rootfs[1]) < 5 * 10**9:
+        yield "WARN", "Less than 5 GB free space on root file system, upgrade may fail."
+    elif free < 10 * 10**9:
+        yield "NOTICE", "Less than 10 GB free space on root file system."
     yield "INFO", "Checking if the suite for the Debian security repository is correct.."
     # It reads one-line sources only.
     lists = {path: text for path, text in node.sources.items() if path.endswith(".list")}
@@ -121,10 +127,10 @@ def sed(_cluster: Cluster, node: Node, words: list[str]) -> None:
 
 @shell_command("mv")
 def mv(_cluster: Cluster, node: Node, words: list[str]) -> None:
-    """``mv FILE FILE`` of package sources."""
+    """``mv FILE FILE``."""
     source, target = words
-    node.sources[target] = _read(node, source)
-    del node.sources[source]
+    files_of(node, target)[target] = _read(node, source)
+    del files_of(node, source)[source]
 
 
 def _read(node: Node, path: str) -> str:

@@ -37,6 +37,7 @@ PROGRAMS = (
     "pveversion",
     "qm",
     "sed",
+    "setsid",
     "ssh",
     "systemctl",
     "tee",

@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What is typed on the shell of a node to upgrade and restart it: apt-get, pveversion, uname, systemctl …"""
+"""What is typed on the shell of a node to upgrade and restart it: pvesh, pveversion, uname, systemctl …"""
 
 from __future__ import annotations
 
@@ -15,63 +15,10 @@ from pve_lab.pve.node import Node
 from pve_lab.pve.sources import places
 from pve_lab.pve.upgrade import install, refresh
 
-REFRESH_SECONDS = 4.0
-SECONDS_PER_PACKAGE = 3.0
 _DAEMONS = frozenset(
     "chrony corosync cron ksmtuned lxcfs postfix proxmox-firewall pve-cluster pve-firewall pve-ha-crm pve-ha-lrm"
     " pvedaemon pvefw-logger pveproxy pvescheduler pvestatd qmeventd spiceproxy sshd watchdog-mux zfs-zed".split()
 )
-
-
-@shell_command("apt-get")
-def apt_get(cluster: Cluster, node: Node, words: list[str]) -> str:
-    """``apt-get update``, ``install``, ``[-y] [-s] full-upgrade``; time passes as it does on a quiet node."""
-    flags = {word for word in words if word.startswith("-")}
-    orders = [word for word in words if not word.startswith("-") and "::" not in word]
-    if orders[:1] == ["install"]:
-        if not flags & {"-s", "--simulate", "--just-print", "--dry-run", "--no-act"}:
-            node.packages |= {name: "1.0" for name in orders[1:] if name not in node.packages}
-        return "Reading package lists...\n"
-    if len(orders) != 1 or orders[0] not in {
-        "update",
-        "upgrade",
-        "full-upgrade",
-        "dist-upgrade",
-        "autoremove",
-        "clean",
-    }:
-        raise Die(f"E: Invalid operation {' '.join(orders)}")
-    if orders[0] == "update":
-        cluster.engine.advance(REFRESH_SECONDS)
-        refresh(node)
-        hits = "".join(f"Hit:{n} {uri} {suite} InRelease\n" for n, (uri, suite) in enumerate(places(node.sources), 1))
-        return f"{hits}Reading package lists...\n"
-    pending = node.packages_pending if orders[0] in {"upgrade", "full-upgrade", "dist-upgrade"} else {}
-    added = [name for name in pending if name not in node.packages]
-    counts = f"{len(pending) - len(added)} upgraded, {len(added)} newly installed, 0 to remove and 0 not upgraded.\n"
-    head = "Reading package lists...\nBuilding dependency tree...\nReading state information...\n"
-    if flags & {"-s", "--simulate", "--just-print", "--dry-run", "--no-act"}:
-        return (
-            head
-            + counts
-            + "".join(
-                f"Inst {name}{f' [{node.packages[name]}]' if name in node.packages else ''}"
-                f" ({version} Proxmox:9/stable [amd64])\n"
-                for name, version in pending.items()
-            )
-        )
-    if pending and not flags & {"-y", "--yes", "--assume-yes", "-qq"}:
-        raise Die(f"{head}{counts}Do you want to continue? [Y/n] Abort.")
-    lines = "".join(f"Setting up {name} ({pending[name]}) ...\n" for name in pending)
-    cluster.engine.advance(SECONDS_PER_PACKAGE * len(pending))
-    if pending:
-        install(cluster, node)
-    return head + counts + lines
-
-
-@shell_command("apt-mark")
-def apt_mark(_cluster: Cluster, _node: Node, _words: list[str]) -> None:
-    """``apt-mark manual PACKAGE``: the lab does not remember why a package is installed."""
 
 
 @shell_command("pvesh get")
@@ -145,23 +92,6 @@ def is_active(_cluster: Cluster, node: Node, words: list[str]) -> str:
     if "inactive" in states:
         raise Die(text.rstrip("\n"))
     return text
-
-
-@shell_command("ceph")
-def ceph_osd(cluster: Cluster, node: Node, words: list[str]) -> str:
-    """``ceph [-c FILE] osd set|unset <flag>``. Only nodes that run Ceph have ``/etc/ceph/ceph.conf``."""
-    ceph = cluster.file.get("ceph")
-    own = ceph is not None and node.name in (ceph["nodes"] or cluster.nodes)
-    if ceph is None or not (own or words[:2] == ["-c", "/etc/pve/ceph.conf"]):
-        raise Die(
-            "Error initializing cluster client: ObjectNotFound('RADOS object not found (error calling conf_read_file)')"
-        )
-    words = words[words.index("osd") + 1 :]
-    if len(words) != 2 or words[0] not in {"set", "unset"}:
-        raise Die(f"no valid command found; osd {' '.join(words)}")
-    flags = set(ceph["flags"])
-    ceph["flags"] = sorted(flags | {words[1]} if words[0] == "set" else flags - {words[1]})
-    return f"{words[1]} is {words[0]}\n"
 
 
 @shell_command("systemctl reboot")

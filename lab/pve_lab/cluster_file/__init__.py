@@ -15,6 +15,7 @@ import yaml
 
 from pve_lab.cluster_file.accounts import read_accounts
 from pve_lab.cluster_file.availability import read_ha, read_replication
+from pve_lab.cluster_file.ceph import read_ceph
 from pve_lab.cluster_file.definitions import read_definitions
 from pve_lab.cluster_file.foreign import read_foreign_snapshots
 from pve_lab.cluster_file.guests import GuestReader
@@ -22,7 +23,6 @@ from pve_lab.cluster_file.nodes import read_nodes
 from pve_lab.cluster_file.reader import ClusterFileError, Map, fail
 from pve_lab.cluster_file.sections import (
     read_backup_jobs,
-    read_ceph,
     read_faults,
     read_mappings,
     read_options,

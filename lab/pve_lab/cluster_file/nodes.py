@@ -72,6 +72,10 @@ def _read_node(spec: Map, name: str, number: int, where: str) -> Node:
     node.own_memory = spec.size("memory_used", node.own_memory)
     node.kernels = spec.names("kernels")
     node.pinned_kernel = spec.text("pinned_kernel", "")
+    node.held = spec.names("held")
+    node.subscription = spec.flag("subscription", True)
+    if (esp_free := spec.size("esp_free")) is not None:
+        node.esp_free, node.files["/etc/kernel/proxmox-boot-uuids"] = esp_free, "1A2B-3C4D\n"
     node.boot_seconds = spec.age("boot", 45.0)
     if spec.has("rootfs"):
         node.rootfs = (spec.size("rootfs"), 12 * 10**9)

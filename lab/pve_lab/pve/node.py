@@ -91,6 +91,7 @@ class Node:
     :ivar sources: files below ``/etc/apt`` by path. :ivar files: other files that programs of the lab write.
     :ivar home: folder of this machine that stands for the home of root, with the keys for SSH.
     :ivar kernels: installed kernels beside the running one. :ivar pinned_kernel: that boots whatever is newer.
+    :ivar held: packages that apt does not upgrade. :ivar esp_free: bytes on a partition of proxmox-boot-tool.
     :ivar boot_seconds: from switching on until its daemons serve.
     :ivar replication_state: pvesr's state file, by job id: ``last_sync``, ``last_try``, ``fail_count``, ``error`` …
     :ivar replication_logs: of the last run of each job on this node, also of runs within a migration.
@@ -135,6 +136,9 @@ class Node:
     home: str = ""
     kernels: list[str] = field(default_factory=list)
     pinned_kernel: str = ""
+    held: list[str] = field(default_factory=list)
+    subscription: bool = True
+    esp_free: int = 0
     boot_seconds: float = 45.0
     mapped: dict[str, Any] = field(default_factory=dict)
     pipes: dict[str, Pipe] = field(default_factory=dict)

@@ -11,7 +11,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from pve_lab.pve.releases import NEWEST, parts, profile
-from pve_lab.pve.sources import NEW, places
+from pve_lab.pve.sources import NEW, installed, places
+from pve_lab.pve.ceph import Ceph
 
 if TYPE_CHECKING:
     from pve_lab.pve.cluster import Cluster
@@ -19,6 +20,7 @@ if TYPE_CHECKING:
 
 KERNEL = "proxmox-kernel-"
 SIGNED = "-signed"
+_ENTERPRISE = "/etc/apt/sources.list.d/pve-enterprise.sources"
 
 
 def kernel_package(kernel: str) -> str:
@@ -48,9 +50,20 @@ def refresh(node: Node) -> None:
         node.packages_pending = {}
 
 
-def install(cluster: Cluster, node: Node) -> None:
-    """Install all that waits."""
-    pending, node.packages_pending = node.packages_pending, {}
+def installable(node: Node) -> dict[str, str]:
+    """Return the pending packages that are not held."""
+    return {name: version for name, version in node.packages_pending.items() if name not in node.held}
+
+
+def install(cluster: Cluster, node: Node) -> list[str]:
+    """Install all that waits. Return the configuration files that were kept."""
+    pending, kept = installable(node), []
+    node.packages_pending = {name: text for name, text in node.packages_pending.items() if name not in pending}
+    if "ceph" in cluster.file:
+        Ceph(cluster).keep_running_version(node)
+    if node.release < (9, 0) <= parts(pending.get("pve-manager", "0")):
+        kept = [_ENTERPRISE] if _ENTERPRISE in node.sources else []
+        node.sources.setdefault(_ENTERPRISE, installed(NEWEST)[_ENTERPRISE])
     for name, version in pending.items():
         if name.startswith(KERNEL) and name.endswith(SIGNED):
             node.kernels.append(name.removeprefix(KERNEL).removesuffix(SIGNED))
@@ -61,6 +74,7 @@ def install(cluster: Cluster, node: Node) -> None:
     if "pve-qemu-kvm" in pending:
         node.qemu = pending["pve-qemu-kvm"].partition("-")[0]
     cluster.changed(node)
+    return kept
 
 
 def boot_kernel(node: Node) -> str:

@@ -15,6 +15,7 @@ from typing import Any
 
 from pve_lab.cluster_file.reader import ClusterFileError, fail
 from pve_lab.snapshot.availability import ha, replication
+from pve_lab.snapshot.ceph import ceph
 from pve_lab.snapshot.guests import Guests
 from pve_lab.snapshot.nodes import nodes
 from pve_lab.snapshot.notes import Notes
@@ -67,6 +68,7 @@ def document(snapshot: Mapping[str, Any]) -> tuple[dict[str, Any], list[str]]:
         "storages": known,
         "esxi": esxi_hosts(source, known, notes),
         "undefined_storages": undefined(guests, known, notes),
+        "ceph": ceph(source, notes),
         "zones": zones(source),
         "vnets": vnets(source),
         "mappings": mappings(source),

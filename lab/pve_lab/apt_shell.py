@@ -1,0 +1,107 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""apt and dpkg on a node. tests/real/test_packages.py compares them with the real programs."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from pve_lab.control import shell_command
+from pve_lab.errors import Die, Exit
+from pve_lab.pve.cluster import Cluster
+from pve_lab.pve.node import Node
+from pve_lab.pve.sources import places
+from pve_lab.pve.upgrade import KERNEL, install, installable, refresh
+
+REFRESH_SECONDS = 4.0
+SECONDS_PER_PACKAGE = 3.0
+_UPGRADES = {"upgrade", "full-upgrade", "dist-upgrade"}
+_SIMULATE = {"-s", "--simulate", "--just-print", "--dry-run", "--no-act"}
+_FETCH = {"-d", "--download-only", "--print-uris"}
+_HEAD = "Reading package lists...\nBuilding dependency tree...\nReading state information...\n"
+
+
+def seconds_for(node: Node, words: list[str]) -> float:
+    """Return how long a command takes on a quiet node."""
+    if words[0] != "apt-get" or (_SIMULATE | _FETCH).intersection(words):
+        return 0.0
+    if "update" in words:
+        return REFRESH_SECONDS
+    return SECONDS_PER_PACKAGE * len(installable(node)) if _UPGRADES.intersection(words) else 0.0
+
+
+def _pass_time(cluster: Cluster, node: Node, words: list[str]) -> None:
+    # A script in the background has waited already.
+    if cluster.engine.env.active_process is None:
+        cluster.engine.advance(seconds_for(node, ["apt-get", *words]))
+
+
+@shell_command("apt-get")
+def apt_get(cluster: Cluster, node: Node, words: list[str]) -> str:
+    """``apt-get update``, ``install``, ``[-y] [-s] [-d] full-upgrade``."""
+    flags = {word for word in words if word.startswith("-")}
+    orders = [word for word in words if not word.startswith("-") and "::" not in word]
+    if folder := next((word.partition("=")[2] for word in words if word.startswith("Dir::Etc::SourceParts=")), ""):
+        node = replace(node, sources={path: text for path, text in node.files.items() if path.startswith(folder)})
+        refresh(node)
+    if orders[:1] == ["install"]:
+        if not flags & _SIMULATE:
+            node.packages |= {name: "1.0" for name in orders[1:] if name not in node.packages}
+        return "Reading package lists...\n"
+    if len(orders) != 1 or orders[0] not in {"update", "autoremove", "clean", *_UPGRADES}:
+        raise Die(f"E: Invalid operation {' '.join(orders)}")
+    if orders[0] == "update":
+        _pass_time(cluster, node, words)
+        return _update(node)
+    pending = installable(node) if orders[0] in _UPGRADES else {}
+    added = [name for name in pending if name not in node.packages]
+    text = f"{_HEAD}{len(pending) - len(added)} upgraded, {len(added)} newly installed, 0 to remove"
+    text += f" and {len(node.packages_pending) - len(pending)} not upgraded.\n"
+    if flags & _SIMULATE:
+        return text + "".join(
+            f"Inst {name}{'' if name in added else f' [{node.packages[name]}]'} ({version} Proxmox:9/stable [amd64])\n"
+            for name, version in pending.items()
+        )
+    if not pending:
+        return text
+    kernels = sum(name.startswith(KERNEL) for name in added)
+    text += f"Need to get {2 * len(pending) + 120 * kernels} MB of archives.\n"
+    text += f"After this operation, {len(pending) + 900 * kernels} MB of additional disk space will be used.\n"
+    if not flags & {"-y", "--yes", "--assume-yes", "-qq"}:
+        raise Die(f"{text}Do you want to continue? [Y/n] Abort.")
+    if flags & _FETCH:
+        return text
+    _pass_time(cluster, node, words)
+    for path in install(cluster, node):
+        text += f"\nConfiguration file '{path}'\n ==> Keeping old config file as default.\n"
+    return text + "".join(f"Setting up {name} ({version}) ...\n" for name, version in pending.items())
+
+
+def _update(node: Node) -> str:
+    sources = places(node.sources)
+    for uri, suite in sources:
+        if "enterprise.proxmox.com" in uri and not node.subscription:
+            raise Exit(100, f"E: Failed to fetch {uri}/dists/{suite}/InRelease  401  Unauthorized\n")
+    refresh(node)
+    hits = "".join(f"Hit:{number} {uri} {suite} InRelease\n" for number, (uri, suite) in enumerate(sources, 1))
+    return f"{hits}Reading package lists...\n"
+
+
+@shell_command("apt-mark")
+def apt_mark(_cluster: Cluster, node: Node, words: list[str]) -> None:
+    """``hold`` and ``unhold``. The lab does not remember why a package is installed."""
+    if words[:1] in (["hold"], ["unhold"]):
+        node.held = [name for name in node.held if name not in words] + (words[1:] if words[0] == "hold" else [])
+
+
+@shell_command("dpkg-query -Wf")
+def dpkg_query(_cluster: Cluster, node: Node, words: list[str]) -> str:
+    """List all packages in a format with name, version and status."""
+    return "".join(
+        words[0]
+        .replace("${Package}", name)
+        .replace("${Version}", version)
+        .replace("${db:Status-Abbrev}", "hi " if name in node.held else "ii ")
+        .replace("\\n", "\n")
+        for name, version in sorted(node.packages.items())
+    )
