@@ -15,6 +15,8 @@ description:
   - Checks whether a node can be taken out of service. The cluster must keep its quorum without one more node, all nodes
     must be online and in service, replication must work and be on time, no backup may be running, and Ceph must be
     healthy if the nodes run it.
+  - Ceph must also allow the OSDs, monitors and metadata servers of O(without), or of each single node, to stop. With
+    O(node), its daemons must run the installed version. See R(Ceph, ansible_collections.pve.mobility.docsite.ceph).
   - The quorum is counted in votes, with those of a connected QDevice. If V(quorum) is accepted, the check V(fencing)
     still refuses to take out the nodes of O(without) if HA would then reset the other nodes.
   - With O(node), checks whether a node is back after an upgrade and restart. It must be a member of the cluster again,
@@ -53,10 +55,12 @@ options:
     elements: str
     choices: [quorum, fencing, nodes, replication, backups, ceph, groups]
   accept:
-    description: Checks whose problems are ignored.
+    description:
+      - Checks whose problems are ignored, by their names in O(checks).
+      - Health checks of Ceph can be accepted one by one, such as V(POOL_NEARFULL). Ceph must still have recovered, and
+        allow the stop.
     type: list
     elements: str
-    choices: [quorum, fencing, nodes, replication, backups, ceph, groups]
     default: []
   timeout:
     description: Seconds to wait until all checks pass; V(0) means a single attempt.
@@ -143,7 +147,7 @@ SPEC = spec(
     booted_after={"type": "int"},
     without={"type": "list", "elements": "str", "default": []},
     checks={"type": "list", "elements": "str", "choices": list(CHECKS)},
-    accept={"type": "list", "elements": "str", "choices": list(CHECKS), "default": []},
+    accept={"type": "list", "elements": "str", "default": []},
     timeout={"type": "str", "default": "0"},
 )
 

@@ -2,18 +2,19 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Can the cluster do without a node now, and is a node that was restarted really back?
 
-Requests for each look: 7, 1 for each node that is online (2 without Ceph), and 5 more for the node that has to be back.
+Requests for each look: 6, 1 for each node that is online (2 without Ceph), and 5 more for the node that has to be back.
+Ceph takes 7, and without a shell 1 for each daemon that is to stop.
 """
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
-from ...api.clock import cluster_time
 from ...api.errors import ApiError, Blocked, Invalid, MobilityError, Passing, PermissionDenied, TimedOut
-from ...api.read import replication_on
+from ...api.read import cluster_time, replication_on
 from ...api.session import Session
 from ...model.maintenance import maintenance
 from ...model.propstring import truth
@@ -21,8 +22,11 @@ from ...model.quantity import and_more, are
 from ...model.replication import ReplicationJob
 from ...model.version import older
 from ...work.engine import wait
-from ..accepting import requested
+from ..accepting import names, requested
 from ..rights import read_rights, require
+from ...model.meant import meant
+from .ceph import Objection, read_ceph
+from .host import Host
 from .quorum import quorum_losses
 
 POLL = 5.0
@@ -31,7 +35,6 @@ SERVICES = frozenset(
     ("corosync", "pve-cluster", "pve-ha-crm", "pve-ha-lrm", "pvedaemon", "pveproxy", "pvescheduler", "pvestatd")
 )
 """Without any of these a node is not back. A node of its own has no corosync, and says so by its unit's state."""
-NO_CEPH = ("not installed", "not initialized", "not enabled")
 LATE = 900.0
 """Seconds by which a replication run may be late: runs of a node wait for each other."""
 
@@ -40,7 +43,7 @@ LATE = 900.0
 class ReadyRequest:
     """:ivar node: that has to be back; None to look at the cluster alone. :ivar version: that pve-manager must have at
     least. :ivar kernel: that must run. :ivar booted_after: Unix time by the cluster.
-    :ivar without: nodes that may be off or in maintenance.
+    :ivar without: nodes that may be off or in maintenance. :ivar accept_ceph: health checks of Ceph to ignore.
     """
 
     node: str | None = None
@@ -50,6 +53,7 @@ class ReadyRequest:
     without: frozenset[str] = frozenset()
     checks: tuple[str, ...] = CHECKS
     timeout: float = 0.0
+    accept_ceph: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,7 +83,14 @@ def from_options(options: Mapping[str, Any]) -> ReadyRequest:
     """:raises Invalid: a value that cannot be right."""
     if (options.get("timeout") or 0) < 0:
         raise Invalid("timeout must be at least 0 seconds (0 checks once).")
-    checks, accept = options.get("checks"), options.get("accept") or ()
+    checks, accept = options.get("checks"), names(options.get("accept"))
+    accept_ceph = tuple(name.upper() for name in accept if re.fullmatch(r"[A-Za-z]+_\w+", name))
+    for name in accept:
+        if name not in CHECKS and name.upper() not in accept_ceph:
+            raise Invalid(
+                f"accept: unknown check {name}. Use {', '.join(CHECKS)}, or a health check of Ceph such as"
+                f" POOL_NEARFULL.{meant(name, CHECKS)}"
+            )
     if checks and "quorum" in checks:
         # Accepting the loss of the quorum does not accept that HA resets the other nodes.
         checks = [*checks, "fencing"]
@@ -87,13 +98,14 @@ def from_options(options: Mapping[str, Any]) -> ReadyRequest:
         ReadyRequest,
         options,
         node=options.get("node") or None,
+        accept_ceph=accept_ceph,
         without=frozenset(options.get("without") or ()),
         checks=tuple(name for name in (CHECKS if checks is None else checks) if name not in accept),
     )
 
 
-def run(session: Session, wanted: ReadyRequest) -> dict[str, Any]:
-    """Return the module's result.
+def run(session: Session, wanted: ReadyRequest, host: Host | None = None) -> dict[str, Any]:
+    """Return the module's result. :param host: any node, on whose shell Ceph is asked about all daemons together.
 
     :raises Blocked: something is not as it should be. :raises TimedOut: it still is not when the time is up.
     """
@@ -103,10 +115,13 @@ def run(session: Session, wanted: ReadyRequest) -> dict[str, Any]:
 
     def look() -> bool:
         nonlocal seen
-        seen = _look(session, wanted)
+        seen = _look(session, wanted, host)
         return not seen.problems
 
-    ready = wait(look, session.clock, began + wanted.timeout, POLL)
+    def awaited() -> str:
+        return f"{wanted.node or 'the cluster'}: {seen.problems[0].message}"
+
+    ready = wait(look, session.clock, began + wanted.timeout, POLL, awaited)
     passed = session.clock.monotonic() - began
     if not ready:
         raise _not_ready(wanted, seen, passed)
@@ -155,7 +170,7 @@ def _not_ready(wanted: ReadyRequest, seen: ClusterStatus, seconds: float) -> Mob
 # ---------------------------------------------------------------- looking
 
 
-def _look(session: Session, wanted: ReadyRequest) -> ClusterStatus:
+def _look(session: Session, wanted: ReadyRequest, host: Host | None) -> ClusterStatus:
     seen = ClusterStatus()
     try:
         rows = session.get("/cluster/status") or ()
@@ -178,11 +193,11 @@ def _look(session: Session, wanted: ReadyRequest) -> ClusterStatus:
         seen.problems += _replication(session, online, seen.time)
     if "backups" in wanted.checks:
         seen.problems += _backups(session)
-    seen.problems += _ceph(session, wanted, online, seen)
     if wanted.node is not None and nodes[wanted.node]:
         seen.problems += _look_at_node(session, wanted, wanted.node, seen)
         if "groups" in wanted.checks and all(nodes.values()):
             seen.problems += _groups(session, nodes)
+    seen.problems += [Problem("ceph", *objection) for objection in _ceph(session, wanted, nodes, seen, host)]
     return seen
 
 
@@ -266,33 +281,27 @@ def _backups(session: Session) -> Iterator[Problem]:
             yield Problem("backups", text, "wait until it has finished", node=str(row["node"]))
 
 
-def _ceph(session: Session, wanted: ReadyRequest, online: Iterable[str], seen: ClusterStatus) -> Iterator[Problem]:
+def _ceph(session: Session, wanted: ReadyRequest, nodes: Mapping[str, bool], seen: ClusterStatus, host: Host | None) -> Iterator[Objection]:
     """Check Ceph if nodes run it themselves. An external Ceph does not matter here."""
-    # Only nodes that run it can answer, and the API host may be another one.
-    for path in ("/cluster", *(f"/nodes/{name}" for name in online)):
-        try:
-            health = (session.get(f"{path}/ceph/status") or {}).get("health") or {}
-            break
-        except PermissionDenied:
+    subject = frozenset([wanted.node]) if wanted.node else wanted.without
+    away = wanted.without | subject
+    try:
+        ceph = read_ceph(session, sorted((name for name in nodes if nodes[name]), key=lambda name: name in away), nodes, away)
+        if ceph is None:
             return
-        except ApiError as error:
-            if any(text in error.reason for text in NO_CEPH) or error.details.get("node"):
-                continue
-            seen.ceph = "unknown"
-            if "ceph" in wanted.checks:
-                yield Problem("ceph", f"Ceph does not answer: {error.message.rstrip('.')}", "see ceph -s")
+        seen.ceph, seen.noout = ceph.state.health, ceph.state.noout
+        if "ceph" not in wanted.checks:
             return
-    else:
-        return
-    seen.ceph = str(health.get("status", "unknown"))
-    checks = health.get("checks") or {}
-    flags = (checks.get("OSDMAP_FLAGS") or {}).get("summary") or {}
-    seen.noout = "noout" in str(flags.get("message"))
-    # The flag is what is wanted while a node restarts.
-    others = {name: row for name, row in checks.items() if name != "OSDMAP_FLAGS"}
-    if "ceph" in wanted.checks and seen.ceph != "HEALTH_OK" and (others or not checks):
-        why = "; ".join(str((row.get("summary") or {}).get("message", name)) for name, row in sorted(others.items()))
-        yield Problem("ceph", f"Ceph is {seen.ceph}: {why or 'no reason given'}", "see ceph health detail")
+        if objections := list(ceph.health_objections(subject, away - {wanted.node}, wanted.accept_ceph)):
+            yield from objections
+        elif wanted.node:
+            yield from ceph.version_objections(wanted.node, wanted.accept_ceph)
+        else:
+            yield from ceph.stop_objections(subject, wanted.accept_ceph, host)
+    except ApiError as error:
+        seen.ceph = seen.ceph or "unknown"
+        if "ceph" in wanted.checks:
+            yield f"the state of Ceph is unknown: {error.message.rstrip('.')}", "see ceph -s"
 
 
 def _look_at_node(session: Session, wanted: ReadyRequest, node: str, seen: ClusterStatus) -> Iterator[Problem]:

@@ -1,0 +1,155 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Asks Ceph whether nodes may stop, and whether it has recovered (docs/proxmox-ve.md §8.1)."""
+
+from __future__ import annotations
+
+import errno
+import re
+from collections.abc import Collection, Iterable, Iterator
+from dataclasses import dataclass, replace
+
+from ...api.errors import ApiError, NodeUnreachable
+from ...api.session import Session
+from ...model.ceph import KINDS, Ceph, ceph_health, ceph_osd, ceph_pool, ceph_services, crush_paths
+from ...model.propstring import natural, truth
+from ...model.quantity import are, count, few, joined
+from .host import Host, usable
+
+CEPH = ("timeout", "60", "ceph", "-c", "/etc/pve/ceph.conf")
+"""Works on nodes without daemons too. Without a manager, some commands wait for ever."""
+_WHILE_AWAY = re.compile(r"MON_DOWN|OSD_(\w+_)?DOWN|PG_DEGRADED|MDS_INSUFFICIENT_STANDBY")
+_REMEDIES = {
+    "osd": "give each pool a size above its min_size, with its copies on different nodes (ceph osd pool ls detail)",
+    "mon": "run at least three monitors on different nodes (pveceph mon create)",
+    "mds": "add a metadata server on another node (pveceph mds create), or accept the check MDS_INSUFFICIENT_STANDBY",
+}
+Objection = tuple[str, str]
+"""What is wrong, and the remedy."""
+
+
+@dataclass(frozen=True, slots=True)
+class LiveCeph:
+    """Ceph as it was just read. :ivar path: of the API, on a node that can answer."""
+
+    session: Session
+    path: str
+    state: Ceph
+
+    def health_objections(self, nodes: Collection[str], away: Collection[str], accept: Collection[str]) -> Iterator[Objection]:
+        """Judge the health for a restart of ``nodes``, or of any node. Daemons of nodes in ``away`` may be down."""
+        ceph = self.state
+        down = [daemon for daemon in ceph.daemons if not daemon.up]
+        expected = bool(down) and all(daemon.node in away for daemon in down)
+        kinds = {daemon.kind for daemon in ceph.on(nodes)} or set(KINDS)
+        checks = [check for check in ceph.checks if check.blocks & kinds and check.code not in accept]
+        checks = [check for check in checks if not (expected and _WHILE_AWAY.fullmatch(check.code))]
+        if checks:
+            remedy = "see ceph health detail"
+            if not ceph.recovering:
+                remedy += f", and fix it or accept the {are(checks, 'check', 'checks')} {joined([one.code for one in checks])}"
+            yield f"Ceph is {ceph.health}: {'; '.join(check.message for check in checks)}", remedy
+        elif ceph.health != "HEALTH_OK" and not ceph.checks:
+            yield f"Ceph is {ceph.health}: no reason given", "see ceph health detail"
+        elif ceph.recovering and not (expected and any(daemon.kind == "osd" for daemon in down)):
+            yield f"Ceph has yet to recover {count(ceph.recovering, 'placement group')}", "wait, and watch ceph -s"
+        judged = {*accept, *(check.code for check in ceph.checks)}
+        for daemon in down:
+            if daemon.node not in away and (code := f"{daemon.kind.upper()}_DOWN") not in judged:
+                remedy = f"see systemctl status ceph-{daemon.kind}@{daemon.id} there, or accept the check {code}"
+                yield f"Ceph's {daemon.name} is not running on {daemon.node}", remedy
+
+    def version_objections(self, node: str, accept: Collection[str]) -> Iterator[Objection]:
+        """Object to daemons of a node that were not restarted after their packages were upgraded."""
+        if "DAEMON_OLD_VERSION" in accept or node not in self.state.nodes:
+            return
+        known = self.session.get("/cluster/ceph/metadata", {"scope": "versions"}).get("node") or {}
+        if node not in known:
+            yield f"{node} has not reported its version of Ceph", "see systemctl status pvestatd there"
+        elif old := self.state.outdated(node, installed := known[node]["version"]["str"]):
+            names = few([daemon.name for daemon in old])
+            yield (
+                f"{names} on {node} still {are(old, 'runs', 'run')} Ceph {old[0].version}, but {installed} is installed",
+                "restart the node or these daemons, or accept the check DAEMON_OLD_VERSION",
+            )
+
+    def stop_objections(self, nodes: Collection[str], accept: Collection[str], host: Host | None) -> Iterator[Objection]:
+        """Ask whether all daemons of the nodes may stop together; without nodes, those of each node alone."""
+        sets = [sorted(nodes, key=natural)] if nodes else [[name] for name in sorted(self.state.nodes, key=natural)]
+        kinds = [kind for kind in _REMEDIES if kind != "mds" or "MDS_INSUFFICIENT_STANDBY" not in accept]
+        questions = [
+            (names, kind, ids)
+            for names in sets
+            for kind in kinds
+            if (ids := [daemon.id for daemon in self.state.on(names, kind)])
+        ]
+        shell = usable(host, self.session) if questions else None
+        outputs = shell.run(*([*CEPH, kind, "ok-to-stop", *ids] for _names, kind, ids in questions)) if shell else []
+        for number, (names, kind, ids) in enumerate(questions):
+            remedy = "take fewer nodes out of service at once" if len(names) > 1 else _REMEDIES[kind]
+            foreseen = self.state.obstacle(names, [kind])
+            if outputs:
+                output = outputs[number]
+                said = re.search(r"Error \w+: (.*)", output.text)
+                why = "" if not output.rc else said[1] if said else output.reason
+                remedy = remedy if output.rc == errno.EBUSY else "see ceph -s"
+            else:
+                # The API asks about one daemon, and yes for each is not yes for all. That follows from the rules.
+                why = self._refusal(kind, ids if nodes else ids[:1]) or (foreseen if len(ids) > 1 else "")
+            if why:
+                yield f"Ceph cannot do without {joined(names)}: {'; '.join(dict.fromkeys([why, foreseen or why]))}", remedy
+
+    def _refusal(self, kind: str, ids: Iterable[str]) -> str:
+        for name in ids:
+            answer = self.session.get(f"{self.path}/cmd-safety", {"service": kind, "id": name, "action": "stop"})
+            if not truth(answer.get("safe")):
+                return str(answer.get("status") or f"{kind}.{name} is not safe to stop").strip()
+        return ""
+
+
+def read_ceph(session: Session, asked: Iterable[str], nodes: Collection[str], away: Collection[str] = ()) -> LiveCeph | None:
+    """Read Ceph through the first of ``asked`` that has it, with 7 requests. Return None if the nodes run none.
+
+    :param nodes: all of the cluster. :param away: need not answer. :raises ApiError: it is unknown.
+    """
+    silence = None
+    for name in asked:
+        path = f"/nodes/{name}/ceph"
+        try:
+            return LiveCeph(session, path, _read(session, path, nodes))
+        except NodeUnreachable as error:
+            silence = silence if name in away else error
+        except ApiError as error:
+            if "not initialized" in error.reason:
+                return None
+            if "not installed" not in error.reason and "not enabled" not in error.reason:
+                raise
+    if silence is not None:
+        raise silence
+    return None
+
+
+def read_ceph_of(session: Session, nodes: Collection[str]) -> Ceph | None:
+    """Return Ceph, or None if none of these nodes has it. :raises ApiError: it is unknown."""
+    live = read_ceph(session, sorted(nodes), [str(row["node"]) for row in session.get("/nodes")])
+    return live.state if live else None
+
+
+def _read(session: Session, path: str, nodes: Collection[str]) -> Ceph:
+    health = ceph_health(session.get(f"{path}/status") or {})
+    paths = list(crush_paths(session.get(f"{path}/osd")["root"]))
+    osds = {str(found[-1]["id"]): found[-1] for found in paths}
+    hosts = {number: str(row.get("host")) for number, row in osds.items()}
+    if not set(hosts.values()).issubset(nodes):
+        # Hosts of a CRUSH map can have any name, such as pve1-ssd.
+        try:
+            rows = session.get("/cluster/ceph/metadata")["osd"]
+        except ApiError as error:
+            raise ApiError(f"The nodes of the OSDs are unknown; api_host must run Ceph. {error.message}") from None
+        hosts |= {str(row["id"]): str(row["hostname"]).partition(".")[0] for row in rows if row.get("hostname")}
+    daemons = [ceph_osd(row, hosts[number]) for number, row in osds.items()]
+    for kind in ("mon", "mgr", "mds"):
+        daemons += ceph_services(kind, session.get(f"{path}/{kind}") or ())
+    crush = str(session.get(f"{path}/crush"))
+    pools = tuple(ceph_pool(row, crush, paths, hosts) for row in session.get(f"{path}/pool") or ())
+    return replace(health, daemons=tuple(sorted(daemons, key=lambda one: natural(one.name))), pools=pools)

@@ -1,0 +1,108 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The machine on which a task runs commands as root. It needs a shell there, and no Python."""
+
+from __future__ import annotations
+
+import re
+import secrets
+import shlex
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+
+from ...api.errors import MobilityError, NodeUnreachable
+from ...api.session import Session
+from .identity import WHO_ARE_YOU, node_of
+
+Argv = Sequence[str]
+
+
+@dataclass(frozen=True, slots=True)
+class Output:
+    """Exit status of a command, and what it wrote to standard output and standard error."""
+
+    rc: int
+    text: str
+
+    @property
+    def reason(self) -> str:
+        """The last lines, as part of a sentence."""
+        return " ".join(" ".join(self.text.strip().splitlines()[-3:]).split()).rstrip(".") or f"exit status {self.rc}"
+
+
+class Host(ABC):
+    """:ivar name: in the inventory."""
+
+    def __init__(self, name: str) -> None:
+        self.name = name
+        self._node: str | None = None
+
+    @abstractmethod
+    def run(self, *commands: Argv) -> list[Output]:
+        """Run the commands one after the other, also after one has failed.
+
+        :raises NodeUnreachable: the connection failed. Some of them may have run.
+        """
+
+    @abstractmethod
+    def run_line(self, line: str) -> Output:
+        """Run a line of the shell. :raises NodeUnreachable: the connection failed."""
+
+    def read(self, *command: str) -> str:
+        """Return the output of a command. :raises MobilityError: it failed."""
+        output = self.run(command)[0]
+        if output.rc:
+            raise MobilityError(f"A command failed on {self.name}: {output.reason}.")
+        return output.text
+
+    def prove(self, session: Session, node: str | None) -> str:
+        """Return the node that the host is. :raises MobilityError: it is not ``node``, or not of this cluster."""
+        if self._node is None or node not in (None, self._node):
+            self._node = node_of(session, self.name, self.run_line(WHO_ARE_YOU).text, node)
+        return self._node
+
+    def shell(self, session: Session, node: str | None, line: str) -> str:
+        """Serve as a :data:`shell.Shell`."""
+        name = self.prove(session, node)
+        if line and (output := self.run_line(line)).rc:
+            raise MobilityError(f"{line} failed on {self.name}: {output.reason}.", why=output.reason)
+        return name
+
+
+class ScriptHost(Host):
+    """Sends all commands of a call as one script. ``send`` runs it, and returns its output or why it did not start."""
+
+    def __init__(self, name: str, send: Callable[[str], Output]) -> None:
+        super().__init__(name)
+        self._send = send
+
+    def run(self, *commands: Argv) -> list[Output]:
+        # Without a terminal a command cannot ask questions, and a lost connection sends it no SIGHUP.
+        return self._run_lines([shlex.join(("setsid", "-w", *command)) for command in commands])
+
+    def run_line(self, line: str) -> Output:
+        return self._run_lines([line])[0]
+
+    def _run_lines(self, lines: Sequence[str]) -> list[Output]:
+        mark = f"pve-mobility-{secrets.token_hex(8)}:"
+        script = f'export LC_ALL=C PATH="$PATH:/usr/sbin:/sbin"; echo {mark}0'
+        for line in lines:
+            script += f'; printf "%s\\n" "$( ( {line} ) 2>&1 </dev/null; echo {mark}$?)"'
+        answer = self._send(script)
+        # Login scripts may print something before the first mark.
+        parts = re.split(rf"{mark}(\d+)\n?", answer.text.replace("\r\n", "\n"))[2:]
+        if not parts:
+            raise MobilityError(f"{self.name} does not run commands ({answer.reason}): check its user in the inventory.")
+        outputs = [Output(int(rc), text) for text, rc in zip(parts[::2], parts[1::2], strict=False)]
+        if len(outputs) < len(lines):
+            raise NodeUnreachable(f"The connection to {self.name} ended during a command: check its network and SSH.")
+        return outputs
+
+
+def usable(host: Host | None, session: Session) -> Host | None:
+    """Return the host if it answers and is a node of the cluster."""
+    try:
+        return host if host is not None and host.prove(session, None) else None
+    except MobilityError:
+        return None

@@ -1,0 +1,40 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The host of a task, reached through Ansible's connection."""
+
+from __future__ import annotations
+
+import shlex
+
+from ansible.errors import AnsibleConnectionFailure
+
+from ..module_utils.api.errors import NodeUnreachable
+from ..module_utils.execution.node.host import Host, Output, ScriptHost
+from .action import Action
+
+
+def host_of(action: Action) -> Host:
+    """Return the host. It connects when it is first used, and runs commands in check mode too."""
+    name = str(action._task.delegate_to or action._vars.get("inventory_hostname"))
+
+    def send(script: str) -> Output:
+        command = ["/bin/sh", "-c", script]
+        check, action._task.check_mode = action._task.check_mode, False
+        try:
+            if action._connection.transport == "local":
+                # Hosts on this machine, such as the nodes of a lab, differ only by their Python.
+                result = action.ordinary("ansible.legacy.command", {"argv": command, "expand_argument_vars": False})
+            else:
+                # A module would fail while Python is being upgraded, or when the disk is full.
+                line = f"{action._compute_environment_string()} {shlex.join(command)}"
+                result = action._low_level_execute_command(line, encoding_errors="replace")
+        except AnsibleConnectionFailure as problem:
+            why = str(problem).strip().splitlines()[-1].rpartition("via ssh: ")[2].rstrip(".")
+            raise NodeUnreachable(
+                f"{name} cannot be reached by SSH ({why}): check its address, user and key in the inventory."
+            ) from None
+        finally:
+            action._task.check_mode = check
+        return Output(result.get("rc", 1), str(result.get("stdout") or result.get("stderr") or result.get("msg", "")))
+
+    return ScriptHost(name, send)
