@@ -23,6 +23,7 @@ action_groups:
     - move_disk
     - node_identity
     - node_maintenance
+    - node_packages
     - node_restart
     - preflight
     - replication_info

@@ -16,7 +16,9 @@ from pve_lab.pve.node import Node
 @shell_command("ceph")
 def ceph_command(cluster: Cluster, node: Node, words: list[str]) -> str:
     """Only nodes that run Ceph have ``/etc/ceph/ceph.conf``; the others need ``-c /etc/pve/ceph.conf``."""
-    if "ceph" not in cluster.file or not (node.name in Ceph(cluster).nodes or words[:2] == ["-c", "/etc/pve/ceph.conf"]):
+    if "ceph" not in cluster.file or not (
+        node.name in Ceph(cluster).nodes or words[:2] == ["-c", "/etc/pve/ceph.conf"]
+    ):
         raise Die(
             "Error initializing cluster client: ObjectNotFound('RADOS object not found (error calling conf_read_file)')"
         )

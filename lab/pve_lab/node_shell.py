@@ -12,8 +12,6 @@ from pve_lab.errors import Die
 from pve_lab.ha.shutdown import shut_down
 from pve_lab.pve.cluster import Cluster
 from pve_lab.pve.node import Node
-from pve_lab.pve.sources import places
-from pve_lab.pve.upgrade import install, refresh
 
 _DAEMONS = frozenset(
     "chrony corosync cron ksmtuned lxcfs postfix proxmox-firewall pve-cluster pve-firewall pve-ha-crm pve-ha-lrm"

@@ -5,13 +5,12 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable
 from typing import Any
 
 from ansible.errors import AnsibleFilterError
 
-from ..module_utils.model.version import ordered
+from ..module_utils.model.kernel import kernel_to_boot
 
 DOCUMENTATION = r"""
 name: next_kernel
@@ -46,25 +45,12 @@ _value:
   type: str
 """
 
-_KERNEL = re.compile(r"^\d+\.\d+\S*$")
-
 
 def next_kernel(output: Any) -> str:
     """:raises AnsibleFilterError: it is not text."""
     if not isinstance(output, str):
         raise AnsibleFilterError("next_kernel: the input must be the text output of proxmox-boot-tool kernel list.")
-    known: list[str] = []
-    pinned = ""
-    below = ""
-    for line in map(str.strip, output.splitlines()):
-        if line.endswith(":"):
-            below = line.lower()
-        elif _KERNEL.match(line):
-            known.append(line)
-            if below.startswith(("pinned kernel", "kernel pinned on next-boot")):
-                # What is pinned for the next boot alone is listed last, and counts.
-                pinned = line
-    return pinned or max(known, key=ordered, default="")
+    return kernel_to_boot(output)
 
 
 class FilterModule:

@@ -62,7 +62,13 @@ def status(call: Call) -> dict[str, Any]:
     return {"health": ceph.health(), "quorum_names": ceph.up("mon"), "pgmap": {"pgs_by_state": states}}
 
 
-@route("GET", "/cluster/ceph/metadata", Param("scope", enum=("all", "versions"), optional=True), permission=_AUDIT, protected=True)
+@route(
+    "GET",
+    "/cluster/ceph/metadata",
+    Param("scope", enum=("all", "versions"), optional=True),
+    permission=_AUDIT,
+    protected=True,
+)
 def metadata(call: Call) -> dict[str, Any]:
     nodes = call.cluster.nodes
     found: dict[str, Any] = {"node": {name: {"version": {"str": installed_version(nodes[name])}} for name in nodes}}
@@ -142,7 +148,16 @@ def crush(call: Call) -> str:
     )
 
 
-@route("GET", "/nodes/{node}/ceph/cmd-safety", _NODE, Param("service", enum=("osd", "mon", "mds")), Param("id"), Param("action", enum=("stop", "destroy")), permission=_READ, protected=True)
+@route(
+    "GET",
+    "/nodes/{node}/ceph/cmd-safety",
+    _NODE,
+    Param("service", enum=("osd", "mon", "mds")),
+    Param("id"),
+    Param("action", enum=("stop", "destroy")),
+    permission=_READ,
+    protected=True,
+)
 def cmd_safety(call: Call) -> dict[str, Any]:
     if call["action"] != "stop":
         raise Die("The lab does not destroy daemons of Ceph.")

@@ -138,6 +138,10 @@ class Ceph:
             elif any(word in state for state in states):
                 checks[code] = _check(text)
         checks |= {code: _check(**row) for code, row in self.state.get("checks", {}).items()}
-        worst = max((row["severity"] for row in checks.values() if not row["muted"]), key=HEALTH.index, default=HEALTH[0])
-        mutes = [{"code": code, "sticky": True, "summary": "", "count": 0} for code, row in checks.items() if row["muted"]]
+        worst = max(
+            (row["severity"] for row in checks.values() if not row["muted"]), key=HEALTH.index, default=HEALTH[0]
+        )
+        mutes = [
+            {"code": code, "sticky": True, "summary": "", "count": 0} for code, row in checks.items() if row["muted"]
+        ]
         return {"status": worst, "checks": checks, "mutes": mutes}

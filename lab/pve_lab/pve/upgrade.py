@@ -10,9 +10,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from pve_lab.pve.ceph import Ceph
 from pve_lab.pve.releases import NEWEST, parts, profile
 from pve_lab.pve.sources import NEW, installed, places
-from pve_lab.pve.ceph import Ceph
 
 if TYPE_CHECKING:
     from pve_lab.pve.cluster import Cluster

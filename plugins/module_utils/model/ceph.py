@@ -106,7 +106,9 @@ class Ceph:
             lost = sum(not domain.isdisjoint(nodes) for domain in pool.domains)
             kept = max(0, min(pool.size, len(pool.domains)) - lost)
             if lost and kept < pool.min_size:
-                return f"Ceph pool {pool.name} could be left with {kept} of {pool.size} copies (min_size {pool.min_size})"
+                return (
+                    f"Ceph pool {pool.name} could be left with {kept} of {pool.size} copies (min_size {pool.min_size})"
+                )
         if "mon" in affected and left["mon"] * 2 <= len(every["mon"]):
             return f"Ceph would be left with {left['mon']} of {count(len(every['mon']), 'monitor')}"
         if "mds" in affected and left["mds"] < sum(one.up and not one.standby for one in every["mds"]):

@@ -36,7 +36,9 @@ class LiveCeph:
     path: str
     state: Ceph
 
-    def health_objections(self, nodes: Collection[str], away: Collection[str], accept: Collection[str]) -> Iterator[Objection]:
+    def health_objections(
+        self, nodes: Collection[str], away: Collection[str], accept: Collection[str]
+    ) -> Iterator[Objection]:
         """Judge the health for a restart of ``nodes``, or of any node. Daemons of nodes in ``away`` may be down."""
         ceph = self.state
         down = [daemon for daemon in ceph.daemons if not daemon.up]
@@ -47,7 +49,8 @@ class LiveCeph:
         if checks:
             remedy = "see ceph health detail"
             if not ceph.recovering:
-                remedy += f", and fix it or accept the {are(checks, 'check', 'checks')} {joined([one.code for one in checks])}"
+                codes = [check.code for check in checks]
+                remedy += f", and fix it or accept the {are(codes, 'check', 'checks')} {joined(codes)}"
             yield f"Ceph is {ceph.health}: {'; '.join(check.message for check in checks)}", remedy
         elif ceph.health != "HEALTH_OK" and not ceph.checks:
             yield f"Ceph is {ceph.health}: no reason given", "see ceph health detail"
@@ -67,13 +70,15 @@ class LiveCeph:
         if node not in known:
             yield f"{node} has not reported its version of Ceph", "see systemctl status pvestatd there"
         elif old := self.state.outdated(node, installed := known[node]["version"]["str"]):
-            names = few([daemon.name for daemon in old])
+            names, runs = few([daemon.name for daemon in old]), are(old, "runs", "run")
             yield (
-                f"{names} on {node} still {are(old, 'runs', 'run')} Ceph {old[0].version}, but {installed} is installed",
+                f"{names} on {node} still {runs} Ceph {old[0].version}, but {installed} is installed",
                 "restart the node or these daemons, or accept the check DAEMON_OLD_VERSION",
             )
 
-    def stop_objections(self, nodes: Collection[str], accept: Collection[str], host: Host | None) -> Iterator[Objection]:
+    def stop_objections(
+        self, nodes: Collection[str], accept: Collection[str], host: Host | None
+    ) -> Iterator[Objection]:
         """Ask whether all daemons of the nodes may stop together; without nodes, those of each node alone."""
         sets = [sorted(nodes, key=natural)] if nodes else [[name] for name in sorted(self.state.nodes, key=natural)]
         kinds = [kind for kind in _REMEDIES if kind != "mds" or "MDS_INSUFFICIENT_STANDBY" not in accept]
@@ -97,7 +102,8 @@ class LiveCeph:
                 # The API asks about one daemon, and yes for each is not yes for all. That follows from the rules.
                 why = self._refusal(kind, ids if nodes else ids[:1]) or (foreseen if len(ids) > 1 else "")
             if why:
-                yield f"Ceph cannot do without {joined(names)}: {'; '.join(dict.fromkeys([why, foreseen or why]))}", remedy
+                detail = "" if foreseen in ("", why) else f"; {foreseen}"
+                yield f"Ceph cannot do without {joined(names)}: {why}{detail}", remedy
 
     def _refusal(self, kind: str, ids: Iterable[str]) -> str:
         for name in ids:
@@ -107,7 +113,9 @@ class LiveCeph:
         return ""
 
 
-def read_ceph(session: Session, asked: Iterable[str], nodes: Collection[str], away: Collection[str] = ()) -> LiveCeph | None:
+def read_ceph(
+    session: Session, asked: Iterable[str], nodes: Collection[str], away: Collection[str] = ()
+) -> LiveCeph | None:
     """Read Ceph through the first of ``asked`` that has it, with 7 requests. Return None if the nodes run none.
 
     :param nodes: all of the cluster. :param away: need not answer. :raises ApiError: it is unknown.

@@ -93,7 +93,9 @@ class ScriptHost(Host):
         # Login scripts may print something before the first mark.
         parts = re.split(rf"{mark}(\d+)\n?", answer.text.replace("\r\n", "\n"))[2:]
         if not parts:
-            raise MobilityError(f"{self.name} does not run commands ({answer.reason}): check its user in the inventory.")
+            raise MobilityError(
+                f"{self.name} does not run commands ({answer.reason}): check its user in the inventory."
+            )
         outputs = [Output(int(rc), text) for text, rc in zip(parts[::2], parts[1::2], strict=False)]
         if len(outputs) < len(lines):
             raise NodeUnreachable(f"The connection to {self.name} ended during a command: check its network and SSH.")

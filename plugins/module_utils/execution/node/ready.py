@@ -13,10 +13,11 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
-from ...api.errors import ApiError, Blocked, Invalid, MobilityError, Passing, PermissionDenied, TimedOut
+from ...api.errors import ApiError, Blocked, Invalid, MobilityError, Passing, TimedOut
 from ...api.read import cluster_time, replication_on
 from ...api.session import Session
 from ...model.maintenance import maintenance
+from ...model.meant import meant
 from ...model.propstring import truth
 from ...model.quantity import and_more, are
 from ...model.replication import ReplicationJob
@@ -24,7 +25,6 @@ from ...model.version import older
 from ...work.engine import wait
 from ..accepting import names, requested
 from ..rights import read_rights, require
-from ...model.meant import meant
 from .ceph import Objection, read_ceph
 from .host import Host
 from .quorum import quorum_losses
@@ -281,12 +281,16 @@ def _backups(session: Session) -> Iterator[Problem]:
             yield Problem("backups", text, "wait until it has finished", node=str(row["node"]))
 
 
-def _ceph(session: Session, wanted: ReadyRequest, nodes: Mapping[str, bool], seen: ClusterStatus, host: Host | None) -> Iterator[Objection]:
+def _ceph(
+    session: Session, wanted: ReadyRequest, nodes: Mapping[str, bool], seen: ClusterStatus, host: Host | None
+) -> Iterator[Objection]:
     """Check Ceph if nodes run it themselves. An external Ceph does not matter here."""
     subject = frozenset([wanted.node]) if wanted.node else wanted.without
     away = wanted.without | subject
     try:
-        ceph = read_ceph(session, sorted((name for name in nodes if nodes[name]), key=lambda name: name in away), nodes, away)
+        ceph = read_ceph(
+            session, sorted((name for name in nodes if nodes[name]), key=lambda name: name in away), nodes, away
+        )
         if ceph is None:
             return
         seen.ceph, seen.noout = ceph.state.health, ceph.state.noout

@@ -1,0 +1,160 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Asks apt and dpkg on a node. Nothing here installs anything, or needs Proxmox VE to work."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+from ...api.clock import Clock
+from ...api.errors import Blocked, Invalid
+from ...model.quantity import several
+from ...work.engine import wait
+from ..node.host import Host, Output
+
+LOCK_TIMEOUT = 600
+"""Seconds to wait for another program that uses apt, such as the daily update of the package lists."""
+LIST_PACKAGES = ("dpkg-query", "-Wf", r"${db:Status-Abbrev}|${Package}|${Version}\n")
+_UNITS = {"B": 1, "kB": 10**3, "MB": 10**6, "GB": 10**9}
+_SIZE = r"([\d.]+) ([kMG]?B)"
+
+
+@dataclass(frozen=True, slots=True)
+class PackageChange:
+    """``old`` is None for a new package, ``new`` for one that is removed."""
+
+    name: str
+    old: str | None
+    new: str | None
+
+
+@dataclass(frozen=True, slots=True)
+class InstalledPackages:
+    """:ivar unfinished: packages that are half unpacked or not configured."""
+
+    versions: Mapping[str, str]
+    held: tuple[str, ...]
+    unfinished: tuple[str, ...]
+
+    @classmethod
+    def parse(cls, text: str) -> InstalledPackages:
+        """Read the output of :data:`LIST_PACKAGES`."""
+        rows = [row for row in re.findall(r"^(\w\w.)\|(\S+)\|(\S*)$", text, re.M) if row[0][1] not in "nc"]
+        return cls(
+            {name: version for _status, name, version in rows},
+            tuple(name for status, name, _version in rows if status[0] == "h"),
+            tuple(name for status, name, _version in rows if status[1:] != "i "),
+        )
+
+    @property
+    def version(self) -> str:
+        """Of Proxmox VE."""
+        return self.versions.get("pve-manager", "")
+
+    def changes_since(self, before: InstalledPackages) -> list[PackageChange]:
+        old, new = before.versions, self.versions
+        return [
+            PackageChange(name, old.get(name), new.get(name))
+            for name in sorted({*old, *new})
+            if old.get(name) != new.get(name)
+        ]
+
+
+@dataclass(frozen=True, slots=True)
+class PendingUpgrade:
+    """What apt would do. :ivar version: of Proxmox VE afterwards."""
+
+    changes: list[PackageChange]
+    version: str
+    download_bytes: int
+    growth_bytes: int
+
+
+@dataclass(frozen=True, slots=True)
+class Apt:
+    """:ivar options: for apt-get, to work with other package sources than the node's."""
+
+    host: Host
+    node: str
+    clock: Clock
+    options: tuple[str, ...] = ()
+
+    def installed(self) -> InstalledPackages:
+        """:raises Invalid: the host has no Proxmox VE."""
+        packages = InstalledPackages.parse(self.host.read(*LIST_PACKAGES))
+        if not packages.version:
+            raise Invalid(
+                f"pve-manager is not installed on {self.host.name}. Correct the inventory, or install proxmox-ve."
+            )
+        return packages
+
+    def refresh(self) -> None:
+        """Update the package lists. :raises Blocked: a repository fails, which apt by default only warns of."""
+        self._fetch("read its package sources", "-o", "APT::Update::Error-Mode=any", "update")
+
+    def download(self) -> None:
+        """Fetch the packages into apt's cache. :raises Blocked: that fails."""
+        self._fetch("download its packages", "--download-only", "--assume-yes", "--fix-broken", "full-upgrade")
+
+    def pending(self, installed: InstalledPackages) -> PendingUpgrade:
+        """Simulate the upgrade. :raises Blocked: it does not resolve, or would remove Proxmox VE."""
+        simulated, sizes = self.host.run(
+            self._command("-s", "--fix-broken", "full-upgrade"),
+            self._command("--print-uris", "--assume-yes", "--fix-broken", "full-upgrade"),
+        )
+        advice = "Run apt-get -s full-upgrade there, and correct its package sources or held packages."
+        if simulated.rc:
+            raise Blocked(f"The packages of {self.node} cannot be resolved: {cause(simulated)}. {advice}")
+        versions: dict[str, str | None] = dict.fromkeys(re.findall(r"^(?:Remv|Purg) (\S+)", simulated.text, re.M))
+        versions.update(re.findall(r"^Inst (\S+) (?:\[\S+\] )?\((\S+)", simulated.text, re.M))
+        for name in ("proxmox-ve", "pve-manager"):
+            if versions.get(name, "") is None:
+                raise Blocked(f"The upgrade would remove {name} from {self.node}. {advice}")
+        if sizes.rc:
+            raise Blocked(f"apt refuses to upgrade {self.node}: {cause(sizes)}. {advice}")
+        return PendingUpgrade(
+            changes=[PackageChange(name, installed.versions.get(name), new) for name, new in sorted(versions.items())],
+            version=versions.get("pve-manager") or installed.version,
+            download_bytes=_bytes(rf"Need to get {_SIZE}", sizes.text),
+            growth_bytes=_bytes(rf"{_SIZE} of additional disk space", sizes.text),
+        )
+
+    def _command(self, *arguments: str) -> tuple[str, ...]:
+        return ("apt-get", "-q", *self.options, *arguments)
+
+    def _fetch(self, purpose: str, *arguments: str) -> None:
+        output = Output(0, "")
+
+        def got_lock() -> bool:
+            nonlocal output
+            output = self.host.run(self._command(*arguments))[0]
+            return not output.rc or "Could not get lock" not in output.text
+
+        # DPkg::Lock::Timeout does not apply to the locks of the lists and the cache.
+        until = self.clock.monotonic() + LOCK_TIMEOUT
+        if not wait(got_lock, self.clock, until, 10, f"another program that uses apt on {self.node}"):
+            remedy = "Wait until that program has finished"
+        elif re.search(r"\b401\s", output.text):
+            remedy = "Enter a subscription key, or replace the enterprise repository with the no-subscription one"
+        elif re.search("No space left|enough free space", output.text):
+            remedy = "Free some space there"
+        else:
+            remedy = "Check its network, or fix or disable the source that fails"
+        if output.rc:
+            raise Blocked(
+                f"{self.node} cannot {purpose}: {cause(output)}. {remedy}.", missing_key="NO_PUBKEY" in output.text
+            )
+
+
+def cause(output: Output) -> str:
+    """Return the first errors of apt and dpkg, as part of a sentence."""
+    errors = re.findall(r"^(?:E: |dpkg: (?:error|unrecoverable)| \S+ : ).*(?:\n .*)?", output.text, re.M)
+    text = several(list(dict.fromkeys(" ".join(error.split()).rstrip(".") for error in errors)), 2) or output.reason
+    return re.sub(r"://[^/\s]+@", "://", text)
+
+
+def _bytes(pattern: str, text: str) -> int:
+    match = re.search(pattern, text)
+    return round(float(match[1]) * _UNITS[match[2]]) if match else 0

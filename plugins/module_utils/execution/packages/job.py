@@ -1,0 +1,131 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The installation as a background process on the node. It needs no connection, and any controller can attach to it.
+
+The node keeps its log, and the list of packages from before the first attempt. PID and exit status are below /run,
+which has room when the disk is full.
+"""
+
+from __future__ import annotations
+
+import re
+import shlex
+from collections.abc import Iterable
+
+from ...api.errors import NodeUnreachable, TaskFailed, TimedOut
+from ...work.engine import drive
+from ...work.report import Report, Row
+from ..node.host import Output
+from .apt import LIST_PACKAGES, LOCK_TIMEOUT, Apt, InstalledPackages, cause
+from .space import DF, free_bytes
+
+FOLDER = "/var/log/pve-mobility"
+POLL = 10.0
+PROGRESS_EVERY = 60.0
+_DAEMON = ("start-stop-daemon", "--pidfile", "/run/pve-mobility-install.pid", "--name", "sh")
+_KEEP = ("--force-confdef", "--force-confold")
+_ATTEMPT = "=== pve.mobility: installing"
+_SCRIPT = (
+    "export DEBIAN_FRONTEND=noninteractive APT_LISTCHANGES_FRONTEND=none NEEDRESTART_SUSPEND=1 UCF_FORCE_CONFFOLD=1"
+    " ; rm -rf {status} ; echo '{attempt}' >> {log}"
+    # After an interruption, apt refuses to work until dpkg has run, and dpkg fails until apt has unpacked the rest.
+    f" ; dpkg {' '.join(_KEEP)} --configure -a >> {{log}} 2>&1 || echo '{{attempt}} the rest' >> {{log}}"
+    f" ; apt-get -q -y -o DPkg::Lock::Timeout={LOCK_TIMEOUT} -o Dpkg::Use-Pty=0"
+    f" {' '.join(f'-o Dpkg::Options::={option}' for option in _KEEP)} --fix-broken dist-upgrade >> {{log}} 2>&1"
+    " ; echo $? > {status}"
+)
+
+
+class InstallJob:
+    """:ivar over: as of the last poll. :ivar status: exit status of an attempt that nobody has collected yet."""
+
+    def __init__(self, apt: Apt, run_id: str, report: Report) -> None:
+        self._apt, self._host, self._report = apt, apt.host, report
+        self.log = f"{FOLDER}/{run_id}-{apt.node}.log"
+        self._before = f"{FOLDER}/{run_id}-{apt.node}.before"
+        self._status = f"/run/pve-mobility-{run_id}.status"
+        self._shown = apt.clock.monotonic(), ""
+        self.over = True
+        self.status: int | None = None
+
+    def packages_before(self) -> InstalledPackages | None:
+        """Return the packages from before this upgrade, or None if it has not begun on this host."""
+        packages = InstalledPackages.parse(self._host.run(("cat", self._before))[0].text)
+        return packages if packages.version else None
+
+    def begin(self) -> None:
+        """Store the list of packages."""
+        path = self._before
+        self._host.read(
+            "sh", "-c", f"mkdir -p {FOLDER} && {shlex.join(LIST_PACKAGES)} > {path}.new && mv {path}.new {path}"
+        )
+
+    def start(self) -> None:
+        """Start an attempt, unless one is running."""
+        script = _SCRIPT.format(log=self.log, status=self._status, attempt=_ATTEMPT)
+        self._host.read(
+            *_DAEMON,
+            "--start",
+            "--oknodo",
+            "--background",
+            "--make-pidfile",
+            "--startas",
+            "/bin/sh",
+            "--",
+            "-c",
+            script,
+        )
+
+    def poll(self) -> None:
+        alive, status, last = self._host.run(
+            (*_DAEMON, "--status"), ("cat", self._status), ("tail", "-n", "1", self.log)
+        )
+        self.over = alive.rc != 0
+        self.status = int(status.text) if status.text.strip().isdigit() else None
+        now, line = self._apt.clock.monotonic(), last.reason[:120]
+        if not self.over and not last.rc and now - self._shown[0] >= PROGRESS_EVERY and line != self._shown[1]:
+            self._shown = now, line
+            self._report.say(f"  {self._apt.node}  installing packages, last line of the log: {line}")
+
+    def pause(self) -> float:
+        return POLL
+
+    def rows(self) -> Iterable[Row]:
+        return ()
+
+    def finish(self, until: float) -> None:
+        """Wait for the attempt and collect its result. :raises MobilityError: it failed, or its end was not seen."""
+        node = self._apt.node
+        attach = f"Its log is {self.log} there. Run this again to attach to it."
+        try:
+            if not drive(self, self._apt.clock, until, self._report):
+                raise TimedOut(
+                    f"The installation on {node} has not finished in time, and continues. {attach}", log=self.log
+                )
+        except NodeUnreachable as error:
+            raise NodeUnreachable(
+                f"{error.message} The installation may still be running. {attach}", log=self.log
+            ) from None
+        self.forget()
+        if self.status == 0:
+            return
+        tail, space = self._host.run(("tail", "-n", "5000", self.log), (*DF, FOLDER))
+        text = tail.text.rpartition(_ATTEMPT)[2]
+        why = "it was killed, or the node restarted" if self.status is None else cause(Output(self.status, text))
+        # Then the cause has not reached the log.
+        why += "".join(f"; {mount} is full" for mount, free in free_bytes(space.text) if free < 2**20)
+        raise TaskFailed(
+            f"The installation failed on {node}: {why}. See {self.log} there, and fix the cause.",
+            log=self.log,
+            log_tail=text.splitlines()[-20:],
+            changed=True,
+        )
+
+    def forget(self) -> None:
+        """Drop the exit status of the last attempt."""
+        self._host.run(("rm", "-rf", self._status))
+
+    def kept_files(self) -> list[str]:
+        """Return the configuration files that stayed as they were although their package has a new version of them."""
+        text = self._host.run(("grep", "-RsH", "^Configuration file", self.log))[0].text
+        return sorted(set(re.findall(r"Configuration file '([^'\n]+)'(?: \(actually .*)?\s*$", text, re.M)))

@@ -1,0 +1,269 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Checks and installs the updates of one node. Each call starts from what it finds there, so it can be repeated."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import asdict, dataclass
+from typing import Any
+
+from ...api.errors import Blocked, Invalid, MobilityError, TaskFailed
+from ...api.session import Session
+from ...model.apt_sources import NEW, OLD, uses
+from ...model.kernel import kernel_to_boot, kernels_in, pinned_kernel
+from ...model.quantity import few
+from ...model.version import older
+from ...work.engine import wait
+from ...work.report import SILENT, Report
+from ..node.ceph import read_ceph_of
+from ..node.host import Host
+from . import major
+from .apt import Apt, InstalledPackages, PackageChange, PendingUpgrade
+from .job import POLL, InstallJob
+from .space import require_space
+
+_CEPH_PACKAGES = ("ceph-base", "ceph-osd", "ceph-mon", "ceph-mgr", "ceph-mds", "ceph")
+
+
+@dataclass(frozen=True, slots=True)
+class PackageRequest:
+    """The options of the module ``node_packages``. :ivar timeout: in seconds."""
+
+    node: str
+    state: str = "checked"
+    run_id: str = ""
+    goal: str | None = None
+    major: bool = False
+    reboot: str = "auto"
+    timeout: float = 3 * 3600.0
+
+
+def run(
+    session: Session, host: Host, request: PackageRequest, check: bool = False, report: Report = SILENT
+) -> dict[str, Any]:
+    """Return the module's result. :raises MobilityError: the upgrade would fail, or has failed."""
+    if not request.run_id and request.state in ("started", "installed"):
+        raise Invalid(f"state={request.state} needs run_id, a name for this upgrade such as office-2027-01.")
+    for name, value in (("node", request.node), ("run_id", request.run_id or "none")):
+        if not re.fullmatch(r"\w[\w.-]{0,99}", value, re.ASCII):
+            raise Invalid(f"{name} must consist of up to 100 letters, digits, dots, hyphens and underscores.")
+    node = NodePackages(session, host, request, report=report)
+    try:
+        return node.run(check)
+    except MobilityError as error:
+        error.details["notes"] = node.notes = [*node.notes, *error.details.get("notes", ())]
+        raise
+    finally:
+        for note in dict.fromkeys(node.notes):
+            report.say(f"  {request.node}: {note}", "yellow")
+
+
+class NodePackages:
+    """One call. :ivar notes: warnings, as sentences."""
+
+    def __init__(self, session: Session, host: Host, request: PackageRequest, report: Report) -> None:
+        self.session, self.request = session, request
+        self.apt = Apt(host, request.node, session.clock)
+        self.job = InstallJob(self.apt, request.run_id, report)
+        self.until = session.clock.monotonic() + request.timeout
+        self.notes: list[str] = []
+        self.changed = False
+
+    def run(self, check: bool) -> dict[str, Any]:
+        request, apt = self.request, self.apt
+        before = self.job.packages_before() if request.run_id else None
+        # The list was stored after the host had proved its identity, which it cannot do while it is half upgraded.
+        if before is None:
+            apt.host.prove(self.session, request.node)
+        installed = apt.installed()
+        if request.state == "checked" or (check and request.state != "inspected"):
+            pending = self._check(installed, fetch=not check)
+            result = self._result(installed, pending.changes, pending.version, foreseen=True)
+            return {**result, "changed": result["upgrade"] and request.state != "checked"}
+        if request.state == "switched":
+            self._switch(installed, upgrade_first=False)
+            return {"changed": self.changed, "node": request.node, "notes": self.notes}
+        if request.state != "inspected":
+            if before is None:
+                self.job.begin()
+                before = installed
+            self._install()
+            if request.state == "started":
+                return {"changed": self.changed, "node": request.node, "notes": self.notes, "log": self.job.log}
+            installed = apt.installed()
+        if installed.unfinished:
+            raise TaskFailed(
+                f"Packages on {request.node} are not completely installed: {few(installed.unfinished)}."
+                " See dpkg --audit there."
+            )
+        result = self._result(before or installed, installed.changes_since(before or installed), installed.version)
+        return {**result, "kept_files": self.job.kept_files(), "log": self.job.log} if before else result
+
+    def _goes_to_nine(self, installed: InstalledPackages) -> bool:
+        return self.request.major and installed.version.startswith("8.")
+
+    # ------------------------------------------------ before any guest moves
+
+    def _check(self, installed: InstalledPackages, fetch: bool) -> PendingUpgrade:
+        if installed.held:
+            self.notes.append(f"Held packages are not upgraded: {few(installed.held, 10)} (apt-mark unhold).")
+        if installed.unfinished:
+            self.notes.append(f"An interrupted installation will be repaired: {few(installed.unfinished)}.")
+        pending = self._try(self.apt, installed, fetch)
+        if not self._goes_to_nine(installed):
+            self._require_goal(pending.version)
+            return pending
+        self.notes += major.interface_notes(self.session, self.request.node)
+        self.notes += major.checklist(self.apt)
+        if fetch:
+            try:
+                with major.trial(self.apt) as apt:
+                    nine = self._try(apt, installed, fetch)
+            except Blocked as error:
+                new_keys = any(change.name.endswith("-keyring") for change in pending.changes)
+                if not (new_keys and error.details.get("missing_key")):
+                    raise Blocked(f"The package sources cannot be used with Debian 13. {error.message}") from None
+                self.notes.append(
+                    "The packages of Proxmox VE 9 cannot be checked until the updates of 8 bring their key."
+                )
+            else:
+                major.require_nine(self.request.node, nine.version)
+                self._require_goal(nine.version)
+                return nine
+        return PendingUpgrade(pending.changes, "9.0", download_bytes=0, growth_bytes=0)
+
+    def _try(self, apt: Apt, installed: InstalledPackages, fetch: bool) -> PendingUpgrade:
+        """Do everything short of installing."""
+        if fetch:
+            apt.refresh()
+        pending = apt.pending(installed)
+        if pending.changes:
+            self.notes += require_space(apt, pending)
+            if fetch and not installed.unfinished:
+                apt.download()
+        return pending
+
+    def _require_goal(self, version: str) -> None:
+        goal = self.request.goal or ""
+        if re.fullmatch(r"[0-9.]+", goal) and older(version, goal):
+            remedy = "Set goal to a version that its package sources have."
+            if version.startswith("8.") and not goal.startswith("8"):
+                remedy = "To upgrade it to Proxmox VE 9, set major: true (in the role, rolling_upgrade_major: true)."
+            raise Blocked(f"{self.request.node} can only be upgraded to {version}, not to {goal}. {remedy}")
+
+    # ------------------------------------------------ installing
+
+    def _install(self) -> None:
+        job, waits = self.job, self.request.state == "installed"
+        job.poll()
+        if not job.over and not waits:
+            return
+        # An attempt that has failed is reported to whoever waits for it, and repeated by whoever starts it.
+        attached = not job.over or (waits and job.status is not None)
+        if attached:
+            self.changed = True
+            job.finish(self.until)
+        if self.request.major and self._switch(self.apt.installed(), upgrade_first=True):
+            attached = False
+        if not attached:
+            self._upgrade(waits)
+
+    def _switch(self, installed: InstalledPackages, upgrade_first: bool) -> bool:
+        """Give a node of Proxmox VE 8 the sources of 9. Return whether it is such a node."""
+        if not installed.version.startswith("8."):
+            return False
+        sources = major.read_sources(self.apt)
+        if any(uses(path, text, OLD) for path, text in sources.items()):
+            if upgrade_first and not any(uses(path, text, NEW) for path, text in sources.items()):
+                self._upgrade(waits=True)
+                sources = major.read_sources(self.apt)
+            major.checklist(self.apt)
+            self.changed = True
+        major.switch(self.apt, sources)
+        return True
+
+    def _upgrade(self, waits: bool) -> None:
+        apt, unreachable = self.apt, None
+        try:
+            apt.refresh()
+        except Blocked as error:
+            unreachable = error
+        installed = apt.installed()
+        pending = apt.pending(installed)
+        work = pending.changes or installed.unfinished
+        if unreachable is not None:
+            if not work or pending.download_bytes:
+                raise unreachable
+            self.notes.append(f"Installing the packages that were downloaded earlier. {unreachable.message}")
+        if not work:
+            if self.job.status:
+                self.job.forget()
+            return
+        if not installed.unfinished:
+            require_space(apt, pending)
+        if installed.version.startswith("8.") and not pending.version.startswith("8."):
+            major.preempt_enterprise_source(apt)
+        self.job.start()
+        self.changed = True
+        if waits:
+            self.job.finish(self.until)
+
+    # ------------------------------------------------ the result
+
+    def _result(
+        self, before: InstalledPackages, changes: list[PackageChange], version: str, foreseen: bool = False
+    ) -> dict[str, Any]:
+        """:param foreseen: the changes are yet to be made."""
+        request = self.request
+        running, listing = self.apt.host.run(("uname", "-r"), ("proxmox-boot-tool", "kernel", "list"))
+        if failed := next((output for output in (running, listing) if output.rc), None):
+            raise MobilityError(
+                f"The kernels of {request.node} are unknown: {failed.reason}. See proxmox-boot-tool kernel list."
+            )
+        kernel = running.text.strip()
+        added = kernels_in(change.name for change in changes if change.new and foreseen)
+        next_kernel = kernel_to_boot(listing.text, added)
+        pinned = pinned_kernel(listing.text)
+        if foreseen and pinned:
+            self.notes.append(
+                f"Kernel {next_kernel} is pinned, so no newer one boots (proxmox-boot-tool kernel unpin)."
+            )
+        # Every program of the node is replaced then, whichever kernel it boots.
+        new_debian = before.version.split(".")[0] != version.split(".")[0] or (request.major and not foreseen)
+        old_ceph = self._ceph_needs_restart(before, changes)
+        needed = old_ceph or next_kernel not in ("", kernel)
+        reboot = new_debian or request.reboot == "always" or (request.reboot == "auto" and needed)
+        if foreseen and old_ceph and not reboot:
+            self.notes.append(
+                "Ceph's daemons will keep their old version until you restart them, because reboot is never."
+            )
+        no_restart = "reboot is never" if needed else f"its {'pinned' if pinned else 'newest'} kernel is running"
+        upgrade = bool(changes or before.unfinished or before.version != version)
+        return {
+            "changed": self.changed,
+            "node": request.node,
+            "version": before.version if foreseen else version,
+            "target_version": version,
+            "upgrade": upgrade,
+            "reboot": reboot,
+            "why": "" if upgrade or reboot else f"nothing to install, and {no_restart}",
+            "kernel": kernel,
+            "next_kernel": next_kernel,
+            "packages": [asdict(change) for change in changes],
+            "kept_files": [],
+            "notes": list(dict.fromkeys(self.notes)),
+            "log": None,
+        }
+
+    def _ceph_needs_restart(self, before: InstalledPackages, changes: list[PackageChange]) -> bool:
+        """Packages of Ceph do not restart its daemons."""
+        node, clock = self.request.node, self.session.clock
+        version = next((before.versions[name] for name in _CEPH_PACKAGES if name in before.versions), None)
+        if version is None:
+            return False
+        # The API of the node restarts during an installation.
+        ceph = (wait(lambda: [read_ceph_of(self.session, [node])], clock, None, POLL, f"Ceph on {node}") or [None])[0]
+        if ceph is None or node not in ceph.nodes:
+            return False
+        return any(change.name in _CEPH_PACKAGES for change in changes) or bool(ceph.outdated(node, version))

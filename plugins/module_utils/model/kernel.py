@@ -1,0 +1,29 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Which kernel a node boots."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+
+from .version import ordered
+
+_LISTED = re.compile(r"^\s*(\d+\.\d+\S*)\s*$", re.M)
+_PINNED = re.compile(r"^\s*(?:pinned kernel|kernel pinned on next-boot).*:\s+(\d+\.\d+\S*)", re.M | re.I)
+_PACKAGE = re.compile(r"(?:proxmox|pve)-kernel-(\d\S*-pve)(?:-signed)?")
+
+
+def pinned_kernel(listing: str) -> str:
+    """Read ``proxmox-boot-tool kernel list``. A pin for the next boot is listed last, and wins."""
+    return str(["", *_PINNED.findall(listing)][-1])
+
+
+def kernel_to_boot(listing: str, added: Iterable[str] = ()) -> str:
+    """Return the pinned kernel, or else the newest of those that are listed or will be ``added``."""
+    return pinned_kernel(listing) or str(max([*_LISTED.findall(listing), *added], key=ordered, default=""))
+
+
+def kernels_in(packages: Iterable[str]) -> list[str]:
+    """Return the kernels that packages of these names contain."""
+    return [match[1] for name in packages if (match := _PACKAGE.fullmatch(name))]

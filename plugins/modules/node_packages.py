@@ -1,0 +1,195 @@
+#!/usr/bin/python
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+# GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
+"""The updates of a node."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: node_packages
+short_description: Check and install the updates of a node
+version_added: 1.0.0
+author: pve.mobility contributors (@pve-mobility)
+description:
+  - Finds out whether the updates of a node can be installed, installs them, and reports whether it needs a restart.
+    It neither moves guests nor restarts the node. The role C(rolling_upgrade) does all of that.
+  - The host of the task must be the node, with Ansible as root. Use C(delegate_to) for that.
+  - The installation runs in the background on the node and survives a lost connection. A later task with the same
+    O(run_id) attaches to it, or repairs and finishes it. Configuration files that you have changed are kept.
+notes:
+  - "Privileges: C(Sys.Audit) on C(/) if the node has Ceph."
+  - Check mode writes nothing, so it uses the package lists that the node has, and does not try the repositories.
+extends_documentation_fragment:
+  - pve.mobility.api
+  - pve.mobility.attributes
+options:
+  node:
+    description: The node.
+    type: str
+    required: true
+  state:
+    description:
+      - V(checked) refreshes the package lists and downloads the updates. It fails if a repository does not answer, the
+        packages do not resolve, C(proxmox-ve) would be removed, or a file system has no room.
+      - V(started) starts the installation and returns, so that several nodes can install at once.
+      - V(installed) starts the installation or attaches to it, and waits until it has finished.
+      - V(switched) runs C(pve8to9) and changes the package sources to those of Proxmox VE 9, and V(inspected) only
+        reports the versions and the need for a restart. Use them around your own installation tasks.
+    type: str
+    choices: [checked, started, installed, switched, inspected]
+    default: checked
+  run_id:
+    description:
+      - Name of this upgrade, required for V(started) and V(installed). Use a new one for each upgrade and cluster.
+      - It names the log, and identifies the node while its Proxmox VE is half installed.
+    type: str
+  goal:
+    description: V(checked) fails if the package sources do not lead to at least this version, such as V(9.2).
+    type: str
+  major:
+    description: Upgrade from Proxmox VE 8.4 to 9. The node then always needs a restart.
+    type: bool
+    default: false
+  reboot:
+    description:
+      - When RV(reboot) is true. With V(auto), if the node would boot another kernel, or its Ceph daemons would run an
+        old version.
+    type: str
+    choices: [auto, always, never]
+    default: auto
+  timeout:
+    description: How long to wait for the installation. It continues after that.
+    type: str
+    default: 3h
+attributes:
+  check_mode:
+    support: full
+  diff_mode:
+    support: full
+  idempotent:
+    support: full
+seealso:
+  - module: pve.mobility.node_restart
+  - module: pve.mobility.cluster_ready
+"""
+
+EXAMPLES = r"""
+- name: Check and download the updates of pve4
+  pve.mobility.node_packages:
+    node: pve4
+  delegate_to: pve4
+
+- name: Install them
+  pve.mobility.node_packages:
+    node: pve4
+    state: installed
+    run_id: office-2027-01
+  delegate_to: pve4
+"""
+
+RETURN = r"""
+node:
+  description: The node.
+  returned: success
+  type: str
+  sample: pve4
+notes:
+  description: Warnings, such as of held packages, a pinned kernel, and those of C(pve8to9).
+  returned: success
+  type: list
+  elements: str
+  sample: ["Held packages are not upgraded: pve-qemu-kvm (apt-mark unhold)."]
+version:
+  description: Installed version of pve-manager.
+  returned: unless O(state) is V(started) or V(switched)
+  type: str
+  sample: 9.1.4
+target_version:
+  description: Version of pve-manager after the upgrade. With O(major) in check mode, it is the minimum V(9.0).
+  returned: with RV(version)
+  type: str
+  sample: 9.2.11
+upgrade:
+  description: Whether the upgrade changes packages.
+  returned: with RV(version)
+  type: bool
+  sample: true
+reboot:
+  description: Whether the upgrade needs a restart.
+  returned: with RV(version)
+  type: bool
+  sample: true
+why:
+  description: Why there is nothing to do, or empty.
+  returned: with RV(version)
+  type: str
+  sample: nothing to install, and its newest kernel is running
+kernel:
+  description: The running kernel.
+  returned: with RV(version)
+  type: str
+  sample: 6.17.4-1-pve
+next_kernel:
+  description: The kernel that boots after the upgrade.
+  returned: with RV(version)
+  type: str
+  sample: 7.0.2-1-pve
+packages:
+  description: Packages that would change, or that have changed since the first task with this O(run_id).
+  returned: with RV(version)
+  type: list
+  elements: dict
+  sample: [{name: pve-manager, old: 9.1.4, new: 9.2.11}]
+kept_files:
+  description: Configuration files that dpkg has kept. The package's new version is beside each, as C(*.dpkg-dist).
+  returned: with RV(version)
+  type: list
+  elements: str
+  sample: [/etc/vzdump.conf]
+log:
+  description: The log of the installation, on the node.
+  returned: after an installation was started
+  type: str
+  sample: /var/log/pve-mobility/office-2027-01-pve4.log
+failure:
+  description: Details. C(kind) is one of R(these errors, ansible_collections.pve.mobility.docsite.errors).
+  returned: failure
+  type: dict
+  sample: {kind: blocked}
+"""
+
+from typing import Any
+
+from ..module_utils.api.errors import Invalid
+from ..module_utils.execution.accepting import requested
+from ..module_utils.execution.node.host import Host
+from ..module_utils.execution.packages.run import PackageRequest, run
+from ..module_utils.surface import Call, main, spec
+
+SPEC = spec(
+    node={"type": "str", "required": True},
+    state={
+        "type": "str",
+        "choices": ["checked", "started", "installed", "switched", "inspected"],
+        "default": "checked",
+    },
+    run_id={"type": "str"},
+    goal={"type": "str"},
+    major={"type": "bool", "default": False},
+    reboot={"type": "str", "choices": ["auto", "always", "never"], "default": "auto"},
+    timeout={"type": "str", "default": "3h"},
+)
+
+
+def work(call: Call, host: Host | None = None) -> dict[str, Any]:
+    if host is None:
+        raise Invalid("node_packages needs api_host to verify that its host is the node. Set it, or PROXMOX_HOST.")
+    result = run(call.session, host, requested(PackageRequest, call.params), call.check, call.report)
+    rows = result.get("packages", ())
+    before, after = ("".join(f"{row['name']} {row[key]}\n" for row in rows if row[key]) for key in ("old", "new"))
+    return {**result, "diff": {"before": before, "after": after}}
+
+
+if __name__ == "__main__":
+    main(SPEC, work)
