@@ -65,6 +65,7 @@ CAUSES: dict[str, str] = {
     "ha-would-stop": r"stopping service|from 'request_stop' to 'stopped'",
     "ha-error": r"in error state|is error on",
     "ha-recovering": r"is (?:fence|recovery) on",
+    "ha-stuck": r"got unexpected error",
     "ha-no-quorum": r"no quorum",
     "ha-node-state": r"not online",
     "ha-disarmed": r"is freeze on",

@@ -10,12 +10,12 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blocked, TaskFailed
+from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blocked, Locked, TaskFailed
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.migrate import run
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.request import MoveRequest
 from tests.conformance.client import Lab
 from tests.integration.drain_case import drain
-from tests.integration.inprocess import LabSession, reading
+from tests.integration.inprocess import LabSession, lab_shell, reading
 
 SLOW = {"datacenter": {"bwlimit": {"migration": 400}}}
 
@@ -145,3 +145,44 @@ def test_a_paused_vm_keeps_its_memory(tmp_path: Path) -> None:
     lab = start(guest={**paused, "hostpci0": "0000:01:00.0"})
     with pytest.raises(Blocked, match="a stop would lose its memory; resume it"):
         drain(lab, tmp_path / "other", LabSession(lab, node="pve3"), pinned="stop")
+
+
+def handed_over(lab: Lab) -> None:
+    """Let pve1 lose its power when the guest runs on pve2, and is still locked."""
+
+    def cut() -> Any:
+        while getattr(lab.cluster.nodes["pve2"].running.get(130), "qmpstatus", "") != "running":
+            yield lab.engine.sleep(0.1)
+        lab.cluster.power_off(lab.cluster.nodes["pve1"])
+
+    lab.engine.spawn(cut())
+
+
+@pytest.mark.parametrize("master", ["pve1", "pve3"])
+def test_a_source_that_dies_after_the_handover_is_reported_with_a_remedy_that_works(master: str) -> None:
+    lab = start(master=master)
+    handed_over(lab)
+    with pytest.raises(TaskFailed, match=r"pve1 died after .* on pve2 and runs.* qm unlock 130.* stuck") as failure:
+        migrate(lab, "pve2")
+    assert failure.value.details["lock"] == "migrate" and lab.now < 150
+    lab.advance(500)
+    rows = {row["id"]: row["status"] for row in lab.get("/cluster/ha/status/current", node="pve3")}
+    # As recorded on a genuine cluster.
+    assert "old timestamp - dead?" in rows["master"] and rows["service:vm:130"] == "vm:130 (pve1, fence)"
+    with pytest.raises(Blocked, match=r"HA manager is stuck.* qm unlock 130 on pve2.*ha-manager remove vm:130"):
+        migrate(lab, "pve2")
+    lab_shell(lab, "pve2")(LabSession(lab), None, "qm unlock 130")
+    lab.delete("/cluster/ha/resources/vm:130", node="pve3")
+    lab.advance(20)
+    lab.post("/cluster/ha/resources", {"sid": "vm:130"}, node="pve3")
+    lab.advance(40)
+    assert migrate(lab, "pve3")["moved"]
+
+
+def test_without_ha_the_guest_only_has_to_be_unlocked() -> None:
+    lab = start(guest={"ha": False})
+    handed_over(lab)
+    with pytest.raises(TaskFailed, match=r"Finish the move on pve2: qm unlock 130\.$"):
+        migrate(lab, "pve2")
+    with pytest.raises(Locked, match="qm unlock 130"):
+        migrate(lab, "pve2")

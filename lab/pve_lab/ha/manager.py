@@ -75,9 +75,21 @@ class Manager:
             if deferred is None:
                 self._flush()
                 return
+        if self._recovery_dies():
+            return
         self._run_states(config, deferred)
         self._world = self._seen_world(config)
         self._flush()
+
+    def _recovery_dies(self) -> bool:
+        """Recovery reads the configuration on the fenced node. If it has moved, each round dies before it is saved."""
+        for sid, service in self.services.items():
+            entry = self.cluster.guest(int(sid.partition(":")[2])) if service.state == "fence" else None
+            if entry is not None and entry.node != service.node and self.stack.locks.steal(service.node):
+                path = entry.path.replace(f"nodes/{entry.node}/", f"nodes/{service.node}/")
+                self.log(f"got unexpected error - Configuration file '{path}' does not exist")
+                return True
+        return False
 
     def _update_nodes(self) -> None:
         online = [node.name for node in self.cluster.nodes.values() if self.cluster.sees_online(self.node, node)]

@@ -20,6 +20,8 @@ _MIRROR = re.compile(
 )
 _CONVERT = re.compile(rf"^transferred {_SIZE} of {_SIZE} \(")
 _MEMORY = re.compile(rf"^migration active, transferred {_SIZE} of {_SIZE} VM-state(?:, {_SIZE}/s)?")
+_DIRTY = re.compile(rf"VM dirties lots of memory: {_SIZE}/s")
+_RAISED = re.compile(r"^auto-increased downtime to continue migration: ([\d.]+) ms")
 _SPEED = re.compile(rf"^average migration speed: {_SIZE}/s - downtime (\d+) ms")
 _STATE = re.compile(rf"^migration completed, transferred {_SIZE} VM-state")
 _ESTIMATE = re.compile(rf"^total estimated size is {_SIZE}")
@@ -46,6 +48,8 @@ class Progress:
     :ivar carried: bytes of all phases so far. :ivar downtime_ms: pause of a live migration, when it is over.
     :ivar target: the node that the log names. :ivar memory: bytes of memory in use, 0 when that is not known. The log
         counts all of the guest's memory, but only what is in use is sent.
+    :ivar allowed_pause_ms: to what Proxmox VE has raised the allowed pause of a move that does not converge.
+    :ivar dirty_rate: bytes/s of memory that the VM changes, while that is more than is sent; otherwise 0.
     """
 
     phase: Phase = Phase.PREPARING
@@ -55,6 +59,8 @@ class Progress:
     downtime_ms: int | None = None
     target: str | None = None
     memory: int = 0
+    allowed_pause_ms: int | None = None
+    dirty_rate: int = 0
     _disks: dict[str, tuple[int, int]] = field(default_factory=dict)
     _memory: int = 0
     _volumes: int = 0
@@ -86,6 +92,8 @@ class Progress:
             "total_bytes": self.total,
             "rate_bytes_s": int(self.rate),
             "eta_s": None if self.eta is None else round(self.eta),
+            "allowed_pause_ms": self.allowed_pause_ms,
+            "dirty_rate_bytes_s": self.dirty_rate,
         }
 
     def feed(self, lines: list[str], now: float) -> None:
@@ -123,9 +131,12 @@ class Progress:
             self._memory = _bytes(match[1])
             total = max(self.memory, self._memory) if self.memory else _bytes(match[2])
             self._enter(Phase.MEMORY, self._memory, total)
+            self.dirty_rate = _bytes(dirty[1]) if (dirty := _DIRTY.search(text)) else 0
             if match[3]:
                 self.rate = float(_bytes(match[3]))
                 return True
+        elif match := _RAISED.match(text):
+            self.allowed_pause_ms = round(float(match[1]))
         elif match := _SPEED.match(text):
             self.downtime_ms = int(match[2])
         elif match := _STATE.match(text):

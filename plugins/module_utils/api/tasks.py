@@ -149,6 +149,19 @@ _CAUSES = (
     re.compile(r"^ERROR: .*"),
     re.compile(rf"^(?!command ').*(?:{_TROUBLE}).*", re.IGNORECASE),
 )
+_EXIT_CODE = re.compile(r"(?:remote command failed with|command '.*' failed:) (?:exit code|got signal) \d+$")
+_NO_CAUSE = re.compile(
+    r"command '|send/receive failed|failed to read from stream|broken pipe|signal received|locale|^WARN|^rsync error"
+    r"|importing with a different name|conntrack|[Ll]ogical volume .* (?:created|removed)|records (?:in|out)$",
+    re.IGNORECASE,
+)
+"""Consequences of a failure at the other end of a pipe, and harmless lines."""
+_COMPLAINT = re.compile(rf"{_TROUBLE}|\b(?:no|not|denied|exists|exceeded|insufficient|invalid|timed out|busy)\b", re.I)
+_STEP = re.compile(
+    r"\d|(?:copying|starting|found|full|incremental|send from|total|TIME|using|create|allocated|transferred|Formatting"
+    r"|successfully|replicating|start|end|delete|shutdown|Use of|task started)\b|volume '\S+' is"
+)
+"""Lines that report progress."""
 
 
 def cause(lines: list[str], exitstatus: str | None) -> str:
@@ -162,9 +175,24 @@ def cause(lines: list[str], exitstatus: str | None) -> str:
     for pattern in _CAUSES:
         for number, text in enumerate(texts):
             if pattern.match(text) and not _GENERAL.match(text):
+                if _EXIT_CODE.search(text):
+                    return explain_exit_code(text.removeprefix("ERROR: "), texts[:number])
+                if pattern is _CAUSES[-1] and _EXIT_CODE.search(exitstatus or "") and _NO_CAUSE.search(text):
+                    continue
                 reasons = [item for item in texts[number + 1 :] if item.startswith("- ")] if text.endswith(":") else []
                 return " ".join(f"{text.removeprefix('ERROR: ')} {'; '.join(r[2:] for r in reasons)}".split())
-    return " ".join((exitstatus or "no reason given").split())
+    return explain_exit_code(" ".join((exitstatus or "no reason given").split()), texts)
+
+
+def explain_exit_code(error: str, before: list[str]) -> str:
+    """Replace a command and its exit code by what it printed, if anything. :param before: the log up to the error."""
+    command = _EXIT_CODE.search(error)
+    said = [text for text in before[-20:] if text and not _NO_CAUSE.search(text) and not _GENERAL.match(text)]
+    complaints = [text for text in said if _COMPLAINT.search(text) and not _STEP.match(text)]
+    last = [text for text in said[-1:] if not _STEP.match(text)]
+    if command is None or not (complaints or last):
+        return error
+    return error[: command.start()] + "; ".join(list(dict.fromkeys(complaints or last))[-3:])
 
 
 def tail(lines: list[str], count: int = 10) -> list[str]:

@@ -4,10 +4,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import replace
 
+from ..model.cluster import Guest
 from ..model.foresee import knows_affinity, unwanted
-from ..model.ha import MOVING, Service
+from ..model.ha import MOVING, HaStatus, Service
 from ..model.ha_config import HaRule
 from ..model.move import MoveFacts
 from .finding import Finding, Kind, Severity
@@ -31,7 +33,10 @@ NODE_AFFINITY = Kind("ha-node-affinity", Severity.BLOCK)
 PREFERRED = Kind("ha-preferred-node", Severity.WARN)
 PARTNERS = Kind("ha-partners", Severity.INFO, "nothing to do, but check that the target has room for all of them")
 STOPS = Kind("ha-would-stop", Severity.BLOCK)
+STUCK = Kind("ha-stuck", Severity.BLOCK)
 
+_PASSING = frozenset({"guest-locked", "task-running", "replica-missing", "memory", "space", "cloudinit-name"})
+"""Findings that a move in progress causes itself, or that do not stop the HA manager."""
 _CAUSES = {
     "resource-affinity": "must not be on the same node (negative resource affinity)",
     "node-affinity": "is not allowed there (node affinity rule)",
@@ -45,6 +50,11 @@ def manager_will_act(move: MoveFacts) -> Iterator[Finding]:
         return
     guest = move.guest
     state = _state(move)
+    fenced = move.ha.services if "fence" in move.ha.nodes.values() else ()
+    for other in filter(None, map(move.state.guest_of, fenced)):
+        if (found := stuck(move.ha, other)) is not None:
+            yield found
+            return
     if move.ha.disarm_mode or state == "freeze":
         yield DISARMED.found(
             f"the HA stack is disarmed and does not move guests ({guest.sid} is in state {state or 'unknown'})",
@@ -74,6 +84,55 @@ def manager_will_act(move: MoveFacts) -> Iterator[Finding]:
         )
 
 
+def stuck(ha: HaStatus, guest: Guest) -> Finding | None:
+    """Report a guest that the HA manager tries to recover from a node that does not have its configuration."""
+    service = ha.services.get(guest.sid)
+    if service is None or service.state != "fence" or service.node == guest.node:
+        return None
+    unlock = f"{'qm' if guest.type == 'qemu' else 'pct'} unlock {guest.vmid} on {guest.node}, then "
+    return STUCK.found(
+        f"the HA manager is stuck and handles no guest: it expects {guest.sid} on the failed node {service.node}, but"
+        f" the guest is on {guest.node}{f', locked ({guest.lock})' if guest.lock else ''}",
+        f"{unlock if guest.lock else ''}{stuck_remedy(guest.sid)}",
+        node=service.node,
+        sid=guest.sid,
+    )
+
+
+def stuck_remedy(sid: str) -> str:
+    """Return how to make a stuck HA manager work again."""
+    return (
+        f"note the HA settings and rules of {sid}, remove it (ha-manager remove {sid}), and add it again when"
+        f" ha-manager status no longer lists it (ha-manager add {sid})"
+    )
+
+
+def retrying(move: MoveFacts, judge: Callable[[MoveFacts], Iterable[Finding]]) -> Iterator[Finding]:
+    """Report that the HA manager repeats a move of its own that fails. :param judge: all checks of one move."""
+    service, guest = _service(move), move.guest
+    going = move.state.node(service.target or "") if service is not None and service.state in MOVING else None
+    if service is None or going is None or going.name in (move.target.name, guest.node):
+        return
+    source = move.state.node(guest.node)
+    if source is not None and source.maintenance:
+        remedy = f"turn off the maintenance mode of {source.name}, move the guest, and turn it on again"
+    elif guest.node in unwanted(move.state, guest):
+        remedy = f"fix that, or take {going.name} out of the HA rule or group of {guest.sid}"
+    else:
+        return
+    for found in judge(replace(move, target=going, with_local_disks=True, storage_map={})):
+        if found.severity is Severity.BLOCK and found.id not in _PASSING:
+            yield BUSY.found(
+                f"the HA manager keeps trying to move {guest.sid} to {going.name}, and drops other requests:"
+                f" {found.message}",
+                remedy,
+                severity=Severity.BLOCK,
+                guest=guest.vmid,
+                state=service.state,
+            )
+            return
+
+
 def _service(move: MoveFacts) -> Service | None:
     return move.ha.services.get(move.guest.sid) if move.ha is not None else None
 
@@ -86,16 +145,6 @@ def _state(move: MoveFacts) -> str:
 def _busy(move: MoveFacts) -> Iterator[Finding]:
     service = _service(move)
     if service is None or (service.state not in MOVING and not service.command):
-        return
-    source, going = move.state.node(move.guest.node), service.target or ""
-    if source is not None and source.maintenance and (old := move.precondition.hindrance(going).outdated):
-        yield BUSY.found(
-            f"the HA manager keeps trying to move {move.guest.sid} to {going}, where Proxmox VE {old} refuses it, and"
-            " drops other requests",
-            f"turn off the maintenance mode of {source.name}, move the guest, and turn it on again",
-            severity=Severity.BLOCK,
-            state=service.state,
-        )
         return
     request = " ".join(service.command)
     doing = f"is in state {service.state}" if service.state in MOVING else f"has a pending request ({request})"

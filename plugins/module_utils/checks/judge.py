@@ -132,6 +132,7 @@ def judge_move(move: MoveFacts) -> Iterator[Finding]:
     """Return every finding about one move, and about the moves of partners that must follow."""
     found = list(_alone(move))
     yield from found
+    yield from ha.retrying(move, _alone)
     if move.precondition.dependents:
         yield from partners.partners(move, _alone, {item.id for item in found if item.severity is Severity.BLOCK})
 

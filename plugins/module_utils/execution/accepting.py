@@ -60,6 +60,7 @@ def judging(options: Mapping[str, Any], known: Iterable[str]) -> Options:
         with_local_disks=options.get("with_local_disks") is not False,
         storage_map=storage_map(options.get("target_storage")),
         isolated=bool(options.get("isolated")),
+        bwlimit=options.get("bwlimit") or 0.0,
     )
 
 

@@ -13,6 +13,7 @@ from .names import NodeName, Sentence
 from .propstring import whole
 
 MOVING = frozenset({"migrate", "relocate"})
+RECOVERING = frozenset({"fence", "recovery"})
 
 
 @dataclass(frozen=True, slots=True)

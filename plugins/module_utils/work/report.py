@@ -25,6 +25,9 @@ class Report:
     def plan(self, plan: Mapping[str, Any], step: int | None = None) -> None:
         """Print what a step of a plan moves."""
 
+    def findings(self, findings: Iterable[Mapping[str, Any]]) -> None:
+        """Print the warnings and accepted blocks of work that goes ahead, each once."""
+
     def show(self, rows: Iterable[Row]) -> None:
         """Print the rows that say something new."""
 

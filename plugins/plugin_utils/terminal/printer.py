@@ -40,6 +40,7 @@ class Terminal(Report):
         self.speaking = False
         self.afterwards: Callable[[], None] | None = None
         self._clock = Clock(1.0)
+        self._warned: set[str] = set()
         self._said: dict[Any, tuple[str, float]] = {}
 
     def say(self, text: str, colour: str | None = None) -> None:
@@ -53,11 +54,18 @@ class Terminal(Report):
         for text, colour in drain_lines(plan, step, each=self.each):
             self.say(text, colour)
 
+    def findings(self, findings: Iterable[Mapping[str, Any]]) -> None:
+        for row in findings:
+            if row["severity"] != "info" and row["message"] not in self._warned:
+                self._warned.add(row["message"])
+                self.say(f"  Warning: {row['message']} ({row['id']}); {row['remedy']}.", "yellow")
+
     def show(self, rows: Iterable[Row]) -> None:
         rows = list(rows)
         self.moving = [row for row in rows if row["state"] in ("running", "booting")]
         now = self._clock.monotonic()
         for row in rows:
+            self.findings(row.get("findings", ()))
             if row["state"] == "total" and not row["held_by"] and row["guests"] <= row["done"] + row["moving"]:
                 # Each guest that is left has a line of its own.
                 continue

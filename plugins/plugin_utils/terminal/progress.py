@@ -36,6 +36,8 @@ def line(row: Mapping[str, Any]) -> str:
         return f"{head}  did not succeed: {row['msg']}"
     if state == "failed":
         return f"{head}  failed: {row['msg']}"
+    if row.get("waiting_for"):
+        return f"{head}  waiting for {row['waiting_for']} …"
     if row.get("waiting_for_ha"):
         return f"{head}  waiting for the HA manager, which acts every 10 s …"
     return f"{head}  {_progress(row['progress'])}"
@@ -57,6 +59,8 @@ def _total(row: Mapping[str, Any]) -> str:
 
 
 def _progress(values: Mapping[str, Any]) -> str:
+    if values["phase"] == "memory" and (values.get("allowed_pause_ms") or values.get("dirty_rate_bytes_s")):
+        return _not_converging(values)
     parts = [str(values["phase"])]
     if values.get("percent") is not None:
         parts[0] += f" {values['percent']} %"
@@ -68,6 +72,16 @@ def _progress(values: Mapping[str, Any]) -> str:
     if values.get("eta_s"):
         parts.append(f"{duration(values['eta_s'])} left")
     return "  ".join(parts)
+
+
+def _not_converging(values: Mapping[str, Any]) -> str:
+    """Leave out the percentage and the time left, which mean nothing while memory is sent again and again."""
+    parts = [f"{size(values['done_bytes'])} sent at {size(values['rate_bytes_s'])}/s"]
+    if values["dirty_rate_bytes_s"]:
+        parts.append(f"the VM changes {size(values['dirty_rate_bytes_s'])}/s")
+    if values["allowed_pause_ms"]:
+        parts.append(f"allowed pause raised to {values['allowed_pause_ms']} ms")
+    return f"memory does not converge: {', '.join(parts)}"
 
 
 def amount(done: float, total: float) -> str:

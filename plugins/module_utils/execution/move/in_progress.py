@@ -8,15 +8,17 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
 from ...api import read, tasks
-from ...api.errors import ApiError, Locked
+from ...api.errors import ApiError, Blocked, Locked
 from ...api.progress import Progress
 from ...api.session import Session
 from ...api.upid import Upid
+from ...checks.ha import stuck
 from ...model.cluster import Guest
 from ...model.condition import guest_status
-from ...model.ha import MOVING, HaStatus
+from ...model.ha import MOVING, RECOVERING, HaStatus
 from ...model.move import natural_mode
 from ...work.engine import wait
+from ..locate import offline
 from .moving import Moving
 
 MOVE_TASKS = {"qmigrate", "vzmigrate"}
@@ -32,8 +34,13 @@ def ha_if_busy(session: Session, guest: Guest) -> HaStatus | None:
 def find_move(session: Session, guest: Guest, ha: HaStatus | None) -> tuple[Guest, Moving | None]:
     """Return the guest as it is now, and its move if one is in progress, whoever started it.
 
-    :raises Locked: by a migration that nobody carries out.
+    :raises Locked: by a migration that nobody carries out. :raises Blocked: the HA manager is stuck on the guest.
     """
+    if guest.hastate in RECOVERING and (found := stuck(read.ha_manager(session), guest)) is not None:
+        raise Blocked(
+            f"{guest.label} needs repair: {found.message}; {found.remedy}. Nothing was changed.",
+            findings=[found.as_dict()],
+        )
     if ha is not None:
         service = ha.services.get(guest.sid)
         if service is not None and service.state in MOVING and service.target:
@@ -78,7 +85,7 @@ def _nodes_of_task(session: Session, guest: Guest) -> Iterator[str]:
     yield guest.node
     for row in session.get("/cluster/tasks") or ():
         ours = row.get("type") in MOVE_TASKS and str(row.get("id")) == str(guest.vmid) and not row.get("endtime")
-        if ours and row["node"] != guest.node:
+        if ours and row["node"] != guest.node and not offline(session, str(row["node"])):
             yield str(row["node"])
 
 

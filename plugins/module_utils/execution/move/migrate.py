@@ -46,6 +46,7 @@ def run(
     """
     decision = decide(session, request, around)
     result = outcome.result(decision)
+    report.findings(result["findings"])
     moving = decision.moving
     if check and decision.facts is not None:
         try:
@@ -66,6 +67,7 @@ def run(
     else:
         moving.asked_at = session.clock.monotonic()
     findings = [finding.as_dict() for finding in decision.findings]
+    report.findings(findings)
     result |= {"ha": moving.ha, "task": moving.task, "changed": True, "findings": findings}
     if not wait:
         return result | {"follow": moving.as_dict()}

@@ -29,6 +29,10 @@ class Moving:
     :ivar master_since: first round of the HA master that was seen, Unix seconds. :ivar master_stamp: the last one.
     :ivar master_seen: clock at that time.
     :ivar still_since: clock since when ``carried`` bytes have been copied, and no more.
+    :ivar conntrack: the state of the firewall's connection tracking is to move too.
+    :ivar max_pause_ms: it is cancelled when the allowed pause is raised above this; 0 for never.
+    :ivar cancelled_at_ms: the allowed pause at which that was done.
+    :ivar abandoned_since: clock since when the target has the guest, and the source cannot finish the move.
     """
 
     vmid: int
@@ -55,6 +59,10 @@ class Moving:
     still_since: float | None = None
     carried: int = 0
     memory: int = 0
+    conntrack: bool = False
+    max_pause_ms: int = 0
+    cancelled_at_ms: int = 0
+    abandoned_since: float | None = None
 
     @classmethod
     def of(cls, guest: Guest, target: str, *, mode: Mode, was_running: bool, ha: bool) -> Moving:

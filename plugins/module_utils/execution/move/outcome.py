@@ -5,25 +5,22 @@
 from __future__ import annotations
 
 import contextlib
+import re
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ...api import read, tasks
 from ...api.errors import ApiError, Blocked, Lost, MobilityError, NodeUnreachable, TaskFailed, TimedOut
+from ...api.session import Session
 from ...api.upid import Upid
 from ...checks.condition import stranded
 from ...model.condition import Condition, condition, guest_status
-from ...work.engine import OUTAGE, drive
-from ...work.report import SILENT
+from ...work.engine import OUTAGE, wait
 from ..locate import read_resources
+from .observe import POLL, MoveObserver
 from .prepare import MoveDecision, note_untouched, read_rules
 from .remains import Remains, remains
-from .verdict import Current, MoveVerdict
-
-if TYPE_CHECKING:
-    from ...api.session import Session
-    from .follow import Follower
-
+from .verdict import Current, MoveState, MoveVerdict
 
 CANCELLING = 30.0
 """Seconds to wait for the end of a task that was cancelled."""
@@ -53,10 +50,20 @@ def result(decision: MoveDecision) -> dict[str, Any]:
     }
 
 
-def moved(follower: Follower) -> dict[str, Any]:
+def moved(follower: MoveObserver) -> dict[str, Any]:
     """Return the values that a finished move adds to the result."""
     moving, progress, verdict = follower.moving, follower.progress, follower.verdict
-    warnings = tasks.warnings(follower.lines)
+    warnings = [*tasks.warnings(follower.lines), *follower.notes]
+    if moving.max_pause_ms and (progress.downtime_ms or 0) > moving.max_pause_ms:
+        warnings.append(
+            f"{moving.label} was paused for {progress.downtime_ms} ms, longer than max_pause"
+            f" ({moving.max_pause_ms} ms): the move ended before it could be cancelled."
+        )
+    elif progress.allowed_pause_ms and not moving.max_pause_ms:
+        warnings.append(
+            f"The move of {moving.label} only converged after Proxmox VE had raised the allowed pause to"
+            f" {progress.allowed_pause_ms} ms. Set max_pause to cancel such moves."
+        )
     if verdict.problem:
         warnings.append(
             "The guest was moved, but the task then reported a problem:"
@@ -82,7 +89,7 @@ def moved(follower: Follower) -> dict[str, Any]:
     }
 
 
-def duration(follower: Follower) -> float:
+def duration(follower: MoveObserver) -> float:
     """Return the seconds according to the log, otherwise since the request."""
     for line in reversed(follower.lines):
         _head, mark, rest = line.partition("(duration ")
@@ -92,12 +99,18 @@ def duration(follower: Follower) -> float:
     return round(max(0.0, follower.session.clock.monotonic() - follower.moving.asked_at), 1)
 
 
-def failed(follower: Follower, verdict: MoveVerdict) -> MobilityError:
+def failed(follower: MoveObserver, verdict: MoveVerdict) -> MobilityError:
     """Return the error for a failed move, with the current location of the guest."""
     moving = follower.moving
     why = verdict.why or _overruled(follower, verdict.taken_to) or tasks.cause(follower.lines, follower.exitstatus)
     task = f" (last lines of {moving.task})" if moving.task and not verdict.why and not verdict.taken_to else ""
-    rest = ""
+    rest = f" {verdict.remedy}" if verdict.remedy else ""
+    if moving.cancelled_at_ms and not verdict.why:
+        why = (
+            f"it did not converge, and was cancelled when Proxmox VE raised the allowed pause to"
+            f" {moving.cancelled_at_ms} ms, above max_pause ({moving.max_pause_ms} ms)"
+        )
+        task, rest = "", " Move it when it is less busy or with more bandwidth, or raise max_pause."
     if verdict.hangs:
         rest = (
             _cancel(follower)
@@ -106,6 +119,9 @@ def failed(follower: Follower, verdict: MoveVerdict) -> MobilityError:
         )
         task = "" if rest else " (the task was cancelled)"
     where, facts = _whereabouts(follower)
+    if verdict.remedy or moving.cancelled_at_ms:
+        # Another target would not help.
+        facts["retry"] = False
     if follower.target_lost and not verdict.why:
         why = f"{moving.target} went offline: {why}"
     return TaskFailed(
@@ -116,7 +132,7 @@ def failed(follower: Follower, verdict: MoveVerdict) -> MobilityError:
     )
 
 
-def refused_by_ha(follower: Follower, task: str, lines: list[str], exitstatus: str | None) -> MobilityError:
+def refused_by_ha(follower: MoveObserver, task: str, lines: list[str], exitstatus: str | None) -> MobilityError:
     """Return the error for a request that the HA manager's own command (``task``) refused. Nothing moves."""
     where, facts = _whereabouts(follower)
     why = tasks.cause(lines, exitstatus).rstrip(".")
@@ -135,12 +151,20 @@ def not_started(session: Session, decision: MoveDecision, error: MobilityError) 
         now = read.current(session, found)
         guest = replace(found, status=guest_status(now), lock=now.get("lock"))
     note_untouched(error, guest)
-    if not isinstance(error, NodeUnreachable | TaskFailed | TimedOut) and "Nothing was changed" not in error.message:
+    if (
+        not isinstance(error, Lost | NodeUnreachable | TaskFailed | TimedOut)
+        and "Nothing was changed" not in error.message
+    ):
         error.message += f" {decision.guest.label} is still on {decision.guest.node}; nothing was changed."
     return error
 
 
-def lost(follower: Follower, silence: MobilityError) -> Lost:
+def without_unchanged(message: str) -> str:
+    """Remove "Nothing was changed" from the error of one guest, for work that has moved others."""
+    return re.sub(r"[.;] [Nn]othing was changed\.", ".", message)
+
+
+def lost(follower: MoveObserver, silence: MobilityError) -> Lost:
     """Return the error for a move that could not be followed, because there was no answer for too long."""
     moving = follower.moving
     where, facts = _whereabouts(follower, over=False)
@@ -152,7 +176,7 @@ def lost(follower: Follower, silence: MobilityError) -> Lost:
     )
 
 
-def _overruled(follower: Follower, node: str) -> str:
+def _overruled(follower: MoveObserver, node: str) -> str:
     """Return what the HA manager did with a guest that had arrived, and the rule; empty if it did nothing."""
     moving = follower.moving
     if not node:
@@ -168,7 +192,7 @@ def _overruled(follower: Follower, node: str) -> str:
     return f"the HA manager moved it {'back' if node == moving.source else 'on'} to {node} {by}"
 
 
-def _cancel(follower: Follower) -> str:
+def _cancel(follower: MoveObserver) -> str:
     """Ask the task to end, and wait for that; the value says what came of the request when it failed."""
     moving = follower.moving
     try:
@@ -179,11 +203,12 @@ def _cancel(follower: Follower) -> str:
     moving.still_since = None
     clock = follower.session.clock
     with contextlib.suppress(MobilityError):
-        drive(follower, clock, clock.monotonic() + CANCELLING, SILENT)
+        until, what = clock.monotonic() + CANCELLING, f"the cancelled move of {moving.label} to end"
+        wait(lambda: follower.observe().state is not MoveState.GOING, clock, until, POLL, what)
     return ""
 
 
-def out_of_time(follower: Follower, timeout: float, cancel: bool) -> None:
+def out_of_time(follower: MoveObserver, timeout: float, cancel: bool) -> None:
     """:raises TimedOut: unless the move ended well while it was being cancelled."""
     moving = follower.moving
     refused = _cancel(follower) if cancel and moving.task is not None else ""
@@ -206,7 +231,7 @@ def out_of_time(follower: Follower, timeout: float, cancel: bool) -> None:
     )
 
 
-def _whereabouts(follower: Follower, over: bool = True) -> tuple[str, dict[str, Any]]:
+def _whereabouts(follower: MoveObserver, over: bool = True) -> tuple[str, dict[str, Any]]:
     """Return where the guest is, as a sentence and as data.
 
     :param over: the move has ended, so that what it holds and has copied is left for good.

@@ -9,11 +9,13 @@ guest's newest tasks, the precondition, the HA manager's status for HA guests, a
 
 from __future__ import annotations
 
+import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from ...api import read
 from ...api.errors import (
+    ApiError,
     Blocked,
     Conflict,
     Invalid,
@@ -35,6 +37,7 @@ from ...model.ha_config import HaRule, group_rules, ha_resource, ha_rule
 from ...model.move import Mode, MoveFacts
 from ...model.precondition import Precondition, precondition
 from ...model.quantity import and_more
+from ...model.release import parse_version
 from ...model.replication import ReplicationJob
 from ...model.state import ClusterState
 from ...planning.placement.moves import check_storages, find_mode, judge_around
@@ -92,10 +95,13 @@ def decide(session: Session, request: MoveRequest, around: Around | None = None)
     for name in request.targets:
         find_node(around.seen, name)
     try:
-        return _decide(session, request, around, guest)
+        decision = _decide(session, request, around, guest)
     except MobilityError as error:
         note_untouched(error, guest)
         raise
+    if decision.moving is not None:
+        decision.moving.max_pause_ms = math.ceil(round(request.max_pause * 1000, 3))
+    return decision
 
 
 def _known(
@@ -237,10 +243,26 @@ def _judge(session: Session, request: MoveRequest, around: Around, guest: Guest,
         if request.preflight != "enforce" or not Options(request.accept).blocking(findings):
             moving = Moving.of(guest, name, mode=mode, was_running=before.running, ha=facts.managed)
             moving.storage_map = dict(request.storage_map)
+            moving.conntrack = _takes_conntrack(session, request, facts)
             return MoveDecision(
                 guest=guest, target=name, mode=mode.value, moving=moving, facts=facts, findings=findings
             )
     raise _blocked(guest, request, judged)
+
+
+def _takes_conntrack(session: Session, request: MoveRequest, facts: MoveFacts) -> bool:
+    """Return whether connection tracking moves too: by default if both nodes support it, as in the web interface."""
+    if request.with_conntrack_state is not None:
+        return request.with_conntrack_state
+    if not facts.live or not facts.precondition.conntrack:
+        return False
+    target = facts.state.facts(facts.target.name)
+    if target is not None and target.version:
+        return parse_version(target.version) >= (9, 0)
+    try:
+        return parse_version(session.get(f"/nodes/{facts.target.name}/version").get("version")) >= (9, 0)
+    except ApiError:
+        return False
 
 
 def _precondition(session: Session, guest: Guest) -> Precondition:

@@ -20,7 +20,8 @@ from ..accepting import accepted, check_minimum, names, requested
 class MoveRequest:
     """The options of ``migrate``; units as in the module's documentation.
 
-    ``storage_map``: source → target storage, key ``""`` for the default. ``timeout`` in seconds, 0 for none.
+    ``storage_map``: source → target storage, key ``""`` for the default. ``timeout`` and ``max_pause`` in
+    seconds, 0 for none.
     """
 
     guest: str
@@ -39,6 +40,7 @@ class MoveRequest:
     accept: frozenset[str] = frozenset()
     timeout: float = 3600.0
     on_timeout: str = "leave"
+    max_pause: float = 0.0
 
     @property
     def dropped_by_ha(self) -> list[str]:
@@ -63,7 +65,7 @@ def from_options(options: Mapping[str, Any], connection: Connection) -> MoveRequ
     targets = names(options["target"])
     if not targets:
         raise Invalid("target is empty. Set it to a node, or to a list of nodes in order of preference.")
-    check_minimum(options, bwlimit=0, restart_timeout=1, timeout=0)
+    check_minimum(options, bwlimit=0, restart_timeout=1, timeout=0, max_pause=0)
     for name in ("migration_type", "migration_network"):
         if options.get(name) is not None and not connection.is_root_ticket:
             raise Unsupported(

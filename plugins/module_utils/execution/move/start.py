@@ -56,6 +56,8 @@ def parameters(request: MoveRequest, moving: Moving) -> dict[str, Any]:
     params: dict[str, Any] = {"target": moving.target}
     if running:
         params["restart" if container else "online"] = True
+    if moving.conntrack:
+        params["with-conntrack-state"] = True
     if moving.ha:
         return params
     params["bwlimit"] = request.bwlimit
@@ -65,8 +67,6 @@ def parameters(request: MoveRequest, moving: Moving) -> dict[str, Any]:
         return params | ({"timeout": request.restart_timeout} if running else {})
     if running and request.with_local_disks:
         params["with-local-disks"] = True
-    if request.with_conntrack_state:
-        params["with-conntrack-state"] = True
     return params | {"migration_type": request.migration_type, "migration_network": request.migration_network}
 
 

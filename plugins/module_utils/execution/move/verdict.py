@@ -12,9 +12,9 @@ import enum
 from dataclasses import dataclass
 
 from ...api import tasks
-from ...checks.ha import ERROR
+from ...checks.ha import ERROR, stuck_remedy
 from ...model.condition import Condition, condition
-from ...model.ha import MOVING, HaStatus, LrmResult, Service
+from ...model.ha import MOVING, RECOVERING, HaStatus, LrmResult, Service
 from .moving import Moving
 
 HA_SILENCE = 90
@@ -32,7 +32,6 @@ HA_SETTLE = 60.0
 """The same under HA: two rounds of the manager and a start."""
 HA_RECOVERY = 600.0
 """Seconds that the HA manager may take to start the guest of a dead node elsewhere; it needs two to five minutes."""
-RECOVERING = frozenset({"fence", "recovery"})
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,6 +52,7 @@ class Observation:
 
     :ivar task: status of the task that moves the guest. :ivar target: the guest as its target shows it.
     :ivar ha: the HA manager's status, for HA guests. :ivar hangs: the migration will never end.
+    :ivar abandoned: the guest on its target, if the source died after it had handed it over.
     """
 
     now: float
@@ -60,6 +60,7 @@ class Observation:
     target: Current | None = None
     ha: HaStatus | None = None
     hangs: bool = False
+    abandoned: Current | None = None
 
 
 class MoveState(enum.Enum):
@@ -73,7 +74,7 @@ class MoveVerdict:
     """``why`` is the cause of a failure, or a problem of a move that succeeded.
 
     :ivar hangs: its task still runs, and will not end by itself. :ivar taken_to: the node to which the HA manager has
-        moved it on.
+        moved it on. :ivar remedy: sentences on what has to be repaired by hand.
     """
 
     state: MoveState
@@ -81,6 +82,7 @@ class MoveVerdict:
     problem: bool = False
     hangs: bool = False
     taken_to: str = ""
+    remedy: str = ""
 
 
 GOING = MoveVerdict(MoveState.GOING)
@@ -98,6 +100,9 @@ def judge(moving: Moving, seen: Observation) -> MoveVerdict:
     """Judge a move by what was seen. Changes only what ``moving`` remembers between polls."""
     if seen.hangs:
         return _failed("it hangs, because the VM is waiting for a migration whose source has failed")
+    if seen.abandoned is not None:
+        return _judge_abandoned(moving, seen.abandoned, seen.now)
+    moving.abandoned_since = None
     if moving.ha:
         return _judge_ha(moving, seen)
     if seen.task is None or seen.task.running:
@@ -109,6 +114,40 @@ def judge(moving: Moving, seen: Observation) -> MoveVerdict:
     if not seen.task.good:
         return _failed()
     return _settling(moving, seen.now, SETTLE, _missing(moving, seen.target))
+
+
+def waiting_for(moving: Moving, seen: Observation) -> str:
+    """Return what an HA move waits for, other than its task; empty if nothing."""
+    if seen.ha is None or seen.abandoned is not None:
+        return ""
+    if seen.ha.node_state(moving.source) not in ("online", "maintenance"):
+        return f"the HA manager to fence {moving.source}, which does not answer, and to recover the guest"
+    if moving.master_seen is not None and seen.now - moving.master_seen > 3 * ROUND:
+        return f"the HA manager, whose master {seen.ha.master} has stopped working"
+    return ""
+
+
+def _judge_abandoned(moving: Moving, guest: Current, now: float) -> MoveVerdict:
+    """Judge a move whose source died after the handover. For a moment, an ordinary recovery can look the same."""
+    if moving.abandoned_since is None:
+        moving.abandoned_since = now
+    if now - moving.abandoned_since < SETTLE:
+        return GOING
+    tool = "qm" if moving.type == "qemu" else "pct"
+    steps = ["unlock"] if guest.lock else []
+    if condition(guest.status) is Condition.PAUSED and not moving.was_paused:
+        steps.append("resume")
+    elif condition(guest.status) is Condition.STOPPED and moving.was_running and not moving.ha:
+        steps.append("start")
+    commands = "; ".join(f"{tool} {step} {moving.vmid}" for step in steps)
+    remedy = [f"Finish the move on {guest.node}: {commands}."] if steps else []
+    if moving.ha:
+        remedy.append(
+            f"The HA manager still expects the guest on {moving.source}. Once it has fenced that node it is stuck, and"
+            f" handles no guest at all: {stuck_remedy(moving.sid)}."
+        )
+    why = f"{moving.source} died after it had handed the guest over"
+    return MoveVerdict(MoveState.FAILED, why, remedy=" ".join(remedy))
 
 
 def _judge_ha(moving: Moving, seen: Observation) -> MoveVerdict:

@@ -21,6 +21,7 @@ class Options:
 
     :ivar accept: ids of findings that do not count as blocking. :ivar storage_map: source to target storage, the key
         ``""`` for all others. :ivar isolated: the migration network is one that nobody else can listen to.
+    :ivar bwlimit: KiB/s of each move, for estimates; 0 for no limit.
     """
 
     accept: frozenset[str] = frozenset()
@@ -29,6 +30,7 @@ class Options:
     with_local_disks: bool = True
     storage_map: Mapping[str, str] = field(default_factory=dict)
     isolated: bool = False
+    bwlimit: float = 0.0
 
     def blocking(self, findings: Iterable[Finding]) -> tuple[Finding, ...]:
         """Return the findings that block and were not accepted."""

@@ -1,0 +1,241 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Reads how a move stands: its task, its log, the guest and the HA manager."""
+
+from __future__ import annotations
+
+import math
+from dataclasses import dataclass, field, replace
+
+from ...api import read, tasks
+from ...api.errors import ApiError, MobilityError, NodeUnreachable, NotFound, Passing
+from ...api.progress import Phase, Progress
+from ...api.session import Session
+from ...api.upid import Upid
+from ...model.condition import guest_status
+from ...model.ha import MOVING, RECOVERING, HaStatus
+from ..locate import offline, read_resources
+from .moving import Moving
+from .verdict import GOING, Current, MoveState, MoveVerdict, Observation, judge, waiting_for
+
+POLL = 2.0
+"""Seconds between polls, and so within which the end of a task is known."""
+HANGS = "Guest is waiting for an incoming migration"
+"""Said in the log of a migration that will never end: its VM does not run (see :class:`Condition`)."""
+STILL = 30.0
+"""Seconds without a new byte after which it is looked whether the target is still there."""
+RECENT = 30
+"""Seconds for which an ended task may still belong to an HA move that the HA manager has not closed yet."""
+
+
+@dataclass(slots=True)
+class MoveObserver:
+    """What has been seen of one move.
+
+    :ivar progress: how far it is. :ivar lines: the task's log so far. :ivar landed: its task has ended, whether or not
+        the HA manager has noticed: nothing is copied any more. :ivar target_lost: the target is offline.
+    :ivar log_every: seconds after which the log of a running task is read again. :ivar read_at: when it was read last.
+    :ivar cancels: whether it may cancel a task that hangs, so that it lets go of the guest.
+    :ivar waiting_for: what the move waits for while nothing is copied. :ivar notes: warnings for the result.
+    :ivar refusal: the log of a request that the HA manager's command refused.
+    """
+
+    session: Session
+    moving: Moving
+    progress: Progress = field(default_factory=Progress)
+    verdict: MoveVerdict = GOING
+    landed: bool = False
+    target_lost: bool = False
+    cancels: bool = True
+    exitstatus: str | None = None
+    log_every: float = 4.0
+    read_at: float = -math.inf
+    waiting_for: str = ""
+    notes: list[str] = field(default_factory=list)
+    refusal: tasks.TaskLog | None = None
+    _log: tasks.TaskLog | None = None
+
+    def __post_init__(self) -> None:
+        self.progress.memory = self.moving.memory
+
+    @property
+    def lines(self) -> list[str]:
+        return self._log.lines if self._log is not None else []
+
+    @property
+    def over(self) -> bool:
+        return self.verdict.state is MoveState.DONE
+
+    def observe(self) -> MoveVerdict:
+        """Look once, and return how the move stands."""
+        seen = self._look()
+        self.verdict = judge(self.moving, seen)
+        self.waiting_for = waiting_for(self.moving, seen)
+        if (
+            self.verdict.state is MoveState.GOING
+            and seen.task is not None
+            and seen.task.running
+            and self._hangs(seen.now)
+        ):
+            why = f"{self.moving.target} went offline, and no data is copied"
+            self.verdict = MoveVerdict(MoveState.FAILED, why, hangs=True)
+        return self.verdict
+
+    def _look(self) -> Observation:
+        moving = self.moving
+        seen = Observation(self.session.clock.monotonic())
+        if moving.ha:
+            seen.ha = read.ha_manager(self.session, fresh=POLL)
+        try:
+            self._look_at_source(seen)
+        except NodeUnreachable as silence:
+            if silence.details.get("node") == moving.source and self._abandoned(seen):
+                return seen
+            if seen.ha is None or seen.ha.node_state(moving.source) == "online":
+                raise
+            # Its tasks died with it. What becomes of the guest is up to the HA manager, which answers.
+        if seen.ha is not None and _recovering(seen.ha, moving) and self._abandoned(seen):
+            return seen
+        self.landed = seen.task is not None and not seen.task.running
+        service = seen.ha.services.get(moving.sid) if seen.ha is not None else None
+        if self.landed and service is not None and service.state not in MOVING and service.node != moving.target:
+            # This may be older than the move: a short one fits between the reading of it and that of the tasks.
+            seen.ha = read.ha_manager(self.session)
+        # While the HA manager has yet to notice the end of a good task, there is nothing to learn from the target.
+        over = (
+            self.landed if seen.ha is None else _at_rest(seen.ha, moving) or (seen.task is not None and seen.task.bad)
+        )
+        if moving.target and over:
+            seen.target = self._on_target(seen.task)
+        return seen
+
+    def _abandoned(self, seen: Observation) -> bool:
+        """Return whether the source died after it had handed the guest over, and note the guest if so."""
+        moving = self.moving
+        guest = read_resources(self.session).guest(moving.vmid)
+        if guest is None or guest.node != moving.target:
+            return False
+        recovering = seen.ha is not None and _recovering(seen.ha, moving)
+        if recovering or (guest.lock == "migrate" and offline(self.session, moving.source)):
+            seen.abandoned = self.current(moving.target)
+        return seen.abandoned is not None
+
+    def _look_at_source(self, seen: Observation) -> None:
+        """Its tasks, those of the HA manager included."""
+        moving = self.moving
+        if seen.ha is not None:
+            self._read_request()
+            if moving.task is None and self.refusal is None:
+                # Also while nothing seems to happen: a short move may begin and end between two looks.
+                self._find_real_task(seen.ha.timestamp)
+        if moving.task is not None:
+            seen.task = self._read_task(Upid.parse(moving.task))
+            seen.hangs = seen.task.running and any(HANGS in line for line in self.lines[-3:])
+
+    def _on_target(self, task: tasks.TaskStatus | None) -> Current | None:
+        """Return the guest as its target reports it. A target that may be dead is only asked if the guest has left."""
+        moving = self.moving
+        if task is not None and task.bad and self.current(moving.source) is not None:
+            return None
+        try:
+            return self.current(moving.target)
+        except NodeUnreachable as silence:
+            if silence.details.get("node") != moving.target:
+                raise
+            return Current(moving.target, "unknown")
+
+    def _hangs(self, now: float) -> bool:
+        """Whether the target has gone: a migration waits for one that lost its power until somebody cancels it."""
+        moving, progress = self.moving, self.progress
+        if moving.still_since is None or progress.carried != moving.carried:
+            moving.carried, moving.still_since = progress.carried, now
+        if now - moving.still_since < STILL or progress.phase in (Phase.SHUTDOWN, Phase.FINISHING):
+            return False
+        self.target_lost = offline(self.session, moving.target)
+        if not self.target_lost:
+            moving.still_since = now
+        return self.target_lost
+
+    def _read_request(self) -> None:
+        """Note the log of ``hamigrate`` if it failed, as it does when a rule blocks the move (9.0 and later)."""
+        moving = self.moving
+        if moving.request_task is None or moving.seen_moving:
+            return
+        upid = Upid.parse(moving.request_task)
+        status = tasks.status(self.session, upid)
+        if status.bad:
+            log = tasks.TaskLog(upid)
+            log.read_on(self.session)
+            self.refusal, self.exitstatus = log, status.exitstatus
+        if not status.running:
+            moving.request_task = None
+
+    def _find_real_task(self, cluster_time: int) -> None:
+        """:param cluster_time: Unix time in the cluster, about."""
+        moving = self.moving
+        for row in tasks.of_guest(self.session, moving.source, moving.vmid):
+            upid = Upid.parse(str(row["upid"]))
+            if upid.type != moving.guest.task_type or upid.start < moving.since:
+                continue
+            # It is unknown when an adopted move started, so tasks of earlier moves must be left out.
+            if moving.since or int(row.get("endtime") or cluster_time) >= cluster_time - RECENT:
+                moving.task, moving.seen_moving = upid.text, True
+                return
+
+    def _read_task(self, upid: Upid) -> tasks.TaskStatus:
+        """Status first, then the log, so that the log of an ended task is complete."""
+        try:
+            status = tasks.status(self.session, upid)
+        except NotFound:
+            # The node was reinstalled or its logs were removed: what counts is where the guest is.
+            return tasks.TaskStatus(upid.text, False, "the node no longer has the task")
+        if self._log is None or self._log.upid.text != upid.text:
+            self._log = tasks.TaskLog(upid)
+        now = self.session.clock.monotonic()
+        if not status.running or now >= self.read_at + self.log_every:
+            self.progress.feed(self._log.read_on(self.session), now)
+            self.read_at = now
+        if not self.moving.target and self.progress.target:
+            self.moving.target = self.progress.target
+        self.exitstatus = status.exitstatus
+        return status
+
+    def current(self, node: str) -> Current | None:
+        """Return the guest on a node, None if it is not there. Exact within a second, unlike /cluster/resources."""
+        try:
+            row = read.current(self.session, replace(self.moving.guest, node=node))
+        except Passing:
+            raise
+        except ApiError as error:
+            if "does not exist" in error.reason:
+                return None
+            raise
+        return Current(node, guest_status(row), row.get("lock") or None)
+
+    def whereabouts(self) -> Current | None:
+        """Return where the guest is now, None if that is unknown.
+
+        Of a node that does not answer, the cluster knows at least what it has: ``status`` is then ``unknown``.
+        """
+        moving = self.moving
+        try:
+            seen = read_resources(self.session)
+        except MobilityError:
+            return None
+        guest, target = seen.guest(moving.vmid), seen.node(moving.target)
+        self.target_lost = target is not None and target.status == "offline"
+        node = guest.node if guest is not None else moving.source
+        try:
+            return self.current(node) or self.current(moving.target if node == moving.source else moving.source)
+        except MobilityError:
+            return Current(guest.node, "unknown", guest.lock) if guest is not None else None
+
+
+def _at_rest(ha: HaStatus, moving: Moving) -> bool:
+    service = ha.services.get(moving.sid)
+    return service is None or (service.state not in MOVING and service.node == moving.target)
+
+
+def _recovering(ha: HaStatus, moving: Moving) -> bool:
+    service = ha.services.get(moving.sid)
+    return service is not None and service.state in RECOVERING and service.node == moving.source

@@ -1,0 +1,89 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Live moves that do not converge, and the state of connections."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from ansible_collections.pve.mobility.plugins.module_utils.api.errors import TaskFailed
+from ansible_collections.pve.mobility.plugins.module_utils.execution.move.migrate import run
+from ansible_collections.pve.mobility.plugins.module_utils.execution.move.request import MoveRequest
+from ansible_collections.pve.mobility.plugins.module_utils.work.report import Report
+from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.progress import line
+from tests.conformance.client import Lab
+from tests.integration.inprocess import LabSession, reading
+
+BUSY = {"memory": "4G", "memory_used": "2G", "dirty_rate": "100G", "working_set": "500M"}
+
+
+class Lines(Report):
+    def __init__(self) -> None:
+        self.lines: list[str] = []
+
+    def show(self, rows: Any) -> None:
+        self.lines += map(line, rows)
+
+
+def start(nodes: Any = ("pve1", "pve2", "pve3"), **guest: Any) -> Lab:
+    lab = Lab.from_dict({
+        "nodes": nodes if isinstance(nodes, dict) else list(nodes),
+        "datacenter": {"bwlimit": {"migration": 200 * 1024}},
+        "guests": {100: {"node": "pve1", "name": "db", "disk": "shared:1G", **guest}},
+    })  # fmt: skip
+    lab.advance(30)
+    return lab
+
+
+def migrate(lab: Lab, report: Report | None = None, **options: Any) -> dict[str, Any]:
+    session = LabSession(lab)
+    with reading(session):
+        return run(session, MoveRequest("100", ("pve2",), **options), report or Report())
+
+
+def logs(lab: Lab) -> list[str]:
+    return ["\n".join(task.lines) for task in lab.cluster.tasks.of_node("pve1") if task.type == "qmigrate"]
+
+
+def test_a_move_that_does_not_converge_is_shown() -> None:
+    report = Lines()
+    result = migrate(start(**BUSY), report)
+    assert any("does not converge" in text and "raised to 800 ms" in text for text in report.lines)
+    assert result["downtime_ms"] > 2000 and "raised the allowed pause to 3200 ms" in result["warnings"][0]
+
+
+@pytest.mark.parametrize("ha", [False, True])
+def test_max_pause_cancels_it_and_the_vm_runs_on(ha: bool) -> None:
+    lab = start(**BUSY, ha=ha)
+    with pytest.raises(
+        TaskFailed, match=r"to 800 ms, above max_pause \(500 ms\)\. The guest is on pve1 and runs; no lock"
+    ):
+        migrate(lab, max_pause=0.5)
+    assert 100 not in lab.cluster.nodes["pve2"].running
+
+
+def test_a_move_within_max_pause_is_left_alone() -> None:
+    result = migrate(start(**BUSY), max_pause=4)
+    assert result["moved"] and not result["warnings"]
+
+
+def test_a_longer_pause_that_could_not_be_prevented_is_reported() -> None:
+    result = migrate(start(**BUSY, migrate_downtime=5), max_pause=1)
+    assert "longer than max_pause (1000 ms)" in result["warnings"][0]
+
+
+@pytest.mark.parametrize(
+    ("source", "options", "moves"),
+    [
+        ("9.2", {}, True),
+        ("9.2", {"preflight": "skip"}, True),
+        ("9.2", {"with_conntrack_state": False}, False),
+        ("8.4", {}, False),
+    ],
+)
+def test_connections_move_where_both_nodes_support_it(source: str, options: dict[str, Any], moves: bool) -> None:
+    lab = start({"pve1": {"release": source}, "pve2": {"release": "9.2"}})
+    migrate(lab, **options)
+    assert ("conntrack state entries" in logs(lab)[0]) is moves
