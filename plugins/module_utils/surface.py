@@ -46,7 +46,7 @@ CONNECTION_SPEC: dict[str, dict[str, Any]] = {
 
 _DURATIONS = """
     api_timeout timeout boot_timeout restart_timeout stop_timeout sync_max_age start_for rpo rpo_by_tag warn_after
-    crit_after clock_offset replica_interval max_lifetime expire
+    crit_after clock_offset replica_interval max_pause max_lifetime expire
 """
 _TYPED: dict[str, Callable[[Any], float]] = {
     **dict.fromkeys(_DURATIONS.split(), seconds),

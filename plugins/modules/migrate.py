@@ -17,7 +17,7 @@ description:
   - The module succeeds only when the migration has succeeded and the guest is on the target, unlocked and in its
     previous state. This also holds for guests under HA, where Proxmox VE itself only reports that the request is
     queued.
-  - The task prints its progress, one line per step.
+  - The task prints its progress, one line per step, and the warnings of the checks.
   - A move that exceeds O(timeout) continues. Run the task again to wait for it.
   - If the target goes offline, the migration would hang. It is then cancelled, and the error says where the guest is
     and what was left on the target.
@@ -32,7 +32,7 @@ notes:
   - The checks before a move are those of M(pve.mobility.preflight) with the default thresholds. Checks that need data
     the user may not read are skipped. The finding C(not-judged) lists the missing privileges.
   - If the guest is already there, this costs one API request, or two while the HA manager is moving it. A move costs
-    about thirty, or at most six with O(preflight=skip), plus those for its progress.
+    about thirty, or at most seven with O(preflight=skip), plus those for its progress.
 extends_documentation_fragment:
   - pve.mobility.api
   - pve.mobility.attributes
@@ -94,9 +94,18 @@ options:
         password.
     type: str
   with_conntrack_state:
-    description: Whether to transfer the firewall's connection tracking state. Requires Proxmox VE 9.0 or later; VMs
-      only.
+    description:
+      - Whether a live migration transfers the firewall's connection tracking state, so that connections survive.
+      - By default it does if both nodes run Proxmox VE 9.0 or later, as in the web interface.
     type: bool
+  max_pause:
+    description:
+      - If a VM changes its memory faster than it is sent, Proxmox VE keeps doubling the time for which the VM may be
+        paused at the end. Cancel the move when that time exceeds this one, such as V(500ms) or V(2s). The VM then
+        keeps running on its node. By default, or with V(0), there is no limit.
+      - This is a best effort. If the move ends before it is cancelled, a warning reports the longer pause.
+      - For guests under HA, it needs C(Sys.Modify) on C(/nodes/{node}).
+    type: str
   wait:
     description:
       - Whether to wait until the move has ended. If not, pass RV(follow) to M(pve.mobility.follow) to wait later.
@@ -278,6 +287,7 @@ SPEC = spec(
     migration_type={"type": "str", "choices": ["secure", "insecure"]},
     migration_network={"type": "str"},
     with_conntrack_state={"type": "bool"},
+    max_pause={"type": "str"},
     restart_timeout={"type": "str"},
     sync_first={"type": "bool"},
     sync_max_age={"type": "str", "default": "15m"},

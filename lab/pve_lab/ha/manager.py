@@ -183,6 +183,8 @@ class Manager:
 
     def _fence(self, order: list[str]) -> bool:
         """Take over the services of nodes whose lock can be had; whether anything changed."""
+        if self._recovery_dies():
+            return False
         changed = False
         done: dict[str, bool] = {}
         for sid in order:

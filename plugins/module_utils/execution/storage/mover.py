@@ -31,6 +31,7 @@ from ...api.session import Session
 from ...api.upid import Upid
 from ...model.disk import Disk
 from ...model.guest_config import GuestConfig, guest_config
+from ...work.owner import require_controller
 from ...work.report import Row
 from ..move.start import find_started
 from . import outcome as disk_outcome
@@ -263,6 +264,7 @@ class DiskMover:
 
     def _ask(self, step: DiskStep) -> None:
         """Send the one write."""
+        require_controller()
         work, guest = self.work, self.work.guest
         step.asked_at = self.session.clock.monotonic()
         call, name = ("move_disk", "disk") if guest.type == "qemu" else ("move_volume", "volume")
