@@ -5,7 +5,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import replace
 
 from ..model.move import MoveFacts
 from ..model.quantity import gib
@@ -119,7 +118,9 @@ def _need(move: MoveFacts) -> Load:
 def _there(move: MoveFacts) -> Load:
     """Return the load of the target after the moves that come before this one."""
     state = move.state
-    # Count the maximum of what arrives: ballooning takes no memory from a guest while it is being moved.
-    arriving = (replace(load, least=load.memory, used=load.memory) for load in map(state.load_of, move.arriving))
-    leaving = sum(map(state.load_of, move.leaving), Load())
-    return sum(arriving, state.loads.get(move.target.name, Load())) - leaving
+    there = state.loads.get(move.target.name) or Load()
+    if move.arriving:
+        arriving = Load.total(map(state.load_of, move.arriving))
+        # Count the maximum of what arrives: ballooning takes no memory from a guest while it is being moved.
+        there += Load(arriving.memory, least=arriving.memory, used=arriving.memory, cpus=arriving.cpus)
+    return there - Load.total(map(state.load_of, move.leaving)) if move.leaving else there

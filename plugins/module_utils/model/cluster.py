@@ -11,7 +11,7 @@ from typing import Any
 from .codec import read
 from .condition import AT_REST, Condition, condition
 from .names import GuestName, NodeName, PoolName, Tag
-from .propstring import whole
+from .propstring import natural, whole
 from .quantity import few
 
 
@@ -145,7 +145,7 @@ def resources(rows: Iterable[Mapping[str, Any]]) -> Resources:
                 used = int(row.get("mem") or 0)
                 nodes.append(read(Node, row, name=str(row["node"]), maintenance=maintenance, mem=used))
     guests.sort(key=lambda guest: guest.vmid)
-    nodes.sort(key=lambda node: node.name)
+    nodes.sort(key=lambda node: natural(node.name))
     return Resources(tuple(guests), tuple(nodes))
 
 

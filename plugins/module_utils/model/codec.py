@@ -79,8 +79,15 @@ def read(of: Callable[..., T], row: Mapping[str, Any], /, **given: Any) -> T:
     return of(**found)
 
 
+_SCALARS = frozenset({str, int, float, bool, types.NoneType})
+
+
 def plain(value: Any) -> Any:
     """Values that JSON knows; sets become sorted lists."""
+    if type(value) in _SCALARS:
+        return value
+    if isinstance(value, list | tuple):
+        return [plain(item) for item in value]
     if is_dataclass(value) and not isinstance(value, type):
         return {name: plain(getattr(value, name)) for name in hints(type(value))}
     if isinstance(value, enum.Enum):
@@ -89,8 +96,6 @@ def plain(value: Any) -> Any:
         return {str(key): plain(item) for key, item in value.items()}
     if isinstance(value, AbstractSet):
         return sorted(plain(item) for item in value)
-    if isinstance(value, list | tuple):
-        return [plain(item) for item in value]
     return value
 
 
@@ -104,6 +109,8 @@ def built(kind: type[T], value: Any, visit: Visitor = lambda _kind, name: name) 
 
 
 def _built(hint: Any, value: Any, place: str, visit: Visitor) -> Any:
+    if type(value) is hint and hint in _SCALARS:
+        return value
     origin, arguments = get_origin(hint), get_args(hint)
     if origin is Annotated:
         return visit(hint.__metadata__[0], _built(arguments[0], value, place, visit))

@@ -32,13 +32,18 @@ def foresee(state: ClusterState, guest: Guest) -> Precondition:
     devices = _mapped(state, config)
     mapped = {key: (name, mapping is not None and mapping.live) for key, (name, mapping) in devices.items()}
     hindrances = {}
-    storages = sorted(config.storages)
-    for node in state.nodes:
+    storages = [
+        item
+        for item in map(state.storage, sorted(config.storages))
+        if item and (item.disabled or item.nodes is not None)
+    ]
+    # Most guests can go anywhere.
+    for node in state.nodes if storages or devices or blocking or outdated else ():
         if node.name == guest.node:
             continue
         missing = [key for key, (_name, mapping) in devices.items() if mapping is None or not mapping.on(node.name)]
         hindrances[node.name] = Hindrance(
-            tuple(name for name in storages if (item := state.storage(name)) is not None and not item.on(node.name)),
+            tuple(item.id for item in storages if not item.on(node.name)),
             resources=tuple(missing) if state.knows("mappings") else (),
             blocking=blocking.get(node.name, ()),
             outdated=outdated.get(node.name, ""),
@@ -150,10 +155,10 @@ def knows_affinity(state: ClusterState, node: str | None) -> bool:
 
 def unwanted(state: ClusterState, guest: Guest) -> set[str]:
     """Return nodes that a node affinity rule bars, or from which it would bring the guest back."""
-    online = [node.name for node in state.nodes if state.ha is not None and state.ha.node_state(node.name) == "online"]
     resource = state.ha_resource(guest.sid)
     failback = resource is not None and resource.failback
     rules = [rule for rule in state.rules_of(guest.sid) if rule.active and rule.type == "node-affinity"]
+    online = [node.name for node in state.nodes if rules and state.ha and state.ha.node_state(node.name) == "online"]
     return {
         name
         for name in online

@@ -7,6 +7,7 @@ from __future__ import annotations
 import enum
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from functools import cached_property
 
 from .cluster import Guest, Node
 from .guest_config import GuestConfig
@@ -34,7 +35,7 @@ def natural_mode(guest: Guest, running: bool) -> Mode:
     return Mode.ONLINE if guest.type == "qemu" else Mode.RESTART
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class MoveFacts:
     """A move and the facts about it.
 
@@ -70,12 +71,12 @@ class MoveFacts:
         """Through the HA manager, which ignores most options of a move."""
         return self.ha is not None
 
-    @property
+    @cached_property
     def config(self) -> GuestConfig | None:
         """Return the configuration, None if it was not read."""
         return self.state.config(self.guest.vmid)
 
-    @property
+    @cached_property
     def volumes(self) -> tuple[Travel, ...]:
         """Its volumes on their way; empty when its configuration was not read."""
         config = self.config

@@ -42,6 +42,9 @@ class LocalDisk:
         return self.volid.partition(":")[0]
 
 
+_NONE = Hindrance()
+
+
 @dataclass(frozen=True, slots=True)
 class Precondition:
     """``running`` is exact. ``local_resources`` are config keys of devices of the node.
@@ -59,7 +62,7 @@ class Precondition:
     conntrack: bool = False
 
     def hindrance(self, node: str) -> Hindrance:
-        return self.hindrances.get(node, Hindrance())
+        return self.hindrances.get(node, _NONE)
 
 
 def precondition(answer: Mapping[str, Any]) -> Precondition:

@@ -64,10 +64,10 @@ def _one(pairs: _Pairs[_Key, _Item]) -> Callable[[ClusterState, _Key], _Item | N
     """Return a method that finds something by its key. The index for it is made once for each snapshot."""
 
     def find(state: ClusterState, key: _Key) -> _Item | None:
-        if pairs not in state.indexes:
-            state.indexes[pairs] = dict(pairs(state))
-        found: _Item | None = state.indexes[pairs].get(key)
-        return found
+        index: dict[_Key, _Item] | None = state.indexes.get(pairs)
+        if index is None:
+            index = state.indexes[pairs] = dict(pairs(state))
+        return index.get(key)
 
     return find
 
@@ -98,6 +98,16 @@ class Load:
     least: int = 0
     used: int = 0
     cpus: float = 0.0
+
+    @classmethod
+    def total(cls, loads: Iterable[Load]) -> Load:
+        memory, least, used, cpus = 0, 0, 0, 0.0
+        for load in loads:
+            memory += load.memory
+            least += load.least
+            used += load.used
+            cpus += load.cpus
+        return cls(memory, least=least, used=used, cpus=cpus)
 
     def __add__(self, other: Load) -> Load:
         return Load(
@@ -236,6 +246,14 @@ class ClusterState:
 
     def load_of(self, vmid: int) -> Load:
         """Return what a running guest uses, nothing if it does not run. Containers without a limit have no CPUs."""
+        return self.guest_loads.get(vmid) or self.guest_loads.setdefault(vmid, self._load(vmid))
+
+    @cached_property
+    def guest_loads(self) -> dict[int, Load]:
+        """What :meth:`load_of` has worked out so far. A move does not change it."""
+        return {}
+
+    def _load(self, vmid: int) -> Load:
         guest, config = self.guest(vmid), self.config(vmid)
         if guest is None or not guest.running:
             return Load()
@@ -270,7 +288,7 @@ class ClusterState:
     def loads(self) -> Mapping[str, Load]:
         """What is assigned to the running guests of each node."""
         nodes = {node.name for node in self.nodes} | {guest.node for guest in self.guests}
-        return {node: sum((self.load_of(guest.vmid) for guest in self.guests_on(node)), Load()) for node in nodes}
+        return {node: Load.total(self.load_of(guest.vmid) for guest in self.guests_on(node)) for node in nodes}
 
     @cached_property
     def local_sizes(self) -> Mapping[int, int]:

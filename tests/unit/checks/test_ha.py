@@ -167,7 +167,7 @@ def test_a_resource_keeps_others_off_where_it_stays_and_as_long(state: str, targ
     assert known.ha is not None
     ha = replace(known.ha, services=services, nodes={"pve1": "online", "pve2": state, "pve3": "online"})
     hindrances = foresee(replace(known, ha=ha), VM).hindrances
-    assert bool(hindrances["pve2"].blocking) is blocks
+    assert bool(hindrances.get("pve2")) is blocks
 
 
 @pytest.mark.parametrize("positive", [True, False])

@@ -84,10 +84,8 @@ def draw(seed: int, wish: Wish) -> ClusterState:
     for number in range(wish.rules):
         _rule(made, number, hosts)
     first_half = tuple(made.names[: (wish.nodes + 1) // 2])
-    services = {
-        item.sid: Service(item.sid, "started", next(guest.node for guest in made.guests if guest.sid == item.sid))
-        for item in made.resources
-    }
+    homes = {guest.sid: guest.node for guest in made.guests}
+    services = {item.sid: Service(item.sid, "started", homes[item.sid]) for item in made.resources}
     return ClusterState(
         parts=PARTS,
         name="drawn",
@@ -185,8 +183,8 @@ def _rule(made: _Made, number: int, hosts: list[str]) -> None:
     """One that holds as guests are now."""
     rng = made.rng
     bound = {sid for rule in made.rules for sid in rule.sids}
-    free = [guest for guest in made.guests if guest.sid not in bound]
-    free = [guest for guest in free if any(item.sid == guest.sid for item in made.resources)]
+    unbound = {item.sid for item in made.resources} - bound
+    free = [guest for guest in made.guests if guest.sid in unbound]
     if not free:
         return
     first = rng.choice(free)

@@ -7,6 +7,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Mapping
 from dataclasses import replace
+from typing import Any
 
 from ...model.cluster import Node
 from ...model.disk import Disk
@@ -26,7 +27,7 @@ def after_moves(state: ClusterState, moves: Mapping[int, str], storage_map: Mapp
     if not moves:
         return state
     mapping = storage_map or {}
-    return replace(
+    return _projected(
         state,
         nodes=_memory(state, moves),
         guests=tuple(
@@ -51,10 +52,16 @@ def after_upgrade(state: ClusterState, node: str, version: str | None) -> Cluste
     Packages and machine types are those of a node that has this version already, if there is one.
     """
     model = next((item for item in state.node_facts if version and item.version == version and item.packages), None)
-    return replace(
+    return _projected(
         state,
         node_facts=tuple(_upgraded(item, version, model) if item.name == node else item for item in state.node_facts),
     )
+
+
+def _projected(state: ClusterState, **changes: Any) -> ClusterState:
+    after = replace(state, **changes)
+    after.guest_loads.update(state.guest_loads)
+    return after
 
 
 def _config(state: ClusterState, config: GuestConfig, node: str, mapping: Mapped) -> GuestConfig:

@@ -9,11 +9,11 @@ first whose guests can then go to nodes that are done; the HA master and the API
 from __future__ import annotations
 
 import functools
-import itertools
 from collections import Counter
 from collections.abc import Container, Mapping, Sequence
 
 from ...model.grouped import grouped
+from ...model.propstring import natural
 from ...model.release import Version
 from ...model.state import ClusterState
 from ..placement.affinity import Affinity, is_running
@@ -83,7 +83,7 @@ def orders(
     most: int,
 ) -> list[tuple[str, ...]]:
     """Return up to ``most`` orders, the most promising first. :param safe: nodes that will not restart."""
-    names = sorted(worked)
+    names = sorted(worked, key=natural)
     weights = _weighed(names, found, safe)
     rank = {name: index for index, name in enumerate(policy.order)}
     last = {name: index for index, name in enumerate((*_busy(state), *policy.last))}
@@ -157,15 +157,20 @@ def _greedy(
 def _improved(weights: Weights, classes: Mapping[int, Class], order: Sequence[int]) -> tuple[int, ...]:
     """Take each node out and put it where it costs least, among nodes of its class."""
     best, cost = list(order), _cost(weights, order)
+    # Only these change when a node gets another place.
+    affected = {
+        index: {(node, mask): count for (node, mask), count in weights.items() if node == index or mask >> index & 1}
+        for index in order
+    }
     for _pass in range(_PASSES):
         before = cost
         for index in order:
             rest = [item for item in best if item != index]
-            for place in range(len(best)):
+            fixed = cost - _cost(affected[index], best)
+            first = sum(classes[item] < classes[index] for item in rest)
+            for place in range(first, first + sum(classes[item] == classes[index] for item in rest) + 1):
                 tried = [*rest[:place], index, *rest[place:]]
-                if any(classes[a] > classes[b] for a, b in itertools.pairwise(tried)):
-                    continue
-                found = _cost(weights, tried)
+                found = fixed + _cost(affected[index], tried)
                 if found < cost:
                     best, cost = tried, found
         if cost == before:
