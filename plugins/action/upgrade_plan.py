@@ -5,21 +5,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 from ansible.utils.display import Display
 
-from ..module_utils.api.errors import Blocked, Invalid, PermissionDenied
-from ..module_utils.checks.judge import kinds
-from ..module_utils.execution.accepting import check_minimum, judging
-from ..module_utils.execution.rights import FIX
+from ..module_utils.api.connection import from_options
+from ..module_utils.api.errors import Blocked, Invalid
+from ..module_utils.api.session import Session
+from ..module_utils.execution.node.api_hosts import api_nodes
+from ..module_utils.execution.upgrade.policy import refuse_blind, upgrade_policy
 from ..module_utils.inputs.files import parse_json, read_text
 from ..module_utils.model.state import ClusterState
-from ..module_utils.planning.placement.plan import ParallelLimits, Plan, plan_from
-from ..module_utils.planning.placement.policy import Homing, NodeNeeds, Pinned, Policy
+from ..module_utils.planning.placement.plan import Plan, plan_from
 from ..module_utils.planning.upgrade.planner import plan_upgrade
 from ..plugin_utils.action import failed
 from ..plugin_utils.judging import JudgingAction
@@ -33,7 +32,9 @@ class ActionModule(JudgingAction):
 
     def judged(self, options: dict[str, Any], state: ClusterState) -> dict[str, Any]:
         refuse_blind(state)
-        policy = _policy(options)
+        policy = upgrade_policy(options)
+        if policy.parallel_nodes != 1 and not options["facts"]:
+            policy = replace(policy, api_nodes=api_nodes(Session(from_options(options))))
         plan = plan_upgrade(state, policy)
         plain = plan.as_dict()
         result: dict[str, Any] = {
@@ -87,40 +88,10 @@ def _same(text: str, plan: Plan) -> bool:
     return replace(old, made_at=None).as_json() == replace(plan, made_at=None).as_json()
 
 
-def _policy(options: Mapping[str, Any]) -> Policy:
-    check_minimum(options, parallel=1, parallel_target=1)
-    return Policy(
-        judge=judging(options, kinds()),
-        limits=ParallelLimits(options["parallel"], options["parallel_target"], options["parallel_cluster"]),
-        pinned=Pinned(options["pinned"]),
-        homing=Homing(options["homing"]),
-        stopped=options["stopped"],
-        to=tuple(options["to"]) if options["to"] else None,
-        only=tuple(options["nodes"]) if options["nodes"] else None,
-        order=tuple(options["order"]),
-        last=tuple(options["last"]),
-        goal=options["goal"],
-        needs=_needs(options["needs"]),
-        restart=options["restart_seconds"],
-        install=options["install_seconds"],
-    )
-
-
-def _needs(given: Mapping[str, Any]) -> dict[str, NodeNeeds]:
-    found = {}
-    for node, row in given.items():
-        if not isinstance(row, Mapping) or not {"upgrade", "reboot", "why"}.issuperset(row):
-            raise Invalid(f"needs: {node} must have upgrade and reboot (true or false) and why, not {row!r}.")
-        values = {name: row[name] for name in ("upgrade", "reboot") if name in row}
-        if not all(isinstance(value, bool) for value in values.values()):
-            raise Invalid(f"needs: upgrade and reboot of {node} must be true or false, not {dict(row)!r}.")
-        found[str(node)] = NodeNeeds(**values, why=str(row.get("why", "")))
-    return found
-
-
 def _summary(plan: Plan) -> dict[str, Any]:
     return {
         "nodes": len(plan.nodes),
+        "rounds": max((step.round for step in plan.steps), default=0),
         "moves": len(plan.moves),
         "moves_at_least": plan.bounds.moves,
         "bytes": plan.bytes,
@@ -133,17 +104,3 @@ def _summary(plan: Plan) -> dict[str, Any]:
         "holding": sum(stay.fate.value == "holds" for stay in plan.stays),
         "fits": plan.proof.holds,
     }
-
-
-def refuse_blind(state: ClusterState) -> None:
-    """:raises PermissionDenied: a plan that knows nothing of some guests would look as good as any other."""
-    # Volumes that no guest uses do not matter to a plan.
-    hidden = next((item for item in state.unknown if item.privileges and item.part != "storages.volumes"), None)
-    if hidden is not None:
-        path, privileges = hidden.path or "/", list(hidden.privileges)
-        raise PermissionDenied(
-            f"Permission is missing: {' or '.join(privileges)} on {path} is needed for a complete plan ({hidden.part}"
-            f" could not be read). {FIX}. Nothing was changed.",
-            path=path,
-            privileges=privileges,
-        )

@@ -94,6 +94,19 @@ options:
     description: Maximum number of simultaneous moves from one node.
     type: int
     default: 4
+  parallel_nodes:
+    description:
+      - Maximum number of nodes that are upgraded at the same time, or V(auto), with which rounds grow with the number
+        of finished nodes. The first round is one node.
+      - Nodes share a round only if a vote is left to spare, Ceph can do without them, the other nodes can take their
+        guests within HA rules and headroom, and a copy of each replicated guest and one API host stay. With O(facts),
+        the only known API host is the node that gave the snapshot.
+    type: str
+    default: "1"
+  max_down:
+    description: By tag, the maximum number of guests that may be down at once. See M(pve.mobility.drain).
+    type: dict
+    default: {}
   parallel_target:
     description: Maximum number of simultaneous moves to one node.
     type: int
@@ -172,16 +185,20 @@ summary:
   description: Key figures of the plan. C(blind_bytes) is what the same moves would send without replicas.
   returned: always
   type: dict
-  sample: {nodes: 5, moves: 212, moves_at_least: 208, bytes: 341449900032, seconds: 6600.0, fits: true}
+  sample: {nodes: 5, rounds: 5, moves: 212, moves_at_least: 208, bytes: 341449900032, seconds: 6600.0, fits: true}
 plan:
   description: The plan. Times are in seconds from its start, memory and disks in bytes.
   returned: success
   type: dict
   contains:
-    version: {description: Version of its format., type: int, sample: 1}
+    version: {description: Version of its format., type: int, sample: 2}
     fingerprint: {description: Identifies the cluster state., type: str, sample: 3f2a9c0d11e8b7a4}
     nodes: {description: The nodes in order., type: list, elements: str, sample: [pve4, pve2]}
-    steps: {description: "The steps in order, each with its moves.", type: list, elements: dict, sample: []}
+    steps:
+      description: The steps in order, each with its C(moves), its C(round), and in C(limited_by) why that is no larger.
+      type: list
+      elements: dict
+      sample: []
     moves: {description: "All moves, with other targets to try.", type: list, elements: dict, sample: []}
     stays: {description: "Guests that do not move, and why.", type: list, elements: dict, sample: []}
     left: {description: "Nodes that are left alone, and why.", type: list, elements: dict, sample: []}

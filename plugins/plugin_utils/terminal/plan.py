@@ -8,6 +8,8 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
+from ...module_utils.model.grouped import grouped
+from ...module_utils.model.propstring import natural
 from ...module_utils.model.quantity import count, duration, joined
 from .progress import size
 
@@ -41,7 +43,10 @@ def upgrade_lines(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
     rows = steps(plan)
     width = max((len(row["node"]) for row in rows), default=0)
     room = max((len(row["targets"]) for row in rows), default=0)
-    yield from (_line(row, width, room) for row in rows)
+    for row in rows:
+        if row["heading"]:
+            yield row["heading"], None
+        yield _line(row, width, room)
     holding = [stay for stay in plan["stays"] if stay["fate"] == "holds"]
     held = {stay["node"] for stay in holding}
     for left in plan["left"]:
@@ -68,11 +73,14 @@ def peak(plan: Mapping[str, Any], number: int) -> str:
 def steps(plan: Mapping[str, Any]) -> list[dict[str, Any]]:
     """Return a row for each step."""
     found = []
+    by_step = grouped((move["step"], move) for move in plan["moves"])
+    headings = _round_headings(plan["steps"])
     for step in plan["steps"]:
-        moves = [move for move in plan["moves"] if move["step"] == step["number"]]
+        moves = by_step.get(step["number"], [])
         found.append(
             {
                 **step,
+                "heading": headings.get(step["number"], ""),
                 "what": _what(step),
                 "count": len(moves),
                 "targets": _targets(moves),
@@ -82,8 +90,20 @@ def steps(plan: Mapping[str, Any]) -> list[dict[str, Any]]:
     return found
 
 
+def _round_headings(steps: Sequence[Mapping[str, Any]]) -> dict[int, str]:
+    """Return a heading for the first step of each round, if several nodes at a time were asked for."""
+    rounds = grouped((step["round"], step) for step in steps if step.get("round"))
+    if not any(len(group) > 1 or group[0]["limited_by"] for group in rounds.values()):
+        return {}
+    return {
+        group[0]["number"]: f"Round {number} of {len(rounds)}, {count(len(group), 'node')}"
+        + (f": {group[0]['limited_by']}" if group[0]["limited_by"] else "")
+        for number, group in rounds.items()
+    }
+
+
 def _targets(moves: Iterable[Mapping[str, Any]]) -> str:
-    names = sorted({move["target"] for move in moves})
+    names = sorted({move["target"] for move in moves}, key=natural)
     return " ".join(names) if len(names) <= 6 else f"{len(names)} nodes"
 
 

@@ -6,6 +6,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass, field
+from itertools import groupby
 
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import ClusterState
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.moves import Movers
@@ -52,19 +53,31 @@ class Witness:
         if sorted(listed) != sorted(known):
             self.trouble.append("steps and moves do not agree")
         now = self.state
-        for step in self.plan.steps:
-            moves = sorted(self.plan.moves_of(step), key=lambda move: (move.start, move.id))
-            if step.skipped and moves:
-                self.trouble.append(f"{step.node} is left alone, and guests leave it all the same")
+        for _key, group in groupby(self.plan.steps, lambda step: step.round or -step.number):
+            steps = list(group)
+            moves = sorted(
+                (move for step in steps for move in self.plan.moves_of(step)), key=lambda move: (move.start, move.id)
+            )
+            if steps[0].skipped and moves:
+                self.trouble.append(f"{steps[0].node} is skipped, but guests leave it")
             back = [move for move in moves if move.how is How.FAILBACK]
             now = self._carry(now, [move for move in moves if move.how is not How.FAILBACK])
-            if step.kind is StepKind.UPGRADE and not step.skipped:
-                self._restart(step)
-            if step.kind in (StepKind.UPGRADE, StepKind.INSTALL) and not step.skipped:
-                self.upgraded.add(step.node)
-                now = after_upgrade(now, step.node, self.policy.goal)
+            if len(steps) > 1:
+                self._away({step.node for step in steps})
+            for step in steps:
+                if step.kind is StepKind.UPGRADE and not step.skipped:
+                    self._restart(step)
+                if step.kind in (StepKind.UPGRADE, StepKind.INSTALL) and not step.skipped:
+                    self.upgraded.add(step.node)
+                    now = after_upgrade(now, step.node, self.policy.goal)
             now = self._carry(now, back)
         return self.trouble
+
+    def _away(self, nodes: set[str]) -> None:
+        """For clusters with one vote for each node."""
+        if sum(node.online for node in self.state.nodes) - len(nodes) - 1 <= len(self.state.nodes) / 2:
+            self.trouble.append(f"without {nodes}, one failure ends the quorum")
+        self.trouble += [f"without {nodes}, {vmid} has no copy" for vmid, on in self.copies.items() if on <= nodes]
 
     def _carry(self, now: ClusterState, moves: list[Move]) -> ClusterState:
         events = sorted(

@@ -6,8 +6,6 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
-from ...model.state import ClusterState
-from ..preflight.request import Options
 from .estimate import Rates, estimate_move
 from .moves import Movers
 from .plan import ParallelLimits
@@ -15,12 +13,12 @@ from .schedule import Job
 from .steps import job_of
 
 
-def least_of(state: ClusterState, vmids: Iterable[int], options: Options, rates: Rates) -> dict[int, Job]:
+def least_of(movers: Movers, vmids: Iterable[int], rates: Rates) -> dict[int, Job]:
     """Return the cheapest way for each guest: to a replica if there is one. All other targets cost the same."""
-    movers = Movers(state, options)
+    state = movers.state
     found: dict[int, Job] = {}
     for guest in filter(None, map(state.guest, vmids)):
-        others = [node.name for node in state.nodes if node.name != guest.node][:1]
+        others = [node.name for node in state.nodes[:2] if node.name != guest.node][:1]
         targets = filter(None, map(state.node, sorted(state.replicas_of(guest)) or others))
         ways = [movers.move(guest, target) for target in targets]
         if ways:

@@ -11,8 +11,9 @@ from __future__ import annotations
 import enum
 import hashlib
 import json
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
+from itertools import groupby
 from typing import Any
 
 from ...model.cluster import Guest
@@ -147,6 +148,8 @@ class Step:
         upgrading and restarting after that. :ivar at_least: seconds below which the moves cannot be done.
         :ivar maintenance: the node has to be in HA maintenance mode while it is worked on.
         :ivar skipped: it is not carried out, because a guest holds the node. :ivar before: releases, as far as known.
+    :ivar round: nodes of the same round are worked on together; 0 for a step that upgrades no node.
+    :ivar limited_by: why its round has no more nodes.
     """
 
     number: int
@@ -161,6 +164,13 @@ class Step:
     maintenance: bool = False
     skipped: bool = False
     before: str | None = None
+    round: int = 0
+    limited_by: str = ""
+
+
+def rounds_of(steps: Iterable[Step]) -> list[list[Step]]:
+    """Return the steps in groups that are carried out together."""
+    return [list(group) for _key, group in groupby(steps, lambda step: step.round or -step.number)]
 
 
 @dataclass(frozen=True, slots=True)

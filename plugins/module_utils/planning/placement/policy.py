@@ -11,6 +11,9 @@ from dataclasses import dataclass, field
 from ..preflight.request import Options
 from .plan import ParallelLimits
 
+AUTO = 0
+"""As ``parallel_nodes``: the planner chooses."""
+
 
 class Pinned(enum.Enum):
     """What becomes of running guests that cannot move.
@@ -52,6 +55,8 @@ class Policy:
     :ivar goal: version of pve-manager that nodes are brought to, ``9.2.11``; None when it is not known.
     :ivar needs: by node, what was found out about it. :ivar restart: seconds for upgrading and restarting a node;
         ``install`` for upgrading alone.
+    :ivar parallel_nodes: the most nodes of a round. :ivar canary: the first round is one node.
+    :ivar api_nodes: nodes through which the API can be reached; empty for the one that gave the snapshot.
     """
 
     judge: Options = field(default_factory=Options)
@@ -70,6 +75,9 @@ class Policy:
     needs: Mapping[str, NodeNeeds] = field(default_factory=dict)
     restart: float = 600.0
     install: float = 180.0
+    parallel_nodes: int = 1
+    canary: bool = True
+    api_nodes: frozenset[str] = frozenset()
 
     def upgrades(self, node: str) -> bool:
         """Whether packages are installed there; otherwise it is only restarted."""

@@ -15,12 +15,12 @@ from dataclasses import dataclass, field
 from ...model.cluster import Guest
 from ...model.grouped import grouped
 from ...model.move import Mode
-from ...model.quantity import gib
+from ...model.quantity import gib, joined
 from ...model.release import Version, parse_version
 from ...model.state import ClusterState
 from ...model.travel import travelling
 from .affinity import Affinity
-from .plan import Fate, Move, Proof, Room, Stay, Step, StepKind
+from .plan import Fate, How, Move, Proof, Room, Stay, Step, StepKind, rounds_of
 from .policy import Policy
 from .versions import beyond, levels
 
@@ -64,19 +64,21 @@ def prove(
     by_step = grouped((move.step, move) for move in moves)
     rooms: list[Room] = []
     newest = beyond(replay.known)
-    for step in steps:
+    for group in rounds_of(steps):
         replay.touched = {}
         before = dict(replay.used)
-        own = by_step.get(step.number, [])
+        own = [move for step in group for move in by_step.get(step.number, ())]
         # What a failback brings back moves after the node was worked on.
-        out = [move for move in own if move.target != step.node]
-        _carry(replay, out)
-        if step.kind is StepKind.UPGRADE and not step.skipped:
-            _empty(replay, step, stopped.get(step.number, ()))
-        if step.kind in (StepKind.UPGRADE, StepKind.INSTALL) and not step.skipped and policy.upgrades(step.node):
-            replay.known[step.node] = parse_version(policy.goal) if policy.goal else newest
-        _carry(replay, [move for move in own if move not in out])
-        rooms += _rooms(replay, step.number, before)
+        _carry(replay, [move for move in own if move.how is not How.FAILBACK])
+        if len(group) > 1:
+            _together(replay, [step.node for step in group])
+        for step in group:
+            if step.kind is StepKind.UPGRADE and not step.skipped:
+                _empty(replay, step, stopped.get(step.number, ()))
+            if step.kind in (StepKind.UPGRADE, StepKind.INSTALL) and not step.skipped and policy.upgrades(step.node):
+                replay.known[step.node] = parse_version(policy.goal) if policy.goal else newest
+        _carry(replay, [move for move in own if move.how is How.FAILBACK])
+        rooms += _rooms(replay, group[0].number, before)
     return Proof(tuple(rooms), tuple(replay.broken))
 
 
@@ -191,8 +193,20 @@ def _finish(replay: _Replay, move: Move) -> None:
 
 def _empty(replay: _Replay, step: Step, stopped: Collection[int]) -> None:
     for guest in replay.state.guests:
-        if guest.running and replay.where[guest.vmid] == step.node and guest.vmid not in stopped:
+        if replay.where[guest.vmid] == step.node and guest.running and guest.vmid not in stopped:
             replay.say(f"{guest.label} would still run on {step.node} when it restarts.")
+
+
+def _together(replay: _Replay, nodes: Sequence[str]) -> None:
+    """Check what depends on several nodes being away at once."""
+    state, without = replay.state, f"Without {joined(nodes)},"
+    if state.spare_votes(nodes) < 1:
+        replay.say(f"{without} no vote would be left to spare.")
+    if all(name in nodes for name in replay.policy.api_nodes or (state.local,)):
+        replay.say(f"{without} no API host would be left.")
+    for vmid, holders in replay.data.items():
+        if state.guest(vmid) and holders.issubset(nodes):
+            replay.say(f"{without} no copy of guest {vmid} would be available.")
 
 
 def _rooms(replay: _Replay, step: int, before: Mapping[Place, int]) -> list[Room]:

@@ -5,8 +5,9 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, field, replace
+from itertools import chain
 
 from ...model.cluster import Guest, Node
 from ...model.release import Version
@@ -65,6 +66,7 @@ class Placing:
     """Empties ``source``. ``ledger`` is used up as guests are placed.
 
     :ivar levels: guests go to nodes of the same level or a higher one. :ivar worse: nodes that had better not be used.
+    :ivar beside: other nodes that are emptied at the same time.
     """
 
     state: ClusterState
@@ -73,6 +75,7 @@ class Placing:
     policy: Policy
     levels: Mapping[str, Version]
     worse: Collection[str]
+    beside: tuple[str, ...] = ()
     placed: dict[int, Placed] = field(default_factory=dict)
     held: dict[int, Held] = field(default_factory=dict)
     arriving: dict[str, frozenset[int]] = field(default_factory=dict)
@@ -92,11 +95,15 @@ class Placing:
         self.ledger = Ledger.of(self.state, self.policy.judge.thresholds)
         self.movers = Movers(self.state, self.policy.judge)
         self.staying = frozenset(
-            node.name for node in self.state.nodes if node.takes_guests and node.name != self.source
+            node.name for node in self.state.nodes if node.takes_guests and node.name not in self.sources
         )
         self.open_nodes = tuple(
             node for node in self.state.nodes if node.name in self.staying and (to is None or node.name in to)
         )
+
+    @property
+    def sources(self) -> tuple[str, ...]:
+        return (self.source, *self.beside)
 
     def has_to_leave(self, guest: Guest) -> bool:
         if guest.vmid in self.policy.exclude:
@@ -106,7 +113,7 @@ class Placing:
     def place(self) -> None:
         """Place the guests that have to leave; what HA takes along comes by itself."""
         units: dict[int, tuple[Guest, ...]] = {}
-        for guest in filter(self.has_to_leave, self.state.guests_on(self.source)):
+        for guest in filter(self.has_to_leave, chain.from_iterable(map(self.state.guests_on, self.sources))):
             unit = tuple(filter(None, map(self.state.guest, self.affinity.unit(guest.vmid))))
             units.setdefault(unit[0].vmid, unit)
         for unit in sorted(units.values(), key=self._urgency):
@@ -115,11 +122,11 @@ class Placing:
                 hindrance = self._squeeze(unit, hindrance)
             if hindrance is not None:
                 for guest in unit:
-                    if guest.node == self.source:
+                    if guest.node in self.sources:
                         self.held[guest.vmid] = Held(guest, hindrance)
         self.held = dict(sorted(self.held.items()))
 
-    def stays(self, step: int) -> list[Stay]:
+    def stays(self, step: int, node: str = "") -> list[Stay]:
         """Return the guests that may stay, because they do not run and nobody takes them along."""
         return [
             Stay.of(
@@ -129,12 +136,15 @@ class Placing:
                 if guest.vmid in self.policy.exclude
                 else f"it is {'a template' if guest.template else guest.condition.value}, so it does not have to move",
             )
-            for guest in self.state.guests_on(self.source)
+            for guest in self.state.guests_on(node or self.source)
             if not self.has_to_leave(guest) and guest.vmid not in self.placed
         ]
 
     def _squeeze(self, unit: tuple[Guest, ...], hindrance: Why) -> Why | None:
         """Make room: move other guests away, and if that is not enough, use the headroom."""
+        if self.beside:
+            # Emptying fewer nodes at a time is better than either.
+            return None if self._make_room(unit) else hindrance
         if self._make_room(unit) or self._evict(unit):
             return None
         self.ledger.relaxed = True
@@ -156,25 +166,27 @@ class Placing:
 
     def _how(self, unit: tuple[Guest, ...]) -> How:
         """Choose maintenance mode if HA would bring the guest back from every other node."""
-        everywhere = self.staying | {self.source}
-        returns = any(self.affinity.lasting(guest.vmid, everywhere) <= {self.source} for guest in unit)
+        everywhere = self.staying.union(self.sources)
+        returns = any(self.affinity.lasting(guest.vmid, everywhere).issubset(self.sources) for guest in unit)
         return How.MAINTENANCE if returns else How.REQUEST
 
     def candidates(self, unit: tuple[Guest, ...], how: How, why: Why) -> list[Node]:
         """Nodes that rules and directions allow, best first."""
-        nodes = self.staying if how is How.MAINTENANCE else self.staying | {self.source}
+        nodes = self.staying if how is How.MAINTENANCE else self.staying.union(self.sources)
         allowed = nodes.intersection(*(self.affinity.lasting(guest.vmid, nodes) for guest in unit))
+        level = max(self.levels[guest.node] for guest in unit)
+        apart = any(guest.vmid in self.affinity.apart for guest in unit)
         found = []
         for node in self.open_nodes:
             if node.name not in allowed:
                 why.rule(node.name)
-            elif any(self.levels[node.name] < self.levels[guest.node] for guest in unit):
+            elif self.levels[node.name] < level:
                 why.older(node.name)
-            elif (other := self._clash(unit, node.name)) is not None:
+            elif apart and (other := self._clash(unit, node.name)) is not None:
                 why.partner(node.name, other)
             else:
                 found.append(node)
-        return sorted(found, key=lambda node: self._worth(unit, node))
+        return sorted(found, key=self._ranking(unit))
 
     def _clash(self, unit: tuple[Guest, ...], node: str) -> int | None:
         """Return a guest on the node, or moving there, that must not run beside one of the unit."""
@@ -192,10 +204,21 @@ class Placing:
         )
         return (missing, node in self.worse)
 
-    def _worth(self, unit: tuple[Guest, ...], node: Node) -> tuple[tuple[int, int], int, float, str]:
-        memory = sum(guest.maxmem for guest in unit if guest.running and guest.node != node.name)
-        priority = max(self.affinity.priority(guest.vmid, node.name) for guest in unit)
-        return (self._grade(unit, node.name), -priority, self.ledger.load(node.name, ResourceNeed(memory)), node.name)
+    def _ranking(self, unit: tuple[Guest, ...]) -> Callable[[Node], tuple[int, bool, int, float]]:
+        """Return the sort key for targets: their grade, the priority in HA rules, and their load with the unit."""
+        replicas = [nodes for nodes in map(self.state.replicas_of, unit) if nodes]
+        ruled = [guest.vmid for guest in unit if guest.vmid in self.affinity.places]
+        running = [guest for guest in unit if guest.running]
+        whole = ResourceNeed(sum(guest.maxmem for guest in running))
+        part = {one.node: ResourceNeed(sum(it.maxmem for it in running if it.node != one.node)) for one in running}
+
+        def key(node: Node) -> tuple[int, bool, int, float]:
+            name = node.name
+            missing = sum(name not in nodes for nodes in replicas) if replicas else 0
+            priority = max(self.affinity.priority(vmid, name) for vmid in ruled) if ruled else 0
+            return missing, name in self.worse, -priority, self.ledger.load(name, part.get(name, whole))
+
+        return key
 
     def _settle(self, unit: tuple[Guest, ...], avoid: str | None = None) -> Why | None:
         """Place a unit on the best node that takes it; otherwise why there is none."""
@@ -247,7 +270,7 @@ class Placing:
     def _blindly(self, unit: tuple[Guest, ...], nodes: list[Node], why: Why) -> bool:
         """Whether the HA manager may choose among the nodes: it knows nothing of replicas and releases (§7.9, §8)."""
         free = self.staying.intersection(*(self.affinity.lasting(guest.vmid, self.staying) for guest in unit))
-        if any(self.levels[name] < self.levels[self.source] for name in free):
+        if any(self.levels[name] < self.levels[source] for name in free for source in self.sources):
             why.choice(nodes, "it might choose a node with an older release")
             return False
         for guest in unit:
@@ -262,10 +285,10 @@ class Placing:
         disks = Counter[str]()
         arriving = self.arriving.get(node.name, frozenset())
         leaving = frozenset(self.freed.get(node.name, ()))
-        leader = next((guest.vmid for guest in unit if guest.node == self.source), unit[0].vmid)
+        leader = next((guest.vmid for guest in unit if guest.node in self.sources), unit[0].vmid)
         moving = [guest for guest in unit if guest.node != node.name]
         for guest in moving:
-            if guest.node not in self.staying and guest.node != self.source:
+            if guest.node not in self.staying and guest.node not in self.sources:
                 why.elsewhere(node.name, guest)
                 return None
         memory = sum(guest.maxmem for guest in moving if guest.running)
@@ -373,4 +396,4 @@ class Placing:
 
     def _alone(self, item: Placed) -> bool:
         unit = self.affinity.unit(item.guest.vmid)
-        return item.along is None and item.guest.node == self.source and len(unit) == 1
+        return item.along is None and item.guest.node in self.sources and len(unit) == 1

@@ -18,12 +18,12 @@ from ..placement.bounds import forced_extra, seconds_at_least
 from ..placement.budgets import budget_problems
 from ..placement.estimate import Rates
 from ..placement.moves import find_node, judge_around
-from ..placement.plan import Bounds, How, Left, Plan, StepKind, fingerprint
+from ..placement.plan import Bounds, How, Left, Plan, StepKind, fingerprint, rounds_of
 from ..placement.policy import Homing, NodeNeeds, Policy
 from ..placement.proof import prove
 from ..placement.versions import beyond, levels
 from .order import choices, orders
-from .simulation import Course
+from .simulation import UpgradeSimulation
 
 TRIES = 12
 """Orders of nodes that are planned to the end in a small cluster, before the best one is taken."""
@@ -46,9 +46,9 @@ def plan_upgrade(state: ClusterState, policy: Policy | None = None) -> Plan:
     affinity = Affinity.of(state)
     found = choices(state, affinity, policy)
     tries = max(1, min(TRIES, ENOUGH_WORK // max(1, len(state.guests))))
-    courses = []
+    simulations = []
     for order in orders(state, restarts, safe, found, known, policy, tries):
-        course = Course(
+        simulation = UpgradeSimulation(
             state=state,
             affinity=affinity,
             policy=policy,
@@ -57,15 +57,15 @@ def plan_upgrade(state: ClusterState, policy: Policy | None = None) -> Plan:
             goal=goal,
             safe=set(safe),
         )
-        course.run(order, installs)
-        courses.append(course)
-    return _plan(state, policy, min(courses, key=_price), tuple(left), safe)
+        simulation.run(order, installs)
+        simulations.append(simulation)
+    return _plan(state, policy, min(simulations, key=_cost), tuple(left), safe)
 
 
 def plan_return(state: ClusterState, homes: Mapping[int, str], policy: Policy) -> Plan:
     """Plan the return of guests to where they were. :param homes: vmid → that node."""
     known = levels(state, releases_only=True)
-    course = Course(
+    simulation = UpgradeSimulation(
         state=state,
         affinity=Affinity.of(state),
         policy=policy,
@@ -74,8 +74,8 @@ def plan_return(state: ClusterState, homes: Mapping[int, str], policy: Policy) -
         goal=beyond(known),
         safe=set(),
     )
-    course.go_home(homes)
-    return _plan(state, policy, course, (), frozenset(), releases_only=True)
+    simulation.go_home(homes)
+    return _plan(state, policy, simulation, (), frozenset(), releases_only=True)
 
 
 def _goal(policy: Policy, known: dict[str, Version]) -> Version:
@@ -122,29 +122,37 @@ def _idle(state: ClusterState, node: Node, policy: Policy, needs: NodeNeeds | No
     return ""
 
 
-def _price(course: Course) -> tuple[int, int, int, float]:
-    """Return what makes a plan worse: skipped nodes, then moves, bytes and time."""
-    return (len(course.left), len(course.moves), sum(move.bytes for move in course.moves), course.time)
+def _cost(simulation: UpgradeSimulation) -> tuple[int, int, int, int, float]:
+    """Return what makes a plan worse: skipped nodes, then rounds, moves, bytes and time."""
+    rounds = max((step.round for step in simulation.steps), default=0)
+    return (
+        len(simulation.left),
+        rounds,
+        len(simulation.moves),
+        sum(move.bytes for move in simulation.moves),
+        simulation.time,
+    )
 
 
 def _plan(
     state: ClusterState,
     policy: Policy,
-    course: Course,
+    simulation: UpgradeSimulation,
     left: tuple[Left, ...],
     safe: frozenset[str],
     releases_only: bool = False,
 ) -> Plan:
     worked = tuple(
-        step.node for step in course.steps if step.kind in (StepKind.UPGRADE, StepKind.INSTALL) and not step.skipped
+        step.node for step in simulation.steps if step.kind in (StepKind.UPGRADE, StepKind.INSTALL) and not step.skipped
     )
     around = judge_around(state, policy.judge, {node.name for node in state.nodes}, None)
     problems = sentences(policy.judge.blocking(around))
-    for step in course.steps if policy.max_down else ():
-        moves = [move for move in course.moves if move.step == step.number]
-        stays = [stay for stay in course.stays if stay.step == step.number]
+    for group in rounds_of(simulation.steps) if policy.max_down else ():
+        numbers = {step.number for step in group}
+        moves = [move for move in simulation.moves if move.step in numbers]
+        stays = [stay for stay in simulation.stays if stay.step in numbers]
         problems += sorted(set(budget_problems(state.guests, policy.max_down, moves, stays)) - set(problems))
-    proof = prove(state, course.moves, course.steps, policy, course.stays, releases_only)
+    proof = prove(state, simulation.moves, simulation.steps, policy, simulation.stays, releases_only)
     return Plan(
         "upgrade",
         fingerprint(state),
@@ -152,54 +160,56 @@ def _plan(
         ca_fingerprint=state.ca_fingerprint,
         made_at=state.collected_at,
         nodes=worked,
-        steps=tuple(course.steps),
-        moves=tuple(course.moves),
-        stays=tuple(course.stays),
-        left=(*left, *course.left),
-        bounds=_bounds(state, course, safe, policy),
+        steps=tuple(simulation.steps),
+        moves=tuple(simulation.moves),
+        stays=tuple(simulation.stays),
+        left=(*left, *simulation.left),
+        bounds=_bounds(state, simulation, safe, policy),
         proof=proof,
         limits=policy.limits,
-        rate=course.rates.rate,
-        observed=course.rates.observed,
-        bytes=sum(move.bytes for move in course.moves),
-        blind_bytes=course.blind_bytes,
-        seconds=course.time,
-        moving_seconds=sum(_moving(course)),
+        rate=simulation.rates.rate,
+        observed=simulation.rates.observed,
+        bytes=sum(move.bytes for move in simulation.moves),
+        blind_bytes=simulation.blind_bytes,
+        seconds=simulation.time,
+        moving_seconds=sum(_moving(simulation)),
         pinned=policy.pinned.value,
         homing=policy.homing.value,
         goal=policy.goal,
-        problems=(*problems, *course.problems, *proof.broken),
+        problems=(*problems, *simulation.problems, *proof.broken),
     )
 
 
-def _moving(course: Course) -> Iterable[float]:
-    """Return the seconds of each step in which guests move, including those that return."""
+def _moving(simulation: UpgradeSimulation) -> Iterable[float]:
+    """Return the seconds of each round in which guests move, including those that return."""
     ends: dict[int, float] = {}
-    for move in course.moves:
+    for move in simulation.moves:
         if move.how is How.FAILBACK:
             ends[move.step] = max(ends.get(move.step, 0.0), move.end)
-    for step in course.steps:
-        back = ends.get(step.number, 0.0)
+    for group in rounds_of(simulation.steps):
+        step, back = group[0], max(ends.get(item.number, 0.0) for item in group)
         yield step.seconds + max(0.0, back - step.start - step.seconds - step.work)
 
 
-def _bounds(state: ClusterState, course: Course, safe: frozenset[str], policy: Policy) -> Bounds:
+def _bounds(state: ClusterState, simulation: UpgradeSimulation, safe: frozenset[str], policy: Policy) -> Bounds:
     """Return the lower bounds. Each guest leaves its node at least once, some twice in any order."""
-    restarted = [step.node for step in course.steps if step.kind is StepKind.UPGRADE and not step.skipped]
-    skipped = {step.node for step in course.steps if step.skipped}
-    by_home = grouped((course.homes[vmid], least) for vmid, least in course.least.items())
+    restarted = [step.node for step in simulation.steps if step.kind is StepKind.UPGRADE and not step.skipped]
+    skipped = {step.node for step in simulation.steps if step.skipped}
+    by_home = grouped((simulation.homes[vmid], least) for vmid, least in simulation.least.items())
     # Whom the HA manager brings back moves twice in whatever order; so does everybody who is to be at home in the end.
-    back = {move.guest for move in course.moves if move.how is How.FAILBACK}
+    back = {move.guest for move in simulation.moves if move.how is How.FAILBACK}
     if policy.homing is not Homing.NEVER:
-        ends = {move.guest: move.target for move in course.moves}
-        back |= {vmid for vmid in course.least if ends[vmid] == course.homes[vmid]}
-    moves = len(course.least) + len(back)
+        ends = {move.guest: move.target for move in simulation.moves}
+        back |= {vmid for vmid in simulation.least if ends[vmid] == simulation.homes[vmid]}
+    moves = len(simulation.least) + len(back)
     extra = 0
     if policy.homing is Homing.NEVER:
-        found = choices(state, course.affinity, policy, course.least.keys() - back)
+        found = choices(state, simulation.affinity, policy, simulation.least.keys() - back)
         extra = forced_extra(found, restarted, safe | skipped)
+    seconds = [seconds_at_least(least, simulation.rates, policy.limits) for least in by_home.values()]
+    widest = max(map(len, rounds_of(simulation.steps)), default=1)
     return Bounds(
         moves + extra,
-        sum(least.bytes for least in course.least.values()),
-        sum(seconds_at_least(least, course.rates, policy.limits) for least in by_home.values()),
+        sum(least.bytes for least in simulation.least.values()),
+        max([sum(seconds) / widest, *seconds]),
     )

@@ -1,13 +1,15 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Simulates an upgrade: nodes are emptied, upgraded and filled again, one after the other."""
+"""Simulates an upgrade: nodes are emptied, upgraded and filled again, round by round."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from ...model.grouped import grouped
+from ...model.move import Mode
+from ...model.propstring import natural
 from ...model.quantity import and_more
 from ...model.release import Version
 from ...model.state import ClusterState
@@ -19,18 +21,19 @@ from ..placement.capacity import need_of
 from ..placement.estimate import Rates
 from ..placement.moves import Movers
 from ..placement.plan import Fate, How, Left, Move, Stay, Step, StepKind
-from ..placement.policy import Homing, Pinned, Policy
+from ..placement.policy import AUTO, Homing, Pinned, Policy
 from ..placement.projection import after_moves, after_upgrade
 from ..placement.schedule import Gate, Job
 from ..placement.steps import Timed, timed
 from ..placement.targets import Placed, Placing
+from .rounds import NO_ROOM, RoundRules
 
 RETRIES = 2
 """Times that a node is tried again because others had to go first, before its guests are given up."""
 
 
 @dataclass(slots=True)
-class Course:
+class UpgradeSimulation:
     """:ivar goal: level of a node that is upgraded. :ivar safe: nodes that will not restart (any more)."""
 
     state: ClusterState
@@ -54,22 +57,74 @@ class Course:
 
     def run(self, order: tuple[str, ...], installs: tuple[str, ...]) -> None:
         """:param order: nodes that restart. :param installs: nodes that are upgraded in place, which costs no move."""
-        for node in installs:
-            self._step(node, StepKind.INSTALL, self.policy.install)
-            self._upgraded(node)
+        waiting = list(installs)
+        while waiting:
+            nodes, why = self._choose(waiting, StepKind.INSTALL, {})
+            self._round(nodes, StepKind.INSTALL, why)
+            waiting = [node for node in waiting if node not in nodes]
         pending = dict.fromkeys(order, 0)
         while pending:
-            placing = self._next(pending)
-            del pending[placing.source]
-            self._work_on(placing)
+            placing, why = self._next_round(pending)
+            for node in placing.sources:
+                del pending[node]
+            self._work_on(placing, why)
         if self.policy.homing is Homing.END:
             self.go_home(self.homes)
 
-    def _next(self, pending: dict[str, int]) -> Placing:
+    def _choose(self, pending: list[str], kind: StepKind, refused: Mapping[str, str]) -> tuple[list[str], str]:
+        """Return nodes that may be away together, and why they are not more."""
+        most = self.policy.parallel_nodes
+        if most == 1 or len(pending) == 1:
+            return pending[:1], ""
+        if self.policy.canary and not any(step.round and step.kind is kind for step in self.steps):
+            return pending[:1], "the first node goes alone"
+        size = f"parallel_nodes is {most}"
+        if most == AUTO:
+            # Guests that find no room on a finished node move twice.
+            most, size = len(self.safe) + 2, "rounds grow with the number of finished nodes"
+        rules = RoundRules(self.state, self.affinity, self.policy, emptied=kind is StepKind.UPGRADE)
+        nodes, why = rules.choose(pending, self.known, most, refused)
+        return nodes, "" if len(nodes) == len(pending) else why or size
+
+    def _next_round(self, pending: dict[str, int]) -> tuple[Placing, str]:
+        """Return the targets for the guests of the next nodes, and why the nodes are not more."""
+        refused: dict[str, str] = {}
+        while True:
+            nodes, why = self._choose(list(pending), StepKind.UPGRADE, refused)
+            if len(nodes) < 2:
+                # The reason is about the chosen node, so that one is tried first.
+                placing = self._next(pending, nodes)
+                return placing, why if [placing.source] == nodes else NO_ROOM
+            placing = self._emptied(*sorted(nodes, key=natural))
+            if not (misfit := self._misfit(placing, nodes)):
+                return placing, why
+            refused |= misfit
+
+    def _misfit(self, placing: Placing, nodes: list[str]) -> dict[str, str]:
+        """Return a node that has to leave the round, and why. No guest is shut down only to save time."""
+        held = [stay_of(item, 0, self.policy.pinned) for item in placing.held.values()]
+        for node, stays in grouped((stay.node, stay) for stay in held).items():
+            alone = self._emptied(node).held
+            for stay in stays:
+                if stay.guest not in alone:
+                    return {nodes[-1]: NO_ROOM}
+                if stay.fate is Fate.HOLDS or alone[stay.guest].why.later:
+                    return {node: f"{stay.label} could not leave"}
+        down = [stay.guest for stay in held if stay.fate is Fate.STOP]
+        for vmid, item in placing.placed.items():
+            if item.how is How.MAINTENANCE and item.judged.facts.mode is Mode.RESTART:
+                down.append(vmid)
+        for budget in budgets_of(self.state.guests, self.policy.max_down):
+            if why := budget.excess(down):
+                homes = {guest.node for guest in map(self.state.guest, budget.members.keys() & down) if guest}
+                return {max(homes.intersection(nodes) or nodes, key=nodes.index): why}
+        return {}
+
+    def _next(self, pending: dict[str, int], first: Iterable[str]) -> Placing:
         """Return the first node that can be emptied; otherwise the first node, with what is possible."""
         tried: list[Placing] = []
-        for node, tries in pending.items():
-            if tried and tries > RETRIES:
+        for node in dict.fromkeys([*first, *pending]):
+            if tried and pending[node] > RETRIES:
                 continue
             placing = self._emptied(node)
             pending[node] += 1
@@ -78,50 +133,76 @@ class Course:
             tried.append(placing)
         return tried[0]
 
-    def _emptied(self, node: str) -> Placing:
+    def _emptied(self, node: str, *beside: str) -> Placing:
         worse = {item.name for item in self.state.nodes} - self.safe
-        placing = Placing(self.state, node, self.affinity, policy=self.policy, levels=self.known, worse=worse)
+        placing = Placing(
+            self.state, node, self.affinity, policy=self.policy, levels=self.known, worse=worse, beside=beside
+        )
         placing.place()
         return placing
 
-    def _work_on(self, placing: Placing) -> None:
-        node, number = placing.source, len(self.steps) + 1
-        held = [stay_of(item, number, self.policy.pinned) for item in placing.held.values()]
-        self.stays += [*placing.stays(number), *held]
+    def _work_on(self, placing: Placing, limited_by: str) -> None:
+        numbers = {node: number for number, node in enumerate(placing.sources, len(self.steps) + 1)}
+        held = [stay_of(item, numbers[item.guest.node], self.policy.pinned) for item in placing.held.values()]
+        self.stays += [*(stay for node, number in numbers.items() for stay in placing.stays(number, node)), *held]
         leaving = {item.guest.vmid for item in placing.held.values() if placing.has_to_leave(item.guest)}
         holding = [item for item in held if item.fate is Fate.HOLDS and item.guest in leaving]
         if holding:
-            self._leave(node, holding[0], len(holding))
+            self._leave(placing.source, holding[0], len(holding))
             return
         placed = placing.placed.values()
         # Guests that only make room are not counted.
-        fresh = [item.guest.vmid for item in placed if item.guest.vmid not in self.homes and item.guest.node == node]
-        self.least |= least_of(self.state, fresh, self.policy.judge, self.rates)
+        fresh = [item.guest.vmid for item in placed if item.guest.vmid not in self.homes and item.guest.node in numbers]
+        self.least |= least_of(placing.movers, fresh, self.rates)
         self.homes = {item.guest.vmid: item.guest.node for item in placed} | self.homes
-        found = self._move(placed, number)
-        self._step(node, StepKind.UPGRADE, self.policy.restart, found)
-        self._upgraded(node)
-        self._fail_back(node, [item for item in placed if item.how is How.MAINTENANCE], number)
-        self._home_after(node, placing.placed)
+        # A guest that is taken along belongs to the step of the one that takes it.
+        steps = {
+            vmid: numbers.get(placing.placed.get(item.along or vmid, item).guest.node, numbers[placing.source])
+            for vmid, item in placing.placed.items()
+        }
+        self._round(
+            placing.sources, StepKind.UPGRADE, limited_by, self._move(placed, numbers[placing.source], steps=steps)
+        )
+        for node, number in numbers.items():
+            sent = [item for item in placed if item.how is How.MAINTENANCE and steps[item.guest.vmid] == number]
+            self._fail_back(node, sent, number)
+        self._home_after(placing.sources, placing.placed)
 
-    def _move(self, placed: Iterable[Placed], number: int, gate: Gate | None = None) -> Timed:
-        """Add the moves of a step, and go on with the cluster as it is after them."""
+    def _round(self, nodes: Sequence[str], kind: StepKind, limited_by: str, found: Timed | None = None) -> None:
+        """Add a step for each node. The installations start together, when the last guest has left."""
+        start, number = self.time, 1 + max((step.round for step in self.steps), default=0)
+        for node in nodes:
+            self.time = start
+            self._step(node, kind, self.policy.restart if kind is StepKind.UPGRADE else self.policy.install, found)
+            self.steps[-1] = replace(self.steps[-1], round=number, limited_by=limited_by)
+        for node in nodes:
+            self._upgraded(node)
+
+    def _move(
+        self, placed: Iterable[Placed], number: int, gate: Gate | None = None, steps: Mapping[int, int] | None = None
+    ) -> Timed:
+        """Add the moves of a step, and go on with the cluster as it is after them.
+
+        :param steps: by vmid, if the moves belong to several steps.
+        """
         budgets = budgets_of(self.state.guests, self.policy.max_down)
         found = timed(placed, self.rates, self.policy.limits, number, len(self.moves) + 1, self.time, gate, budgets)
+        if steps and set(steps.values()) != {number}:
+            found = replace(found, moves=tuple(replace(move, step=steps[move.guest]) for move in found.moves))
         self.moves += found.moves
         self.blind_bytes += found.blind_bytes
         where = {move.guest: move.target for move in found.moves}
         self.state = after_moves(self.state, where, self.policy.judge.storage_map)
         return found
 
-    def _home_after(self, node: str, moved: Collection[int] = ()) -> None:
-        """Bring guests home with ``homing: each``: those of this node, and those that made room and whose node is done.
+    def _home_after(self, nodes: Collection[str], moved: Collection[int] = ()) -> None:
+        """Bring guests home with ``homing: each``: those of the nodes, and those that made room and whose node is done.
 
         Who made room before its own home is worked on waits for that, and so moves only once more.
         """
         if self.policy.homing is Homing.EACH:
             wanted = {vmid for vmid in moved if self.homes[vmid] in self.safe}
-            wanted |= {vmid for vmid, home in self.homes.items() if home == node}
+            wanted |= {vmid for vmid, home in self.homes.items() if home in nodes}
             self.go_home({vmid: self.homes[vmid] for vmid in wanted})
 
     def _leave(self, node: str, first: Stay, count: int) -> None:
@@ -131,10 +212,11 @@ class Course:
         self._step(node, StepKind.UPGRADE, 0.0, skipped=True)
         if self.policy.pinned is Pinned.FAIL:
             self.problems.append(f"{first.label} cannot leave {node}: {first.why}{and_more(count - 1)}.")
-        self._home_after(node)
+        self._home_after([node])
 
     def _step(self, node: str, kind: StepKind, work: float, found: Timed | None = None, skipped: bool = False) -> None:
         moves, end = (found.moves, found.end) if found is not None else ((), self.time)
+        moves = tuple(move for move in moves if move.step == len(self.steps) + 1)
         self.steps.append(
             Step(
                 number=len(self.steps) + 1,
@@ -180,8 +262,8 @@ class Course:
                 back.append(Placed(movers.judge(facts), need_of(facts), how=How.FAILBACK, along=item.along))
         found = self._move(back, number)
         self.time = max(self.time, found.end)
-        step = self.steps[-1]
-        self.steps[-1] = replace(
+        step = self.steps[number - 1]
+        self.steps[number - 1] = replace(
             step,
             moves=(*step.moves, *(move.id for move in found.moves)),
             bytes=step.bytes + sum(move.bytes for move in found.moves),

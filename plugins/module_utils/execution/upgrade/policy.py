@@ -1,0 +1,66 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What the planner of an upgrade needs: the options as a policy, and a complete snapshot."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from ...api.errors import Invalid, PermissionDenied
+from ...checks.judge import kinds
+from ...model.state import ClusterState
+from ...planning.placement.budgets import parse_max_down
+from ...planning.placement.plan import ParallelLimits
+from ...planning.placement.policy import Homing, NodeNeeds, Pinned, Policy
+from ...planning.upgrade.rounds import parse_parallel_nodes
+from ..accepting import check_minimum, judging
+from ..rights import FIX
+
+
+def upgrade_policy(options: Mapping[str, Any]) -> Policy:
+    """Return the policy for the options of ``upgrade_plan``. :raises Invalid: one of them is wrong."""
+    check_minimum(options, parallel=1, parallel_target=1)
+    return Policy(
+        judge=judging(options, kinds()),
+        limits=ParallelLimits(options["parallel"], options["parallel_target"], options["parallel_cluster"]),
+        pinned=Pinned(options["pinned"]),
+        homing=Homing(options["homing"]),
+        stopped=options["stopped"],
+        to=tuple(options["to"]) if options["to"] else None,
+        only=tuple(options["nodes"]) if options["nodes"] else None,
+        order=tuple(options["order"]),
+        last=tuple(options["last"]),
+        goal=options["goal"],
+        needs=_needs(options["needs"]),
+        restart=options["restart_seconds"],
+        install=options["install_seconds"],
+        parallel_nodes=parse_parallel_nodes(options["parallel_nodes"]),
+        max_down=parse_max_down(options["max_down"]),
+    )
+
+
+def _needs(given: Mapping[str, Any]) -> dict[str, NodeNeeds]:
+    found = {}
+    for node, row in given.items():
+        if not isinstance(row, Mapping) or not {"upgrade", "reboot", "why"}.issuperset(row):
+            raise Invalid(f"needs: {node} must have upgrade and reboot (true or false) and why, not {row!r}.")
+        values = {name: row[name] for name in ("upgrade", "reboot") if name in row}
+        if not all(isinstance(value, bool) for value in values.values()):
+            raise Invalid(f"needs: upgrade and reboot of {node} must be true or false, not {dict(row)!r}.")
+        found[str(node)] = NodeNeeds(**values, why=str(row.get("why", "")))
+    return found
+
+
+def refuse_blind(state: ClusterState) -> None:
+    """:raises PermissionDenied: a plan that knows nothing of some guests would look as good as any other."""
+    # Volumes that no guest uses do not matter to a plan.
+    hidden = next((item for item in state.unknown if item.privileges and item.part != "storages.volumes"), None)
+    if hidden is not None:
+        path, privileges = hidden.path or "/", list(hidden.privileges)
+        raise PermissionDenied(
+            f"Permission is missing: {' or '.join(privileges)} on {path} is needed for a complete plan ({hidden.part}"
+            f" could not be read). {FIX}. Nothing was changed.",
+            path=path,
+            privileges=privileges,
+        )
