@@ -5,3 +5,5 @@
 The lab is a witness: it shares no code with the collection, keeps its state the way Proxmox VE keeps it
 (configuration text, volumes, task logs) and answers as the recorded exchanges of a genuine cluster do.
 """
+
+__version__ = "1.0.0"

@@ -14,6 +14,7 @@ import tempfile
 from pathlib import Path
 from typing import Any
 
+from pve_lab import __version__
 from pve_lab.cluster_file import ClusterFileError, load
 from pve_lab.handout import describe, hand_out
 from pve_lab.http.ca import Authority
@@ -71,6 +72,7 @@ def _port(text: str) -> int:
 
 def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="pve-lab", description="Simulate a Proxmox VE cluster.")
+    parser.add_argument("--version", action="version", version=f"%(prog)s {__version__}")
     commands = parser.add_subparsers(metavar="serve|rehearse", required=True)
     _add_serve(commands)
     _add_rehearse(commands)
@@ -119,6 +121,13 @@ def _add_rehearse(commands: Any) -> None:
         default=0,
         metavar="N",
         help="repeat the rehearsal N times, with a random fault each",
+    )
+    rehearse.add_argument(
+        "--group",
+        action="append",
+        default=[],
+        metavar="NAME[=HOSTS]",
+        help="inventory group that your playbook uses: all nodes, or those given, or localhost; can be repeated",
     )
     rehearse.add_argument("--seed", type=int, default=1, metavar="N", help="of random numbers (default: %(default)s)")
     rehearse.add_argument(

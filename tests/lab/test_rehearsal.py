@@ -38,6 +38,20 @@ def lab() -> Lab:
 # ---------------------------------------------------------------- what is noticed
 
 
+ASK = """
+import http.client, os, ssl
+trust = ssl.create_default_context(cafile=os.environ["PROXMOX_CA_PATH"])
+trust.verify_flags &= ~ssl.VERIFY_X509_STRICT
+lab = http.client.HTTPSConnection(os.environ["PROXMOX_HOST"], context=trust)
+try:
+    lab.request("GET", "/lab/time")
+    lab.getresponse()
+except OSError:
+    pass
+print("said")
+"""
+
+
 def test_moves_pauses_and_memory_are_recorded(lab: Lab) -> None:
     record = Record(lab.cluster)
     assert lab.wait_task(lab.post("/nodes/pve1/qemu/100/migrate", {"target": "pve2", "online": 1})) == "OK"
@@ -212,7 +226,7 @@ def test_random_faults_have_a_table(tmp_path: Path, capfd: pytest.CaptureFixture
         "--seed",
         "5",
     ]
-    assert main(["rehearse", *options, "--", sys.executable, "-c", "print('said')"]) == 0
+    assert main(["rehearse", *options, "--", sys.executable, "-c", ASK]) == 0
     printed = capfd.readouterr().out
     assert "With random faults" in printed and printed.count("nothing lost, succeeded") == 4
     assert (tmp_path / "rehearsal-6.txt").read_text() == "said\n"

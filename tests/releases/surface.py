@@ -133,9 +133,11 @@ def _playbooks(checkout: Path) -> Iterator[str]:
 def _lab(checkout: Path) -> Iterator[str]:
     package = lab_package(checkout)
     yield from (f"lab cluster {path.stem}" for path in package.glob("clusters/*.yml"))
-    for path in package.rglob("*.py"):
+    for path in (checkout / "lab").rglob("*.py"):
         text = _text(path)
-        command = ".".join(("lab", *path.relative_to(package).with_suffix("").parts)).removesuffix(".__main__")
+        command = (
+            ".".join(path.relative_to(checkout).with_suffix("").parts).replace(".pve_lab", "").removesuffix(".__main__")
+        )
         if '__name__ == "__main__"' in text:
             yield f"lab command {command}"
             yield from (

@@ -11,12 +11,11 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
-import yaml
-
 from pve_lab.cluster_file.accounts import read_accounts
 from pve_lab.cluster_file.availability import read_ha, read_replication
 from pve_lab.cluster_file.ceph import read_ceph
 from pve_lab.cluster_file.definitions import read_definitions
+from pve_lab.cluster_file.files import read_yaml
 from pve_lab.cluster_file.foreign import read_foreign_snapshots
 from pve_lab.cluster_file.guests import GuestReader
 from pve_lab.cluster_file.nodes import read_nodes
@@ -90,52 +89,3 @@ def _read(top: Map, cluster: Cluster) -> Cluster:
     top.done()
     start_daemons(cluster, states)
     return cluster
-
-
-class _Loader(getattr(yaml, "CSafeLoader", yaml.SafeLoader)):  # type: ignore[misc]
-    """Refuses a key that is given twice: YAML itself would silently take the last one."""
-
-
-def _mapping(loader: _Loader, node: yaml.MappingNode) -> dict[Any, Any]:
-    own: set[Any] = set()
-    for key_node, _value in node.value:
-        if not isinstance(key_node, yaml.ScalarNode):
-            fail(f"line {key_node.start_mark.line + 1}", "a key must be plain text or a number")
-        key = loader.construct_object(key_node)
-        if key in own:
-            fail(f"line {key_node.start_mark.line + 1}", f"'{key}' is given twice")
-        own.add(key)
-    loader.flatten_mapping(node)
-    return {loader.construct_object(key): loader.construct_object(value, deep=True) for key, value in node.value}
-
-
-_Loader.add_constructor(yaml.resolver.BaseResolver.DEFAULT_MAPPING_TAG, _mapping)
-_Loader.add_constructor("tag:yaml.org,2002:timestamp", lambda loader, node: loader.construct_scalar(node))
-
-
-def read_yaml(source: str | Path) -> Any:
-    """The content of a cluster file given as path or as text (a text has a line break or a colon with a space).
-
-    :raises ClusterFileError: unreadable, no YAML, or not a mapping.
-    """
-    name = "cluster file"
-    text = str(source)
-    if isinstance(source, Path) or ("\n" not in text and ": " not in text):
-        name = str(source)
-        try:
-            text = Path(source).read_text(encoding="utf-8")
-        except OSError as error:
-            fail(name, f"cannot be read ({error.strerror or error})")
-        except UnicodeDecodeError:
-            fail(name, "is not text (a cluster file is YAML in UTF-8)")
-    try:
-        value = yaml.load(text, Loader=_Loader)
-    except yaml.MarkedYAMLError as error:
-        mark = error.problem_mark or error.context_mark
-        where = f", line {mark.line + 1} column {mark.column + 1}" if mark else ""
-        fail(f"{name}{where}", f"is not valid YAML: {' '.join(str(error.problem or error.context).split())}")
-    except yaml.YAMLError as error:
-        fail(name, f"is not valid YAML: {' '.join(str(error).split())}")
-    if not isinstance(value, dict):
-        fail(name, "must be a mapping with 'nodes:' at least (see docs/lab.md)")
-    return value

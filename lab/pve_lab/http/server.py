@@ -62,6 +62,8 @@ class Server:
         self.gateway = Gateway(cluster)
         self.control = Control(cluster, self.gateway)
         self.authority = authority
+        self.used = False
+        """Whether a client has asked the API, or the shell of a node."""
         self._host = host
         self._ports: dict[str, Port] = {}
         self._control_port: Port | None = None
@@ -198,6 +200,7 @@ class Server:
         workers = _Workers()
 
         async def handle(raw: web.BaseRequest) -> web.StreamResponse:
+            self.used = True
             path = raw.rel_url.raw_path
             if path == "/lab" or path.startswith("/lab/"):
                 return await self._control_request(raw)
@@ -229,6 +232,7 @@ class Server:
     async def _control_request(self, raw: web.BaseRequest) -> web.StreamResponse:
         if (raw.remote or "") not in {"127.0.0.1", "::1"}:
             return web.json_response({"error": "The control path is only for this machine."}, status=403)
+        self.used = True
         fields: dict[str, Any] = dict(form(raw.rel_url.raw_query_string))
         content = await raw.read()
         if content:

@@ -21,7 +21,7 @@ LEADS_ELSEWHERE = ("-i", "--inventory", "--inventory-file")
 
 
 def run(options: argparse.Namespace, document: dict[str, Any]) -> int:
-    """Return the exit status of the command; with random faults, 1 if something was lost.
+    """Return the exit status of the command; with random faults, 1 if something was lost. 1 for an empty run.
 
     :param document: the cluster, as in a cluster file. :raises ValueError: for input that makes no sense.
     """
@@ -29,7 +29,7 @@ def run(options: argparse.Namespace, document: dict[str, Any]) -> int:
     for path in options.report:
         page.check(path)
     outcome = _rehearse(options, document, options.seed, options.fault)
-    if options.random_faults:
+    if options.random_faults and not outcome.empty:
         print(f"\n{report.answer(outcome)}\n", flush=True)
         outcome = replace(outcome, others=tuple(_with_random_faults(options, document, outcome.seconds)))
     print(report.text(outcome), end="", flush=True)
@@ -38,7 +38,7 @@ def run(options: argparse.Namespace, document: dict[str, Any]) -> int:
         print(f"Report: {path.resolve()}")
     if outcome.others:
         return int(any(other.lost for other in (outcome, *outcome.others)))
-    return outcome.status
+    return outcome.status or int(outcome.empty)
 
 
 def _check_command(command: Sequence[str]) -> None:
@@ -74,5 +74,5 @@ def _rehearse(
     cluster = load(copy.deepcopy(document), speed=options.speed)
     cluster.engine.random.seed(seed)
     with tempfile.TemporaryDirectory(prefix="rehearsal-") as scratch:
-        outcome = asyncio.run(rehearse(cluster, options.command, faults, Path(scratch), output))
+        outcome = asyncio.run(rehearse(cluster, options.command, faults, Path(scratch), output, options.group))
     return replace(outcome, seed=seed)

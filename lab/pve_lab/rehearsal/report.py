@@ -48,6 +48,11 @@ def counted(number: int, noun: str) -> str:
 
 def answer(outcome: Outcome) -> str:
     """The whole in a sentence."""
+    if outcome.empty and outcome.status == 0:
+        return (
+            "Nothing was rehearsed: the command did not contact the cluster. If a play matched no host, name its group,"
+            " for example --group pve for hosts: pve."
+        )
     how = "succeeded" if outcome.status == 0 else f"failed with exit status {outcome.status}"
     down = sum(story.paused == inf for story in outcome.stories)
     ending = f", but {counted(down, 'guest')} {'does' if down == 1 else 'do'} not run any more" if down else ""

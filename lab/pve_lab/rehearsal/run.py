@@ -19,6 +19,7 @@ from pve_lab.http.ca import Authority
 from pve_lab.http.server import Server
 from pve_lab.pve.cluster import Cluster
 from pve_lab.rehearsal import phrases
+from pve_lab.rehearsal.groups import add_groups
 from pve_lab.rehearsal.loss import losses, take_stock
 from pve_lab.rehearsal.plan import read_plan
 from pve_lab.rehearsal.record import Failure, Record, Story
@@ -35,7 +36,7 @@ class Outcome:
     :ivar status: exit status of the command. :ivar seconds: its duration in the cluster. :ivar wall_seconds: here.
     :ivar stories: guests that moved or paused. :ivar memory: in use per node over time (see Record), and ``sizes``.
     :ivar plan: that the command wrote. :ivar others: the same with one random fault each.
-    :ivar lost: a sentence for each guest or disk that was lost.
+    :ivar lost: a sentence for each guest or disk that was lost. :ivar empty: the command never asked the cluster.
     """
 
     name: str
@@ -53,12 +54,18 @@ class Outcome:
     lost: list[str]
     plan: dict[str, Any] | None
     faults: tuple[str, ...]
+    empty: bool = False
     seed: int = 1
     others: tuple[Outcome, ...] = ()
 
 
 async def rehearse(
-    cluster: Cluster, command: Sequence[str], faults: Sequence[str], scratch: Path, output: IO[bytes] | None = None
+    cluster: Cluster,
+    command: Sequence[str],
+    faults: Sequence[str],
+    scratch: Path,
+    output: IO[bytes] | None = None,
+    groups: Sequence[str] = (),
 ) -> Outcome:
     """Run a command against a cluster.
 
@@ -74,6 +81,7 @@ async def rehearse(
         # Variables of a host go before those of groups, which may lead to the real cluster.
         variables = handout.variables(info) | {"pve_api_token_secret": info["token_secret"]}
         inventory = node_hosts.write(scratch, info["control"], info["nodes"], variables)
+        add_groups(inventory, groups, variables)
         environment |= handout.environment(info, cluster.engine.speed) | {
             "ANSIBLE_INVENTORY": str(inventory),
             # What a playbook remembers of this cluster must not be taken for what happened to the real one.
@@ -110,6 +118,7 @@ async def rehearse(
         lost=list(losses(before, after)),
         plan=read_plan(command, date),
         faults=tuple(faults),
+        empty=not server.used,
     )
 
 

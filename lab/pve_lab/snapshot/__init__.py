@@ -8,11 +8,11 @@ passed over, so snapshots of later releases work as long as their schema is the 
 
 from __future__ import annotations
 
-import json
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
+from pve_lab.cluster_file.files import read_json
 from pve_lab.cluster_file.reader import ClusterFileError, fail
 from pve_lab.snapshot.availability import ha, replication
 from pve_lab.snapshot.ceph import ceph
@@ -36,14 +36,7 @@ def read_snapshot(path: str | Path) -> dict[str, Any]:
 
     :raises ClusterFileError: unreadable, cut off, or not JSON.
     """
-    try:
-        text = Path(path).read_text(encoding="utf-8")
-        # The command ansible prints a word about the host first.
-        value = json.loads(text[max(0, text.find("{")) :] if " => {" in text[:200] else text)
-    except OSError as error:
-        fail(str(path), f"cannot be read ({error.strerror or error})")
-    except ValueError as error:
-        fail(str(path), f"is not valid JSON ({error}); it may have been cut off, so take the snapshot again")
+    value = read_json(path)
     if not isinstance(value, dict):
         fail(str(path), "is not a snapshot of cluster_info")
     return value
