@@ -13,8 +13,8 @@ from typing import Any
 import pytest
 import yaml
 
-from ansible_collections.pve.mobility.plugins.action.upgrade_plan import refuse_blind
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import PermissionDenied
+from ansible_collections.pve.mobility.plugins.module_utils.execution.upgrade.policy import refuse_blind
 from ansible_collections.pve.mobility.plugins.module_utils.model.privileges import USES, Lack, Need, needs_of
 from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import from_plain
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import ClusterState

@@ -67,6 +67,7 @@ class Placing:
 
     :ivar levels: guests go to nodes of the same level or a higher one. :ivar worse: nodes that had better not be used.
     :ivar beside: other nodes that are emptied at the same time.
+    :ivar reserved: memory by node that is used last, because guests with few choices will need it.
     """
 
     state: ClusterState
@@ -76,6 +77,7 @@ class Placing:
     levels: Mapping[str, Version]
     worse: Collection[str]
     beside: tuple[str, ...] = ()
+    reserved: Mapping[str, int] = field(default_factory=dict)
     placed: dict[int, Placed] = field(default_factory=dict)
     held: dict[int, Held] = field(default_factory=dict)
     arriving: dict[str, frozenset[int]] = field(default_factory=dict)
@@ -197,15 +199,8 @@ class Placing:
                     return other
         return None
 
-    def _grade(self, unit: tuple[Guest, ...], node: str) -> tuple[int, int]:
-        """Count the guests that miss an existing replica, and rate how soon they will have to move on."""
-        missing = sum(
-            bool(replicas) and node not in replicas for guest in unit for replicas in (self.state.replicas_of(guest),)
-        )
-        return (missing, node in self.worse)
-
     def _ranking(self, unit: tuple[Guest, ...]) -> Callable[[Node], tuple[int, bool, int, float]]:
-        """Return the sort key for targets: their grade, the priority in HA rules, and their load with the unit."""
+        """Return the sort key for targets: guests without a replica, whether to avoid it, HA priority, and load."""
         replicas = [nodes for nodes in map(self.state.replicas_of, unit) if nodes]
         ruled = [guest.vmid for guest in unit if guest.vmid in self.affinity.places]
         running = [guest for guest in unit if guest.running]
@@ -216,7 +211,11 @@ class Placing:
             name = node.name
             missing = sum(name not in nodes for nodes in replicas) if replicas else 0
             priority = max(self.affinity.priority(vmid, name) for vmid in ruled) if ruled else 0
-            return missing, name in self.worse, -priority, self.ledger.load(name, part.get(name, whole))
+            need = part.get(name, whole)
+            if name in self.reserved:
+                need = ResourceNeed(need.memory + self.reserved[name])
+            load = self.ledger.load(name, need)
+            return missing, name in self.worse or (load > 1 and name in self.reserved), -priority, load
 
         return key
 
@@ -228,16 +227,17 @@ class Placing:
         if how is How.MAINTENANCE and not self._blindly(unit, nodes, why):
             return why
         best: list[tuple[int, list[Placed]]] = []
+        rank = self._ranking(unit)
         grade: tuple[int, int] | None = None
         for node in nodes:
             if node.name == avoid:
                 continue
-            if best and self._grade(unit, node.name) != grade:
+            if best and rank(node)[:2] != grade:
                 break
             tried = self._try(unit, node, how, why)
             if tried is None:
                 continue
-            grade = self._grade(unit, node.name)
+            grade = rank(node)[:2]
             warnings = sum(item.judged.warnings for item in tried)
             best.append((warnings, tried))
             if not warnings or len(best) >= ENOUGH:

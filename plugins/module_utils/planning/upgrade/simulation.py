@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
@@ -107,7 +108,7 @@ class UpgradeSimulation:
             alone = self._emptied(node).held
             for stay in stays:
                 if stay.guest not in alone:
-                    return {nodes[-1]: NO_ROOM}
+                    return {node: NO_ROOM}
                 if stay.fate is Fate.HOLDS or alone[stay.guest].why.later:
                     return {node: f"{stay.label} could not leave"}
         down = [stay.guest for stay in held if stay.fate is Fate.STOP]
@@ -136,10 +137,36 @@ class UpgradeSimulation:
     def _emptied(self, node: str, *beside: str) -> Placing:
         worse = {item.name for item in self.state.nodes} - self.safe
         placing = Placing(
-            self.state, node, self.affinity, policy=self.policy, levels=self.known, worse=worse, beside=beside
+            self.state,
+            node,
+            self.affinity,
+            policy=self.policy,
+            levels=self.known,
+            worse=worse,
+            beside=beside,
+            reserved=self._reserved(worse - {node, *beside}),
         )
         placing.place()
         return placing
+
+    def _reserved(self, later: Collection[str]) -> dict[str, int]:
+        """Return the memory that guests of later nodes need where their replicas or HA rules send them.
+
+        A node that is emptied alone needs none: it can move other guests out of the way.
+        """
+        reserved: Counter[str] = Counter()
+        if self.policy.parallel_nodes == 1:
+            return reserved
+        names = frozenset(node.name for node in self.state.nodes)
+        for guest in (guest for node in later for guest in self.state.guests_on(node) if is_running(guest)):
+            replicas = self.state.replicas_of(guest)
+            if replicas or guest.vmid in self.affinity.places:
+                targets = self.affinity.lasting(guest.vmid, replicas or names - {guest.node})
+                if targets:
+                    reserved[min(targets, key=lambda name: (name not in self.safe, reserved[name], name))] += (
+                        guest.maxmem
+                    )
+        return reserved
 
     def _work_on(self, placing: Placing, limited_by: str) -> None:
         numbers = {node: number for number, node in enumerate(placing.sources, len(self.steps) + 1)}
