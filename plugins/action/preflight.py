@@ -16,9 +16,9 @@ from ansible.utils.display import Display
 from ..module_utils.api.errors import Blocked, Invalid
 from ..module_utils.checks.finding import Severity
 from ..module_utils.checks.judge import kinds
+from ..module_utils.compat.preflight import scope_of
 from ..module_utils.execution.accepting import judging, unread_zfs
-from ..module_utils.model.meant import meant
-from ..module_utils.model.quantity import and_more, are
+from ..module_utils.model.quantity import and_more
 from ..module_utils.model.snapshot import to_plain
 from ..module_utils.model.state import ClusterState
 from ..module_utils.planning.preflight.request import Options
@@ -36,8 +36,6 @@ _FAILS: dict[str, frozenset[Severity]] = {
     "never": frozenset(),
 }
 _NEEDS = {"move": ("guest", "target"), "drain": ("node",), "cluster": ()}
-_TAKES = {"move": ("guest", "target", "mode"), "drain": ("node", "targets"), "cluster": ()}
-"""Options that only one scope has."""
 
 
 class ActionModule(JudgingAction):
@@ -71,12 +69,9 @@ class ActionModule(JudgingAction):
 
 
 def _verdict(options: Mapping[str, Any], state: ClusterState, judge: Options) -> PreflightVerdict:
-    scope = options["scope"]
-    for other, names in _TAKES.items():
-        given = [name for name in names if options[name] and (name, options[name]) != ("mode", "auto")]
-        if given and other != scope:
-            hint = meant(given[0], (name for name in _TAKES[scope] if not options[name]))
-            raise Invalid(f"{' and '.join(given)} {are(given, 'needs', 'need')} scope: {other}, not {scope}.{hint}")
+    scope, ignored = scope_of(options)
+    for sentence in ignored:
+        Display().deprecated(sentence, version="2.0.0")
     missing = [name for name in _NEEDS[scope] if not options[name]]
     if missing:
         raise Invalid(f"scope: {scope} needs {' and '.join(missing)}.")

@@ -126,6 +126,7 @@ duration_s:
   returned: success
   type: float
   sample: 0.2
+findings: {description: Always empty. See RV(problems)., returned: failure, type: list, elements: dict, sample: []}
 failure:
   description: All values of a successful run, and C(kind), which is one of
     R(these errors, ansible_collections.pve.mobility.docsite.errors).

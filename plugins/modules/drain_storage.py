@@ -37,6 +37,9 @@ notes:
 extends_documentation_fragment:
   - pve.mobility.api
   - pve.mobility.attributes
+  - pve.mobility.deprecated
+  - pve.mobility.deprecated.for_seconds
+  - pve.mobility.deprecated.wait
   - pve.mobility.options.disks
   - pve.mobility.options.report
 attributes:
@@ -163,6 +166,23 @@ warnings:
   type: list
   elements: str
   sample: []
+follow:
+  description: Deprecated. The value for O(follow).
+  returned: when the work has not ended
+  type: dict
+  sample: {work: drain}
+progress:
+  description: Deprecated. The progress of the work.
+  returned: when the work has not ended
+  type: list
+  elements: dict
+  sample: [{vmid: 104, state: running}]
+findings:
+  description: Findings that caused the failure, if any.
+  returned: failure
+  type: list
+  elements: dict
+  sample: []
 failure:
   description: All values of a successful run, and C(kind), which is one of
     R(these errors, ansible_collections.pve.mobility.docsite.errors).
@@ -173,6 +193,7 @@ failure:
 
 from typing import Any
 
+from ..module_utils.compat.short_calls import FOLLOW, FOR_SECONDS, WAIT, short_calls
 from ..module_utils.execution.storage.drain_storage import from_options
 from ..module_utils.execution.storage.drain_storage import run as drain_storage
 from ..module_utils.surface import Call, main, spec
@@ -190,9 +211,13 @@ SPEC = spec(
     start_for={"type": "str"},
     report={"type": "path"},
     timeout={"type": "str", "default": "0"},
+    **FOLLOW,
+    **FOR_SECONDS,
+    **WAIT,
 )
 
 
+@short_calls("drain")
 def work(call: Call) -> dict[str, Any]:
     return drain_storage(call.session, from_options(call.params), call.report, check=call.check)
 

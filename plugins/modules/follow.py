@@ -22,6 +22,7 @@ extends_documentation_fragment:
   - pve.mobility.api
   - pve.mobility.attributes.info
   - pve.mobility.attributes
+  - pve.mobility.deprecated.for_seconds
 options:
   guests:
     description:
@@ -77,6 +78,7 @@ guests:
   description:
     - The moves, in the order of O(guests). Each also has C(source), C(target), C(ha) and C(task), and at its end the
       other values that M(pve.mobility.migrate) returns.
+    - C(follow) can be given to O(guests) again. A move of M(pve.mobility.move_disk) also has C(disk).
   returned: success
   type: list
   elements: dict
@@ -127,19 +129,20 @@ failure:
 
 from typing import Any
 
-from ..module_utils.execution.move.attach import attach
+from ..module_utils.compat.handles import attach_with_disks
+from ..module_utils.compat.short_calls import FOR_SECONDS
 from ..module_utils.surface import Call, main, spec
 
 SPEC = spec(
     guests={"type": "list", "elements": "raw"},
     tasks={"type": "list", "elements": "str"},
     wait={"type": "bool", "default": True},
+    **FOR_SECONDS,
 )
 
 
 def work(call: Call) -> dict[str, Any]:
-    params = call.params
-    return attach(call.session, params["guests"] or (), params["tasks"] or (), call.report, wait=params["wait"])
+    return attach_with_disks(call)
 
 
 if __name__ == "__main__":

@@ -36,6 +36,7 @@ notes:
 extends_documentation_fragment:
   - pve.mobility.api
   - pve.mobility.attributes
+  - pve.mobility.deprecated
   - pve.mobility.options.findings
   - pve.mobility.options.moving
 options:
@@ -268,6 +269,8 @@ failure:
 
 from typing import Any
 
+from ..module_utils.compat.handles import await_move
+from ..module_utils.compat.short_calls import FOLLOW
 from ..module_utils.execution.accepting import check_minimum
 from ..module_utils.execution.locate import read_resources
 from ..module_utils.execution.move.migrate import run as migrate
@@ -295,10 +298,13 @@ SPEC = spec(
     wait={"type": "bool", "default": True},
     timeout={"type": "str", "default": "1h"},
     on_timeout={"type": "str", "choices": ["leave", "cancel"], "default": "leave"},
+    **FOLLOW,
 )
 
 
 def work(call: Call) -> dict[str, Any]:
+    if call.params.get("follow"):
+        return await_move(call)
     check_minimum(call.params, parallel=1)
     typed = call.params["guest"]
     guests = singles = single_guests(typed, "guest")

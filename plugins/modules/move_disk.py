@@ -33,6 +33,8 @@ notes:
 extends_documentation_fragment:
   - pve.mobility.api
   - pve.mobility.attributes
+  - pve.mobility.deprecated
+  - pve.mobility.deprecated.for_seconds
   - pve.mobility.options.disks
   - pve.mobility.options.findings
 attributes:
@@ -176,6 +178,16 @@ task:
   returned: when O(wait=false) and a disk has to move
   type: str
   sample: "UPID:pve1:00000BB1:0003C646:6B03ABA2:qmmove:104:automation@pve!mobility:"
+follow:
+  description: Deprecated. The value for O(follow).
+  returned: when the work has not ended
+  type: dict
+  sample: {work: disks}
+progress:
+  description: Deprecated. The progress of the work.
+  returned: when the work has not ended
+  type: dict
+  sample: {vmid: 104, state: running}
 failure:
   description: Details. C(kind) is one of R(these errors, ansible_collections.pve.mobility.docsite.errors).
   returned: failure
@@ -191,6 +203,7 @@ failure:
 
 from typing import Any
 
+from ..module_utils.compat.short_calls import FOLLOW, FOR_SECONDS, short_calls
 from ..module_utils.execution.storage.move_disk import run as move_disk
 from ..module_utils.execution.storage.request import from_options
 from ..module_utils.surface import FINDINGS, Call, main, spec
@@ -209,9 +222,12 @@ SPEC = spec(
     wait={"type": "bool", "default": True},
     timeout={"type": "str", "default": "1h"},
     on_timeout={"type": "str", "choices": ["leave", "cancel"], "default": "leave"},
+    **FOLLOW,
+    **FOR_SECONDS,
 )
 
 
+@short_calls("disks")
 def work(call: Call) -> dict[str, Any]:
     params = call.params
     return move_disk(call.session, from_options(params), call.report, check=call.check, wait=params["wait"])

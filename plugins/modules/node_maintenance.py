@@ -21,6 +21,7 @@ description:
     run as root on the host of the task, which must be a node of the cluster. Use C(delegate_to) for that. Ansible does
     not connect to the host otherwise.
 notes:
+  - Without O(api_host), it runs C(pvesh) and C(ha-manager) on the host of the task, and needs no packages there.
   - If no guest is under HA, nothing is changed.
   - "Privileges: C(Sys.Audit) and C(Sys.Modify) on C(/)."
 extends_documentation_fragment:
@@ -28,9 +29,8 @@ extends_documentation_fragment:
   - pve.mobility.attributes
 options:
   node:
-    description: The node to change.
+    description: The node to change. Defaults to the host of the task.
     type: str
-    required: true
   state:
     description: Whether the node should be in maintenance mode.
     type: str
@@ -115,10 +115,11 @@ from typing import Any
 from ..module_utils.execution.node.maintenance import MaintenanceRequest
 from ..module_utils.execution.node.maintenance import run as switch
 from ..module_utils.execution.node.shell import Shell
+from ..module_utils.model.errors import Invalid
 from ..module_utils.surface import Call, main, spec
 
 SPEC = spec(
-    node={"type": "str", "required": True},
+    node={"type": "str"},
     state={"type": "str", "choices": ["active", "inactive"], "default": "active"},
     wait={"type": "bool", "default": True},
     timeout={"type": "str", "default": "30m"},
@@ -127,8 +128,11 @@ SPEC = spec(
 
 def work(call: Call, shell: Shell | None = None) -> dict[str, Any]:
     params = call.params
+    node = shell(call.session, None, "") if params["node"] is None and shell else params["node"]
+    if not node:
+        raise Invalid("node is empty. Set it to the name of a node.")
     request = MaintenanceRequest(
-        params["node"], active=params["state"] == "active", wait=params["wait"], timeout=params["timeout"]
+        node, active=params["state"] == "active", wait=params["wait"], timeout=params["timeout"]
     )
     return switch(call.session, request, shell, call.check)
 

@@ -36,9 +36,9 @@ options:
         block.
       - V(cluster) checks the whole cluster, whether each guest could leave its node, and where the guests of each node
         would start if it failed.
+      - Defaults to V(move) with O(guest) and O(target), to V(drain) with O(node), and otherwise to V(cluster).
     type: str
     choices: [move, drain, cluster]
-    default: cluster
   guest:
     description: With O(scope=move), ID or name of the guest.
     type: str

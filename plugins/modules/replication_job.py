@@ -35,6 +35,8 @@ notes:
 extends_documentation_fragment:
   - pve.mobility.api
   - pve.mobility.attributes
+  - pve.mobility.deprecated
+  - pve.mobility.deprecated.for_seconds
 attributes:
   diff_mode:
     details:
@@ -188,11 +190,22 @@ findings:
   type: list
   elements: dict
   sample: []
+follow:
+  description: Deprecated. The value for O(follow).
+  returned: when the work has not ended
+  type: dict
+  sample: {work: replication}
+progress:
+  description: Deprecated. The progress of the work.
+  returned: when the work has not ended
+  type: dict
+  sample: {vmid: 104, state: running}
 failure:
   description: Details. C(kind) is one of R(these errors, ansible_collections.pve.mobility.docsite.errors).
   returned: failure
   type: dict
   contains:
+    follow: {description: "Deprecated. The value for O(follow), after a timeout.", type: dict, sample: {vmid: 104}}
     node: {description: "The affected node, usually the one of the guest.", type: str, sample: pve1}
     job: {description: The job that failed., type: str, sample: 104-0}
     cause:
@@ -203,6 +216,7 @@ failure:
 
 from typing import Any
 
+from ..module_utils.compat.short_calls import FOLLOW, FOR_SECONDS, short_calls
 from ..module_utils.execution.replication.job import run as replicate
 from ..module_utils.execution.replication.request import from_options
 from ..module_utils.surface import Call, main, spec
@@ -221,9 +235,12 @@ SPEC = spec(
     sync_now={"type": "bool", "default": False},
     wait={"type": "bool", "default": True},
     timeout={"type": "str", "default": "1h"},
+    **FOLLOW,
+    **FOR_SECONDS,
 )
 
 
+@short_calls("replication")
 def work(call: Call) -> dict[str, Any]:
     return replicate(call.session, from_options(call.params), call.report, call.check)
 

@@ -117,7 +117,7 @@ options:
       - V(propose) lists the rules that would keep guests under HA on the nodes with their data, V(create) creates them,
         V(ignore) does neither.
       - Existing rules of others are never changed, but listed if they contradict the replicas. Before Proxmox VE 9.0,
-        HA is ignored.
+        restricted HA groups take the place of rules.
     type: str
     choices: [ignore, propose, create]
     default: propose
@@ -201,6 +201,7 @@ ha:
   returned: success
   type: dict
   contains:
+    kind: {description: "V(rule), or V(group) before Proxmox VE 9.0.", type: str, sample: rule}
     proposals:
       description: Rules that are missing or incomplete.
       type: list

@@ -446,10 +446,13 @@ def test_rules_of_others_that_contradict_the_copies_are_listed_and_left() -> Non
     assert [{**row, "digest": ""} for row in after] == [{**row, "digest": ""} for row in before]
 
 
-def test_ha_is_left_alone_before_9_0() -> None:
+def test_ha_gets_restricted_groups_before_9_0() -> None:
     lab = start(12, change={100: {"running": True, "ha": True}}, ha={"settled": True}, node_defaults={"release": 8.4})
     made = enforce(lab, ha="create")
-    assert made["created"] and made["ha"]["proposals"] == []
+    (group,) = lab.get("/cluster/ha/groups")
+    assert (made["ha"]["kind"], made["ha"]["made"], group["restricted"]) == ("group", [group["group"]], 1)
+    assert sorted(group["nodes"].split(",")) == made["ha"]["proposals"][0]["nodes"]
+    assert lab.get("/cluster/ha/resources")[0]["group"] == group["group"]
     assert not enforce(lab, ha="create")["changed"]
 
 

@@ -242,7 +242,7 @@ def test_what_is_wrong_is_told_in_one_sentence(text: str) -> None:
 
 def test_garbage_and_missing_files(tmp_path: Path) -> None:
     garbage = tmp_path / "garbage.yml"
-    garbage.write_bytes(b"\xff\xfe\x00\x01")
+    garbage.write_bytes(b"\xff\xfd\x00\x01")
     for path, complaint in ((garbage, "is not text"), (tmp_path / "none.yml", "No such file"), (tmp_path, "directory")):
         with pytest.raises(ClusterFileError, match=complaint):
             load(path)

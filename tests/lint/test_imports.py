@@ -39,8 +39,8 @@ LAYERS = (
     # The session decides nothing; it may put answers into the types of the model.
     Layer("plugins/module_utils/api", allowed=(f"{UTILS}.model", "proxmoxer", "requests", "urllib3")),
     Layer("plugins/module_utils/inputs", allowed=(f"{UTILS}.model", "openpyxl")),
-    # Translations of old names and formats; they neither ask nor change the cluster.
-    Layer("plugins/module_utils/compat", allowed=tuple(f"{UTILS}.{name}" for name in ("model", "inputs", "planning"))),
+    # Translations of old names and formats into whatever has replaced them.
+    Layer("plugins/module_utils/compat", allowed=(UTILS,)),
     # The engine knows no guests and no disks.
     Layer(
         "plugins/module_utils/work", allowed=tuple(f"{UTILS}.{name}" for name in ("api", "model", "inputs", "compat"))

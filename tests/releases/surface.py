@@ -9,6 +9,7 @@ import re
 import subprocess
 import sys
 from collections.abc import Iterator, Mapping
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -40,6 +41,7 @@ def _yaml(text: str) -> Any:
     return yaml.load(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader)) or {}
 
 
+@cache
 def _documented(path: Path, name: str) -> dict[str, Any]:
     for node in ast.walk(ast.parse(_text(path))):
         if isinstance(node, ast.Assign) and ast.unparse(node.targets[0]) == name:
@@ -74,6 +76,17 @@ def _mentioned(result: Mapping[str, Any]) -> Iterator[str]:
             yield from (f"{key}.{inner}" for inner in _mentioned({"sample": value}))
 
 
+def _referred(module: Path, name: str) -> Iterator[str]:
+    """Yield the keys of a result whose description points to another result, or to another module."""
+    results = _documented(module, "RETURN")
+    description = str(results[name].get("description"))
+    for other in re.findall(r"RV\((\w+)\)", description):
+        yield from results[other].get("contains", {})
+    for other in re.findall(r"\(pve\.mobility\.(\w+)(?:\)|#module)", description):
+        theirs = _documented(module.with_stem(other), "RETURN")
+        yield from (*theirs, *theirs.get(name, {}).get("contains", {}))
+
+
 def _plugins(checkout: Path) -> Iterator[str]:
     folders = ("plugins/modules", "plugins/filter", "plugins/callback", "extensions/eda/plugins/event_source")
     for path in (path for folder in folders for path in checkout.glob(f"{folder}/[a-z]*.py")):
@@ -87,7 +100,9 @@ def _plugins(checkout: Path) -> Iterator[str]:
                 options |= {name: row | options.get(name, {}) for name, row in (shared.get("options") or {}).items()}
         yield owner
         yield from _options(owner, options)
-        yield from _results(owner, _documented(path, "RETURN"))
+        results = _documented(path, "RETURN")
+        yield from _results(owner, results)
+        yield from (f"{owner} result {name}.{key}{MENTIONED}" for name in results for key in _referred(path, name))
     for group, members in _yaml(_text(checkout / "meta/runtime.yml"))["action_groups"].items():
         yield from (f"module {name} group {group}" for name in members)
     yield from (f"rulebook {path.stem}" for path in checkout.glob("extensions/eda/rulebooks/*.yml"))

@@ -13,6 +13,7 @@ from ...api.errors import MobilityError, Passing
 from ...api.progress import Progress
 from ...api.session import Session
 from ...api.upid import Upid
+from ...inputs.guests import select_guests, single_guests
 from ...model.cluster import Guest
 from ...work.engine import Group, drive
 from ...work.report import Report, Row
@@ -90,9 +91,15 @@ class Attached:
 
 
 def attach(
-    session: Session, guests: Iterable[Any], upids: Iterable[str], report: Report, *, wait: bool
+    session: Session,
+    guests: Iterable[Any],
+    upids: Iterable[str],
+    report: Report,
+    *,
+    wait: bool,
+    seconds: float | None = None,
 ) -> dict[str, Any]:
-    """Return the module's result. :param guests: numbers, names, or handles of ``migrate``."""
+    """Return the module's result. :param guests: numbers, names, or handles. :param seconds: to wait at most."""
     moves = _moves(session, guests)
     for move in moves:
         if isinstance(move, Guest):
@@ -100,7 +107,8 @@ def attach(
     others = [AnyTask(session, tasks.TaskLog(Upid.parse(text))) for text in upids]
     items = {number: item for number, item in enumerate([*moves, *others]) if not isinstance(item, Guest)}
     work = Attached(Group(session.clock, items))
-    over = not items or drive(work, session.clock, None if wait else session.clock.monotonic(), report)
+    limit = seconds if wait else 0.0
+    over = not items or drive(work, session.clock, None if limit is None else session.clock.monotonic() + limit, report)
     for number, error in work.errors.items():
         if number >= len(moves):
             raise error
@@ -118,7 +126,7 @@ def _moves(session: Session, wanted: Iterable[Any]) -> list[Follower | Guest]:
     """Return what moves each guest, or the guest itself when nothing does."""
     found: list[Follower | Guest] = []
     seen = None
-    for item in wanted:
+    for item in _expanded(session, list(wanted)):
         if isinstance(item, Mapping):
             found.append(Follower(session, Moving.from_dict(item), cancels=False))
             continue
@@ -132,6 +140,15 @@ def _moves(session: Session, wanted: Iterable[Any]) -> list[Follower | Guest]:
     return found
 
 
+def _expanded(session: Session, wanted: list[Any]) -> list[Any]:
+    """Return one item for each guest, also of a range or a selector."""
+    if any(isinstance(item, Mapping) for item in wanted):
+        return wanted
+    if (singles := single_guests(wanted)) is not None:
+        return singles if len(singles) > len(wanted) else wanted
+    return [guest.vmid for guest in select_guests(wanted, read_resources(session).guests)]
+
+
 def _idle(guest: Guest) -> str:
     return f"is on {guest.node}; nothing moves it"
 
@@ -143,6 +160,7 @@ def _row(move: Follower | Guest, error: MobilityError | None) -> dict[str, Any]:
         return {"vmid": move.vmid, "name": move.name, "state": "idle", "node": move.node, "summary": summary}
     moving = move.moving
     row = {**move.rows()[0], "elapsed_s": round(max(0.0, move.session.clock.monotonic() - moving.asked_at), 1)}
+    row["follow"] = moving.as_dict()
     if error is not None:
         return row | {"state": "failed", "msg": error.message, "summary": error.message, "failure": error.failure()}
     if not move.over:

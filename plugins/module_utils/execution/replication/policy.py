@@ -18,8 +18,9 @@ from ...api.errors import MobilityError, NotImplementedByRelease
 from ...api.session import Session
 from ...checks.finding import Finding
 from ...checks.replication_jobs import UNSUPPORTED, obstacles
+from ...compat.ha_groups import GROUPS, create_groups
 from ...model.cluster import Guest, Resources, unnamed
-from ...model.ha_config import HaResource, HaRule, ha_resource, ha_rule
+from ...model.ha_config import HaResource, HaRule, group_rules, ha_resource, ha_rule
 from ...model.quantity import count
 from ...planning.replication.ha_rules import HaJudgement, judge
 from ...planning.replication.policy import PolicyRule, plan_policy
@@ -72,7 +73,7 @@ def run(session: Session, request: PolicyRequest, check: bool = False) -> dict[s
         todo = first
     unseen = _unseen(rights, request, first.resources)
     _check(session, first)
-    resources, rules = read_ha(session) if request.ha != "ignore" else ([], [])
+    resources, rules, kind = read_ha(session) if request.ha != "ignore" else ([], [], "rule")
     done = [change for item in first.ready for change in item.due] if check else []
     failed: list[dict[str, Any]] = []
     for _round in range(0 if check else ROUNDS):
@@ -82,11 +83,13 @@ def run(session: Session, request: PolicyRequest, check: bool = False) -> dict[s
         todo = _plan(session, request)
     holders = {item.guest.sid: _holders(item) for item in todo.plans if item.replicas and item.after}
     ha = judge(holders, resources, rules)
-    made = create_rules(session, ha) if request.ha == "create" and not check else []
+    made = []
+    if request.ha == "create" and not check:
+        made = create_rules(session, ha) if kind == "rule" else create_groups(session, ha, rules)
     result = _result(todo, done) | {
         "changed": bool(done or made) or (request.ha == "create" and bool(ha.proposals)),
         "failed_jobs": failed,
-        "ha": _ha_row(ha, made),
+        "ha": {"kind": kind, **_ha_row(ha, made)},
     }
     if failed:
         what = f"{count(len(failed), 'replication job')} could not be saved"
@@ -183,15 +186,15 @@ RULES = "/cluster/ha/rules"
 RESOURCES = "/cluster/ha/resources"
 
 
-def read_ha(session: Session) -> tuple[list[HaResource], list[HaRule]]:
-    """Return resources and rules. Before 9.0, there are no rules, so HA is left alone until the upgrade is finished."""
+def read_ha(session: Session) -> tuple[list[HaResource], list[HaRule], str]:
+    """Return resources, rules, and their kind: ``rule``, or before 9.0 ``group``."""
     resources = [ha_resource(row) for row in session.get(RESOURCES) or ()]
     if not resources:
-        return [], []
+        return [], [], "rule"
     try:
-        return resources, [ha_rule(row) for row in session.get(RULES) or ()]
+        return resources, [ha_rule(row) for row in session.get(RULES) or ()], "rule"
     except NotImplementedByRelease:
-        return [], []
+        return resources, list(group_rules(session.get(GROUPS) or (), resources)), "group"
 
 
 def create_rules(session: Session, wanted: HaJudgement) -> list[str]:

@@ -1,0 +1,51 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Deprecated uses of handles: that of ``migrate`` given to ``migrate``, and that of ``move_disk`` to ``follow``."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from ..execution.move import outcome
+from ..execution.move.attach import attach
+from ..execution.move.follow import Follower
+from ..execution.move.moving import Moving
+from ..surface import Call
+from ..work.engine import drive
+
+
+def await_move(call: Call) -> dict[str, Any]:
+    """Return the result of ``migrate`` for the move in its option ``follow``. Nothing is started."""
+    moving, timeout = Moving.from_dict(call.params["follow"]), call.params["timeout"]
+    result = {name: getattr(moving, name) for name in ("source", "target", "mode", "ha", "task", "adopted")}
+    result |= {"changed": True, "moved": False, "node": moving.source, "findings": []}
+    result["guest"] = {"vmid": moving.vmid, "type": moving.type, "name": moving.name}
+    if call.check or not call.params["wait"]:
+        return result | {"follow": moving.as_dict()}
+    follower = Follower(call.session, moving)
+    if not drive(follower, call.session.clock, moving.asked_at + timeout if timeout else None, call.report):
+        outcome.out_of_time(follower, timeout, call.params["on_timeout"] == "cancel")
+    return result | outcome.moved(follower)
+
+
+def attach_with_disks(call: Call) -> dict[str, Any]:
+    """Return the result of ``follow``. A disk is followed by its task, and reported among the guests."""
+    params = call.params
+    guests, upids = list(params["guests"] or ()), list(params["tasks"] or ())
+    disks = {}
+    for place, item in enumerate(guests):
+        if isinstance(item, Mapping) and item.get("work") == "disks":
+            guests[place] = item.get("vmid")
+            if item.get("moving") and item["moving"][0].get("task"):
+                disks[place] = {**item["moving"][0], "ha": False, "follow": item}
+    others = [item for place, item in enumerate(guests) if place not in disks]
+    followed = [*upids, *(row["task"] for row in disks.values())]
+    result = attach(call.session, others, followed, call.report, wait=params["wait"], seconds=params.get("for_seconds"))
+    for place, row in disks.items():
+        task = result["tasks"].pop(len(upids))
+        what = {"running": "is still moving", "done": "moved", "failed": "did not move"}[task["state"]]
+        summary = f"{row['disk']} of {row['vmid']} {what} from {row['source']} to {row['target']}"
+        failure = {"failure": {"kind": "task_failed", "task": row["task"]}} if task["state"] == "failed" else {}
+        result["guests"].insert(place, {**row, **task, **failure, "summary": summary})
+    return result

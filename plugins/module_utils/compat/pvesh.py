@@ -1,0 +1,40 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""``node_maintenance`` on a node without connection options: it needs neither credentials nor Python packages there."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from ..api.connection import Connection
+from ..api.errors import Invalid, NodeUnreachable, NotImplementedByRelease
+from ..api.session import Session
+from ..inputs.files import parse_json
+
+
+class PveshSession(Session):
+    """Reads with ``pvesh``. It refuses writes as an old release does, so that the module runs ``ha-manager``.
+
+    :param run: returns the result of Ansible's module ``command`` on the host.
+    """
+
+    def __init__(self, host: str, run: Callable[[str], Mapping[str, Any]]) -> None:
+        super().__init__(Connection((host,), "root@pam"))
+        self._run = run
+
+    def _on_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
+        if method != "GET":
+            raise NotImplementedByRelease("api_host is not set.")
+        options = [word for name, value in params.items() for word in (f"--{name}", str(value))]
+        result = self._run(shlex.join(["pvesh", "get", path, *options, "--output-format", "json"]))
+        if result.get("rc") == 0:
+            return parse_json(result["stdout"] or "null", f"answer of pvesh on {self.host}")
+        why = " ".join(str(result.get("stderr") or result.get("msg")).split())
+        if self._answered:
+            raise NodeUnreachable(f"pvesh get {path} failed on {self.host}: {why}")
+        raise Invalid(
+            f"Without api_host the module must run as root on a Proxmox VE node ({self.host}: {why}): set api_host (or"
+            " PROXMOX_HOST)."
+        )
