@@ -43,9 +43,7 @@
       require_ha: "{{ variables.given.require_ha }}"
       require_backup: "{{ variables.given.require_backup }}"
       offsite: "{{ dict(failover_offsite.results | map(attribute='item') | zip(failover_offsite.results)) }}"
-      previous: >-
-        {{ lookup('ansible.builtin.file', variables.given.previous | expanduser | realpath) | from_json
-           if variables.given.previous else omit }}
+      previous: "{{ variables.given.previous or omit }}"
       report: "{{ variables.given.report or omit }}"
   tasks:
     - name: Read the variables
@@ -62,13 +60,6 @@
           zfs_nodes: "{{ groups['pve_nodes'] | default([]) }}"
           offsite_hosts: "{{ groups['pve_offsite'] | default([]) }}"
       register: variables
-
-    - name: Check previous
-      ansible.builtin.assert:
-        that: variables.given.previous | expanduser is file
-        fail_msg: "previous is {{ variables.given.previous }}, which is not a file: give the output of replication_audit."
-        quiet: true
-      when: variables.given.previous | length > 0
 
     - name: Read offsite copies
       pve.mobility.zfs_info:

@@ -88,9 +88,7 @@
         warn_after: "{{ variables.given.warn_after }}"
         crit_after: "{{ variables.given.crit_after }}"
         bytes: "{{ variables.given.bytes }}"
-        previous: >-
-          {{ lookup('ansible.builtin.file', audit_output) | from_json
-             if audit_earlier.stat.exists | default(false) else omit }}
+        previous: "{{ audit_output if audit_earlier.stat.size | default(0) else omit }}"
         report: "{{ variables.given.report or omit }}"
         offsite: "{{ dict(audit_offsite.results | map(attribute='item') | zip(audit_offsite.results)) }}"
       register: audit_copies

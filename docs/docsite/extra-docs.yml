@@ -26,6 +26,7 @@ sections:
   - title: Reference
     toctree:
       - playbooks
+      - input
       - findings
       - errors
       - privileges

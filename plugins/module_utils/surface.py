@@ -140,8 +140,6 @@ def with_selectors(spec: Spec, arguments: Mapping[str, Any]) -> dict[str, Any]:
             selector = found[name] = parse_guests(value, name)
             if not selector and not isinstance(value, Mapping):
                 raise Invalid(f"{name} is empty. Omit it to select all guests, or add values.")
-            if "listed" not in selector and any("-" in word for word in selector.get("vmids", ())):
-                selector["listed"] = selector.pop("vmids")
         elif "options" in row and isinstance(value, list):
             found[name] = [
                 with_selectors(row["options"], item) if isinstance(item, Mapping) else item for item in value
@@ -207,11 +205,20 @@ def _forgiving_case(work: Work, call: Call) -> dict[str, Any]:
 
     if any(name != name.lower() or " " in name for name in typed_nodes(call.params)):
         return work(respelled())
+    unknown = "cluster has no node"
     try:
-        return work(call)
+        result = work(call)
     except (Invalid, NotFound) as error:
-        if "cluster has no node" not in error.message or (again := respelled()).params == call.params:
+        if unknown not in error.message or (again := respelled()).params == call.params:
             raise
+    else:
+        # A module that works on several guests returns its failure.
+        if (
+            result.get("changed")
+            or unknown not in result.get("msg", "")
+            or (again := respelled()).params == call.params
+        ):
+            return result
     return work(again)
 
 

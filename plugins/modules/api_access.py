@@ -58,9 +58,10 @@ options:
     elements: str
     default: []
   guests:
-    description: IDs of guests that the account may change.
+    description: IDs of guests that the account may change. Names, ranges and selectors such as V(tags=web) stand for
+      the guests that match now.
     type: list
-    elements: int
+    elements: str
     default: []
   storages:
     description: Storages that disks may be moved to. Defaults to all.
@@ -215,6 +216,9 @@ from typing import Any
 
 from ..module_utils.execution.api_access import from_options
 from ..module_utils.execution.api_access import run as keep
+from ..module_utils.execution.locate import read_resources
+from ..module_utils.inputs.guests import select_guests
+from ..module_utils.model.errors import Invalid
 from ..module_utils.model.privileges import FEATURES
 from ..module_utils.surface import Call, main, spec
 
@@ -230,7 +234,7 @@ SPEC = spec(
     token={"type": "str", "default": "ansible", "no_log": False},
     role={"type": "str", "default": "mobility"},
     pools=_list("str"),
-    guests=_list("int"),
+    guests=_list("str"),
     storages=_list("str"),
     privsep={"type": "bool", "default": True},
     expire={"type": "str", "default": "0"},
@@ -243,7 +247,15 @@ SPEC = spec(
 
 
 def work(call: Call) -> dict[str, Any]:
-    return keep(call.session, from_options(call.params), check=call.check)
+    typed = call.params["guests"]
+    # An ID may be that of a guest that does not exist yet.
+    if not all(word.strip().isdecimal() for word in typed or ()):
+        typed = [guest.vmid for guest in select_guests(typed, read_resources(call.session).guests)]
+        if not typed:
+            raise Invalid("guests is empty. Omit it to allow all guests, or add values.")
+    return keep(
+        call.session, from_options({**call.params, "guests": [int(vmid) for vmid in typed or ()]}), check=call.check
+    )
 
 
 if __name__ == "__main__":

@@ -37,7 +37,7 @@ options:
   guests:
     description:
       - The guests, as a list of IDs and names, or as a dictionary with V(vmids), V(names), V(tags), V(pools) and
-        V(nodes) as in M(pve.mobility.replication_info).
+        V(nodes) as in M(pve.mobility.replication_info). Text such as V(100-105) or V(tags=db) works too.
     type: raw
     required: true
   bridge:
@@ -161,8 +161,6 @@ failure:
 
 from typing import Any
 
-from ansible.module_utils.common.validation import check_type_dict
-
 from ..module_utils.execution.failover.drill import DrillRequest
 from ..module_utils.execution.failover.drill import run as drill
 from ..module_utils.execution.node.shell import Shell
@@ -183,8 +181,6 @@ SPEC = spec(
 
 def work(call: Call, shell: Shell | None = None) -> dict[str, Any]:
     options = {name: call.params[name] for name in DrillRequest.__dataclass_fields__}
-    if "=" in str(options["guests"]) and isinstance(options["guests"], str):
-        options["guests"] = check_type_dict(options["guests"])
     return drill(call.session, DrillRequest(**options), call.report, shell, call.check)
 
 

@@ -54,6 +54,7 @@ options:
     default: false
   previous:
     description: Result of an earlier M(pve.mobility.replication_info), for guests whose node is offline.
+      It can also be the path of a JSON file on the controller.
     type: dict
   node_facts:
     description:

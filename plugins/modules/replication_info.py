@@ -40,7 +40,7 @@ options:
   previous:
     description:
       - Earlier result of this module. It provides the durations of earlier runs for the trend, because Proxmox VE only
-        knows the last one.
+        knows the last one. It can also be the path of a JSON file on the controller.
     type: dict
   bytes:
     description: Whether to estimate how many bytes would be lost, based on the last run.

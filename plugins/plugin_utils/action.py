@@ -23,6 +23,7 @@ from ansible.plugins.loader import fragment_loader
 from ansible.utils.display import Display
 from ansible.utils.plugin_docs import get_docstring
 
+from ..module_utils.inputs.files import read_document
 from ..module_utils.model.errors import Invalid, MobilityError
 from ..module_utils.surface import CONNECTION_SPEC, Work, bad_value, invalid, masked, result_of, settle, with_selectors
 from ..module_utils.work.report import SILENT, Report
@@ -171,6 +172,8 @@ class Action(ActionBase):
         the same ``work`` as an ordinary module.
         """
         arguments = with_selectors(import_module(f"{MODULES}.{name}").SPEC, self.connected(arguments))
+        if isinstance(arguments.get("previous"), str):
+            arguments["previous"] = read_document(arguments["previous"], "earlier result", _with_jobs)
         found = self._inside(name, arguments) if self._is_here() else None
         if found is None:
             found = self.ordinary(f"pve.mobility.{name}", arguments)
@@ -259,6 +262,12 @@ def avoid_system_proxies() -> None:
         value for name, value in os.environ.items() if name.lower().endswith("_proxy")
     ):
         os.environ["no_proxy"] = "*"
+
+
+def _with_jobs(previous: Any) -> Any:
+    if not isinstance(previous, dict) or (previous and "jobs" not in previous):
+        raise Invalid("This is not the output of replication_audit: it has no jobs.")
+    return previous
 
 
 def _places(python: str) -> tuple[str, str]:

@@ -41,7 +41,7 @@ def read_json(path: str | Path) -> Any:
     if text.count(",") + text.count("[") + text.count("{") > MAX_JSON_VALUES:
         fail(str(path), f"has more than the limit of {MAX_JSON_VALUES:,} values")
     text = re.sub(r"\x1b\[[\d;]*m", "", text)
-    host = re.search(r"^\S+ \| \S+ => ", text[: 2**16], re.MULTILINE)
+    host = re.search(r"^[\w.:-]+ \| \S+ => ", text[: 2**16], re.MULTILINE)
     try:
         value = json.loads(text[host.end() :] if host else text)
     except RecursionError:

@@ -28,7 +28,7 @@ _MARKS = (
     ((codecs.BOM_UTF8,), "utf-8-sig"),
 )
 _COLOUR = re.compile(r"\x1b\[[\d;]*m")
-_AD_HOC = re.compile(r"^\S+ \| (?:SUCCESS|CHANGED|FAILED!) => (?=\{)", re.MULTILINE)
+_AD_HOC = re.compile(r"^[\w.:-]+ \| (?:SUCCESS|CHANGED|FAILED!) => (?=\{)", re.MULTILINE)
 
 
 def absolute(path: str | Path) -> Path:

@@ -50,19 +50,22 @@ def parse_guests(typed: Any, option: str = "guests") -> dict[str, list[str]]:
             # It would be left out, and more guests would match than meant.
             raise Invalid(f"{option}.{key} is empty. Omit it, or add values.")
         found.setdefault(key, []).extend(values)
+    if "listed" not in found and any(_is_range(word) for word in found.get("vmids", ())):
+        found["listed"] = found.pop("vmids")
     return found
 
 
 def _words(typed: Any) -> list[str]:
     items = typed if isinstance(typed, list | tuple | set | frozenset) else [typed]
-    return [word for item in items if item is not None for word in re.findall(r"[^,;\s\"']+", str(item))]
+    text = " ".join(str(item) for item in items if item is not None)
+    return re.findall(r"[^,;\s\"']+", re.sub(r"(?<=\d) [-\u2013] (?=\d)", "-", text))
 
 
 def single_guests(typed: Any, option: str = "guests") -> list[str] | None:
     """Return the IDs and names, each once, if none of them can stand for several guests; otherwise None."""
     selector = parse_guests(typed, option)
     words = selector.pop("listed", [])
-    several = selector or any(_is_pattern(word) or (_RANGE.fullmatch(word) and not word.isdigit()) for word in words)
+    several = selector or any(_is_pattern(word) or _is_range(word) for word in words)
     return None if several else list(dict.fromkeys(words))
 
 
@@ -88,7 +91,7 @@ def _matching(key: str, values: Sequence[str], guests: Sequence[Guest], option: 
         for word in words_of(guest, key):
             by_word.setdefault(word, []).append(guest)
     by_id = {str(guest.vmid): [guest] for guest in guests}
-    found = {}
+    found: dict[int, Guest] = {}
     for value in values:
         numbers = _RANGE.fullmatch(value) if key in ("vmids", "listed") else None
         if numbers and not numbers[2]:
@@ -122,6 +125,10 @@ def matching_names(pattern: str, names: Iterable[str]) -> list[str]:
     known = list(names)
     exact = [name for name in known if fnmatch.fnmatchcase(name, pattern)]
     return exact or [name for name in known if fnmatch.fnmatchcase(name.lower(), pattern.lower())]
+
+
+def _is_range(word: str) -> bool:
+    return bool(_RANGE.fullmatch(word)) and not word.isdigit()
 
 
 def _is_pattern(word: str) -> bool:

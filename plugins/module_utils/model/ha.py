@@ -25,6 +25,7 @@ class Service:
     node: NodeName = ""
     target: NodeName | None = None
     command: tuple[Sentence, ...] = ()
+    uid: str = ""
 
 
 @dataclass(frozen=True, slots=True)

@@ -43,9 +43,9 @@ argument_specs:
         elements: str
         default: []
       api_access_guests:
-        description: IDs of guests that the account may change.
+        description: Guests that the account may change, as in M(pve.mobility.api_access).
         type: list
-        elements: int
+        elements: str
         default: []
       api_access_storages:
         description: Storages that disks may be moved to; empty for all.

@@ -15,8 +15,8 @@ argument_specs:
       offsite_copies_guests:
         description: >-
           The guests to copy, selected by C(vmids), C(names), C(tags), C(pools) and C(nodes). An empty dictionary selects
-          all guests.
-        type: dict
+          all guests. Text such as V(100-105,db) works too.
+        type: raw
         required: true
       offsite_copies_host:
         description: Inventory host that gets the copies. It needs ZFS, and Ansible must be root there.

@@ -28,6 +28,10 @@ argument_specs:
               all.
             type: dict
             options:
+              listed:
+                description: IDs, ranges and names. Each must match a guest.
+                type: list
+                elements: str
               vmids:
                 description: IDs.
                 type: list

@@ -102,7 +102,7 @@ def test_a_snapshot_opens_whole_in_the_collection_and_in_the_lab(stored, tmp_pat
     stored("files")
     path = tmp_path / "snapshot.json"
     lost = leaves(json.loads(path.read_bytes())) - leaves(to_plain(read_document(path, "snapshot", from_plain)))
-    assert {place for place, _value in lost} <= {"/changed", "/failed", "/schema", "/ha/services/vm:100/uid"}
+    assert {place for place, _value in lost} <= {"/changed", "/failed", "/schema"}
     assert running(Lab(load(document(read_snapshot(path))[0]))) == HOME
 
 

@@ -13,8 +13,8 @@ from ...api import read
 from ...api.errors import Invalid, MobilityError
 from ...api.read import cluster_time
 from ...api.session import Session
+from ...inputs.guests import single_guests
 from ...model.cluster import Guest, Resources
-from ...model.propstring import words
 from ...model.quantity import count, gib
 from ...model.storage import Storage
 from ...model.thresholds import Thresholds
@@ -190,14 +190,10 @@ def _prepare(
 
 def _chosen(seen: Resources, request: DrillRequest) -> list[Guest]:
     """:raises MobilityError: a guest does not exist, or nothing is selected."""
-    wanted = request.guests
-    if isinstance(wanted, Mapping):
-        if unknown := sorted(wanted.keys() - Selector.__dataclass_fields__.keys()):
-            raise Invalid(f"guests has no option {unknown[0]}: use {', '.join(Selector.__dataclass_fields__)}.")
-        selector = Selector.from_options({name: words(value) for name, value in wanted.items()})
-        found = list(selector.chosen(seen.guests)) if selector else []
+    if (singles := single_guests(request.guests)) is not None:
+        found = [find_guest(seen, name) for name in singles]
     else:
-        found = [find_guest(seen, name) for name in words(wanted)]
+        found = list(Selector.from_options(request.guests).chosen(seen.guests))
     found = [guest for guest in found if not guest.template and guest.vmid < request.first_vmid]
     if not found:
         raise Invalid("guests selects no guest: give IDs, names, or for example {tags: [db]}.")

@@ -13,7 +13,7 @@ from ...checks.scope import Scope
 from ...model.cluster import Guest, Node, unnamed
 from ...model.errors import Invalid
 from ...model.foresee import foresee
-from ...model.meant import meant
+from ...model.meant import meant, spelled
 from ...model.move import Mode, MoveFacts, natural_mode
 from ...model.precondition import Precondition
 from ...model.state import ClusterState
@@ -121,11 +121,12 @@ def check_storages(state: ClusterState, names: Iterable[str]) -> None:
 
 def find_guest(state: ClusterState, wanted: int | str) -> Guest:
     """:raises Invalid: no such guest, or several of that name."""
-    if isinstance(wanted, int) or str(wanted).isdigit():
+    if isinstance(wanted, int) or str(wanted).isdecimal():
         guest = state.guest(int(wanted))
         if guest is None:
             raise Invalid(f"No guest has the VMID {wanted}, or the user may not see it (VM.Audit).")
         return guest
+    wanted = spelled(wanted, {guest.name for guest in state.guests})
     named = [guest for guest in state.guests if guest.name == wanted]
     if len(named) == 1:
         return named[0]

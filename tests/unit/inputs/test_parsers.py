@@ -1,0 +1,115 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Any text gives a value or a refusal, and what is written from a value reads as that value."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import math
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from ansible_collections.pve.mobility.plugins.module_utils.inputs.files import decode, parse_json
+from ansible_collections.pve.mobility.plugins.module_utils.inputs.guests import select_guests
+from ansible_collections.pve.mobility.plugins.module_utils.model import propstring, schedule
+from ansible_collections.pve.mobility.plugins.module_utils.model.errors import Invalid
+from ansible_collections.pve.mobility.plugins.module_utils.model.quantity import kib, megabytes, seconds
+
+from .test_guests import GUESTS
+
+seeded = settings(derandomize=True, max_examples=200, database=None)
+
+
+def made_of(words):
+    """Text that is nearly right finds more than any text does."""
+    odd = [" ", "\u00a0", "\n", "\0", "²", "\u0663", "\u212a", "9" * 400, "9" * 5000]
+    return st.lists(st.sampled_from([*words.split(), *odd]), max_size=6).map("".join)
+
+
+@pytest.mark.parametrize(
+    ("parse", "text", "value"),
+    [
+        (kib, "100 MB/s", 102400),
+        (kib, "1,5\u00a0G", 1572864),
+        (kib, "1 Gbit/s", 122070),
+        (kib, "100Mbps", 12207),
+        (seconds, "15 Min", 900),
+        (seconds, "1,5 hours", 5400),
+        (seconds, "2w", 1209600),
+    ],
+)
+def test_quantities_as_people_write_them(parse, text, value):
+    assert parse(text) == value
+
+
+@pytest.mark.parametrize(
+    ("parse", "text"), [(kib, "1,000M"), (kib, "1.000"), (megabytes, "12,500"), (kib, "100Mb/s"), (seconds, "3,600s")]
+)
+def test_an_ambiguous_quantity_is_refused(parse, text):
+    with pytest.raises(ValueError, match="is ambiguous: write"):
+        parse(text)
+
+
+@seeded
+@given(made_of("0 1 15 000 . , - e inf nan s m min h M G iB b bit /s"))
+def test_a_quantity_is_a_finite_number_or_refused_in_our_words(text):
+    for parse in (seconds, kib, megabytes):
+        try:
+            outcome = math.isfinite(parse(text))
+        except ValueError as refusal:
+            outcome = ": give " in str(refusal) or ": write " in str(refusal)
+        assert outcome
+
+
+@seeded
+@given(st.integers(0, 9999), st.integers(0, 59), st.sampled_from(["", " "]))
+def test_quantities_keep_their_value(large, small, blank):
+    assert seconds(blank.join(map(str, (large, "h", small, "min")))) == large * 3600 + small * 60
+    assert kib(f"{large}{blank}MiB/s") == large * 1024
+
+
+@seeded
+@given(made_of("100 105 - , ; = tags= node= vmids= names= web * ? [ ] pve1 '"))
+def test_a_selector_gives_each_guest_once_or_is_refused(text):
+    with contextlib.suppress(Invalid):
+        found = select_guests(text, GUESTS)
+        assert len(found) == len(set(found) & set(GUESTS))
+
+
+@seeded
+@given(st.lists(st.sampled_from(GUESTS), unique=True), st.sampled_from([",", " ", ", ", ";", "\n"]), st.booleans())
+def test_listed_guests_keep_their_order(guests, separator, by_name):
+    typed = separator.join(guest.name if by_name else str(guest.vmid) for guest in guests)
+    assert list(select_guests(typed, GUESTS)) == guests
+
+
+@seeded
+@given(made_of("* */ / : .. , - 0 5 15 24 60 2:30 mon fri daily UTC"))
+def test_a_schedule_is_unknown_or_has_a_normal_form(text):
+    event = schedule.normal_form(text)
+    assert event is None or schedule.normal_form(schedule.render(event)) == event
+
+
+@seeded
+@given(made_of("size = , 8 G . inf 1e999 tank:vm-1 ;"))
+def test_a_property_string_reads_the_same_when_it_is_written_again(text):
+    found = propstring.properties(text, "volume")
+    assert propstring.properties(",".join(f"{key}={value}" for key, value in found.items())) == found
+    for key, value in found.items():
+        assert (propstring.size(value) or 0) >= 0
+        assert isinstance(propstring.whole(found, key), int)
+
+
+@seeded
+@given(
+    st.dictionaries(st.text(), st.text(), max_size=2), st.sampled_from(["utf-8", "utf-8-sig", "utf-16", "utf-16-be"])
+)
+def test_json_keeps_its_value_in_any_encoding(value, encoding):
+    assert parse_json(decode(json.dumps(value, ensure_ascii=False).encode(encoding), "plan"), "plan") == value
+
+
+def test_json_that_quotes_the_output_of_ansible_is_left_alone():
+    assert parse_json('{"a":"b | SUCCESS => {}"}', "plan") == {"a": "b | SUCCESS => {}"}
