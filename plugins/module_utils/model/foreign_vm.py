@@ -12,6 +12,9 @@ from typing import Any
 from .names import Address, BridgeName, GuestName, StorageName, VolumeId
 from .propstring import natural, properties, whole
 
+ANY_ESXI = "*"
+"""In place of the storage of a source: the ESXi host that has a VM of that name."""
+
 
 @dataclass(frozen=True, slots=True)
 class ForeignDisk:
@@ -36,6 +39,8 @@ class ForeignVm:
     """:ivar settings: parameters for the new VM. :ivar disks: in boot order. :ivar cdrom: it has a CD-ROM drive.
 
     :ivar running: on its old host. :ivar archive: the disks are in an OVA, which has so many bytes; 0 if they are not.
+    :ivar hidden: keys under which Proxmox VE has found another disk, which it leaves out.
+    :ivar split: VMDK files whose data is in other files. :ivar version: changes when its files do.
     """
 
     source: VolumeId
@@ -46,6 +51,13 @@ class ForeignVm:
     cdrom: bool = False
     running: bool = False
     archive: int = 0
+    hidden: tuple[str, ...] = ()
+    split: tuple[VolumeId, ...] = ()
+    version: str = ""
+
+    @property
+    def on_esxi(self) -> bool:
+        return self.source.endswith(".vmx")
 
 
 def foreign_vm(source: str, row: Mapping[str, Any], archive: int = 0) -> ForeignVm:
@@ -67,6 +79,7 @@ def foreign_vm(source: str, row: Mapping[str, Any], archive: int = 0) -> Foreign
         cdrom=bool(media),
         running=any(item.get("type") == "guest-is-running" for item in row.get("warnings") or ()),
         archive=archive,
+        hidden=tuple(key for place, key in enumerate(order) if key in order[:place]),
     )
 
 
@@ -103,6 +116,7 @@ class NewCard:
     key: str
     network: str | None
     bridge: BridgeName | None
+    vlan: int | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -130,8 +144,9 @@ class NewVm:
 
 
 _NOTE = re.compile(
-    r"^(?P<state>Importing live|Importing|Imported) from `(?P<source>[^`]+)`(?: into VM (?P<vmid>\d+))?\."
-    r"(?: It boots: (?P<proof>.+)\.)?",
+    r"^(?P<state>Importing live|Importing|Imported) from `(?P<source>[^`]+)`(?: as `(?P<name>[^`]+)`)?"
+    r"(?: into VM (?P<vmid>\d+))?\."
+    r"(?: It boots: (?P<proof>.+)\.| It is incomplete\. Source version: (?P<version>\w+))?",
     re.MULTILINE,
 )
 
@@ -141,20 +156,23 @@ class ImportNote:
     """The line in the notes of an imported VM that says where it comes from.
 
     :ivar live: it runs while it is copied. :ivar vmid: of the VM that is not complete; None when all is copied.
-    :ivar proof: of its boot; empty without one.
+    :ivar proof: of its boot; empty without one. :ivar name: that it was given. :ivar version: of its source.
+        Older notes have neither.
     """
 
     source: str
     vmid: int | None = None
     live: bool = False
     proof: str = ""
+    name: str = ""
+    version: str = ""
 
     def __str__(self) -> str:
+        origin = f"from `{self.source}`" + (f" as `{self.name}`" if self.name else "")
         if self.vmid is not None:
-            return (
-                f"Importing{' live' if self.live else ''} from `{self.source}` into VM {self.vmid}. It is incomplete."
-            )
-        return f"Imported from `{self.source}`." + (f" It boots: {self.proof}." if self.proof else "")
+            version = f" Source version: {self.version}." if self.version else ""
+            return f"Importing{' live' if self.live else ''} {origin} into VM {self.vmid}. It is incomplete.{version}"
+        return f"Imported {origin}." + (f" It boots: {self.proof}." if self.proof else "")
 
     def within(self, notes: str) -> str:
         """Return the notes with this line instead of the old one."""
@@ -169,5 +187,10 @@ def import_note(notes: str, vmid: int) -> ImportNote | None:
         return None
     incomplete = int(match["vmid"]) if match["vmid"] else None
     return ImportNote(
-        match["source"], vmid=incomplete, live=match["state"] == "Importing live", proof=match["proof"] or ""
+        match["source"],
+        vmid=incomplete,
+        live=match["state"] == "Importing live",
+        proof=match["proof"] or "",
+        name=match["name"] or "",
+        version=match["version"] or "",
     )

@@ -1,0 +1,57 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Values as spreadsheets write them. Each function raises ``ValueError`` with what to write instead."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from decimal import Decimal
+
+_TRUE = "yes y true t on 1 1.0 x ja wahr oui vrai sí si verdadero vero waar sim verdadeiro sant prawda истина"
+_FALSE = "no n false f off 0 0.0 nein falsch non faux falso nee onwaar não falskt fałsz ложь"
+_BOOLEANS = {**dict.fromkeys(_TRUE.split(), True), **dict.fromkeys(_FALSE.split(), False)}
+_WHOLE = re.compile(r"(\d{1,12}|[1-9]\d{0,2}(?:[,. '\u2019]\d{3}){1,3})(?:[.,]00?)?", re.ASCII)
+_SIZE = re.compile(r"(\d[\d,. '\u2019]{0,20}?) ?(?:([MGT])(?:i?B)?)?", re.ASCII | re.IGNORECASE)
+
+
+def boolean(text: str) -> bool:
+    """Read yes or no, also as spreadsheets translate TRUE and FALSE."""
+    if text.lower() not in _BOOLEANS:
+        raise ValueError("write yes or no")
+    return _BOOLEANS[text.lower()]
+
+
+def whole_number(text: str, least: int = 0, most: int = 999_999_999) -> int:
+    """Read ``4096``, ``4096.0`` or ``4,096``. Only ``4,000`` could be two whole numbers."""
+    if re.fullmatch(r"\d{1,3}[.,]000", text):
+        raise ValueError(f"it is ambiguous, write {text[:-4]} or {text[:-4]}000")
+    match = _WHOLE.fullmatch(text)
+    if match is None or not least <= (number := int(re.sub(r"\D", "", match[1]))) <= most:
+        raise ValueError(f"write a whole number from {least} to {most}")
+    return number
+
+
+def mebibytes(text: str, unit: str = "M") -> int:
+    """Read ``4096``, ``16G`` or ``1,5 GB``. :param unit: of a number that has none."""
+    match = _SIZE.fullmatch(text)
+    if match is None:
+        raise ValueError("write MiB, or for example 16G")
+    factor: int = 1024 ** "MGT".index((match[2] or unit).upper())
+    if factor == 1:
+        return whole_number(match[1])
+    if not re.fullmatch(r"\d+(?:[.,]\d\d?)?|0[.,]\d+", match[1]):
+        raise ValueError("it is ambiguous, write it without a thousands separator and with at most two decimals")
+    return round(Decimal(match[1].replace(",", ".")) * factor)
+
+
+def choice(text: str, values: Mapping[str, str]) -> str:
+    """Return the value for a spelling, in any letter case."""
+    if text.lower() not in values:
+        raise ValueError(f"write {' or '.join(dict.fromkeys(values.values()))}")
+    return values[text.lower()]
+
+
+def items(text: str) -> list[str]:
+    """Read a list. Empty items keep their place."""
+    return [item.strip() for item in re.split(r"[,;\n]", text.rstrip(",;"))]

@@ -1,0 +1,187 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The VMs of an import from a table: one with the options of ``import_vm`` as columns, or vInfo of RVTools."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from functools import partial
+from typing import Any
+
+from ..model.errors import Invalid
+from ..model.foreign_vm import ANY_ESXI
+from ..model.meant import misspelt
+from ..model.quantity import few, seconds
+from .cells import boolean, choice, items, mebibytes, whole_number
+from .tables import FORMULA_ERROR, UserTable, clean, column_key, read_table
+
+
+def _text(text: str) -> str:
+    if not text.isprintable():
+        raise ValueError("write it on one line")
+    return text
+
+
+def _sources(text: str) -> list[str]:
+    if not all(all(item.partition(":")) for item in items(text)):
+        raise ValueError("write a storage and a name, such as esx:web1")
+    return items(text)
+
+
+def _network(text: str) -> str:
+    match = re.fullmatch(r"([\w.-]+)(?: *, *tag *= *(\d+))?", text, re.IGNORECASE)
+    if match is None:
+        raise ValueError('write a bridge such as vmbr0, or "vmbr0,tag=20" with a VLAN')
+    return f"{match[1]},tag={_vlan(match[2])}" if match[2] else match[1]
+
+
+def _cpu(text: str) -> str:
+    if text.isdigit() and text != "486":
+        raise ValueError("cpu is the type of processor, so call the column cores")
+    return _text(text)
+
+
+def _duration(text: str) -> str:
+    try:
+        return str(seconds(text))
+    except ValueError:
+        raise ValueError("write seconds, or for example 10m") from None
+
+
+_vlan = partial(whole_number, least=1, most=4094)
+_OPTIONS: dict[str, Callable[[str], Any]] = {
+    **dict.fromkeys(("name", "node", "storage", "working_storage", "ostype"), _text),
+    **dict.fromkeys(("virtio", "start", "live"), boolean),
+    **dict.fromkeys(("port_groups", "accept"), items),
+    "source": _sources,
+    "vmid": partial(whole_number, least=100),
+    "cores": partial(whole_number, most=8192),
+    "memory": mebibytes,
+    "cpu": _cpu,
+    "networks": _network,
+    "vlan": _vlan,
+    "proof": str,
+    "boot_timeout": _duration,
+    "firmware": partial(
+        choice, values={"bios": "bios", "seabios": "bios", **dict.fromkeys(("uefi", "efi", "ovmf"), "uefi")}
+    ),
+    "format": partial(choice, values={name: name for name in ("raw", "qcow2", "vmdk")}),
+    "preflight": partial(choice, values={name: name for name in ("enforce", "warn", "skip")}),
+}
+_KEYS = {
+    **{column_key(name).removesuffix("s") + plural: name for name in _OPTIONS for plural in ("", "s")},
+    **dict.fromkeys(("cpus", "vcpu", "vcpus"), "cores"),
+    **dict.fromkeys(("vlanid", "vlantag"), "vlan"),
+    "bridge": "networks",
+}
+_VM_NAME = ("vm", "vmname", "vinfovmname")
+_MEMORY = re.compile(r"(?:memory|mem|ram)(?:in)?(?:([mgt])(?:i?b)?)?")
+_NO_VM = ("template", "srmplaceholder")
+_CARDS = tuple(f"network{number}" for number in range(1, 11))
+_Column = tuple[str, Callable[[str], Any]]
+
+
+@dataclass(slots=True)
+class VmList:
+    """``rows``: the place of each VM for messages, and its options. ``notes``: what was left out."""
+
+    rows: list[tuple[str, dict[str, Any]]] = field(default_factory=list)
+    notes: list[str] = field(default_factory=list)
+
+
+def read_vm_table(path: str, networks: Any = None) -> VmList:
+    """:param networks: the option for all VMs. :raises Invalid: with file, line and column."""
+    known = {*_KEYS, *_NO_VM, *_CARDS, "powerstate"}
+    table = read_table(path, needed=("source", "sources", *_VM_NAME), known=known, sheets=("vinfo", "tabvinfo"))
+    columns, ignored = _columns(table)
+    found, skipped = VmList(), []
+    for line, cells in table.rows():
+        row = _values(table, line, cells, columns)
+        if "source" not in row:
+            at = next(at for at, column in columns.items() if column[0] == "source")
+            raise Invalid(f"{table.place(line, at)} is empty. Name the VM, or delete the row.")
+        marks = [row.pop(name, False) for name in _NO_VM]
+        if any(marks) or row["source"][0].startswith((f"{ANY_ESXI}:vCLS-", f"{ANY_ESXI}:vCLS (")):
+            skipped.append(row["source"][0].partition(":")[2])
+        else:
+            found.rows.append((table.place(line), _with_networks(row, networks, table.place(line))))
+    if not found.rows:
+        raise Invalid(f"The table {table.name} has no VMs{', only templates' if skipped else ''}: add a row for each.")
+    if ignored:
+        found.notes.append(f"{table.name}: unknown columns are ignored: {few(ignored, 20)}.")
+    if skipped:
+        found.notes.append(f"{table.name}: templates, placeholders and vCLS VMs are left out: {few(skipped)}.")
+    return found
+
+
+def _columns(table: UserTable) -> tuple[dict[int, _Column], list[str]]:
+    """Return the option and the reader of each column that is used, and the headings to report as ignored."""
+    keys = [column_key(heading).removeprefix("vinfo") for heading in table.headings]
+    by_name = not any(_KEYS.get(key) == "source" for key in keys)
+    rvtools = "powerstate" in keys and not set(keys).isdisjoint(_VM_NAME)
+    columns: dict[int, _Column] = {}
+    ignored = []
+    for at, (heading, key) in enumerate(zip(table.headings, keys, strict=True)):
+        if key in _VM_NAME and by_name:
+            columns[at] = ("source", lambda name: [f"{ANY_ESXI}:{_text(name)}"])
+        elif memory := _MEMORY.fullmatch(key):
+            columns[at] = ("memory", partial(mebibytes, unit=memory[1] or "M"))
+        elif key in _CARDS or (key in _NO_VM and (by_name or rvtools)):
+            columns[at] = (key, _text if key in _CARDS else boolean)
+        # "VM ID" of RVTools is that of vCenter, such as vm-42.
+        elif key in _KEYS and not (rvtools and heading.casefold() == "vm id"):
+            columns[at] = (_KEYS[key], _OPTIONS[_KEYS[key]])
+        elif close := _misspelt(key, rvtools=rvtools) - {_KEYS.get(other) for other in keys}:
+            raise Invalid(
+                f"{table.place(table.line, at)}: unknown column. Did you mean {min(close)}? Otherwise remove it."
+            )
+        elif heading and not rvtools:
+            ignored.append(heading[:40])
+    first: dict[str, int] = {}
+    for at, (option, _reader) in columns.items():
+        if first.setdefault(option, at) != at:
+            raise Invalid(f"{table.place(table.line, at)}: column {first[option] + 1} sets {option} too. Remove one.")
+    return columns, ignored
+
+
+def _misspelt(key: str, *, rvtools: bool) -> set[str]:
+    """Return the options that a heading was probably meant to set. Ignoring it would change the VM."""
+    if "vlan" in key or key == "tag":
+        return {"vlan"}
+    return {_KEYS[name] for name in misspelt(key, _KEYS)[:1]} if 4 < len(key) < 30 and not rvtools else set()
+
+
+def _values(table: UserTable, line: int, cells: list[str], columns: Mapping[int, _Column]) -> dict[str, Any]:
+    row: dict[str, Any] = {}
+    for at, (option, reader) in columns.items():
+        text, following = (clean("".join(cells[place : place + 1])) for place in (at, at + 1))
+        if not text:
+            continue
+        cut_list = reader is items and following and len(cells) > len(table.headings)
+        try:
+            if cut_list or re.match(r"tag *=", following, re.IGNORECASE):
+                raise ValueError(f"it seems to continue in the next cell ({following[:40]}), so put both in quotes")
+            if FORMULA_ERROR.fullmatch(text):
+                raise ValueError("correct its formula")
+            row[option] = reader(text)
+        except ValueError as problem:
+            raise Invalid(f"{table.place(line, at)} is {text[:60]!r}: {problem}.") from None
+    return row
+
+
+def _with_networks(row: dict[str, Any], default: Any, place: str) -> dict[str, Any]:
+    """Turn the columns ``Network #1``… and ``vlan`` into options."""
+    groups = [row.pop(name, "") for name in _CARDS]
+    if any(groups):
+        row.setdefault("port_groups", groups[: max(at for at, group in enumerate(groups, 1) if group)])
+    if "vlan" in row:
+        bridge = row.get("networks", default)
+        if not isinstance(bridge, str):
+            raise Invalid(f"{place}: its vlan needs one bridge. Add the column networks, with for example vmbr0.")
+        tagged = f"{bridge.partition(',')[0]},tag={row.pop('vlan')}"
+        if "," in row.get("networks", "") and bridge != tagged:
+            raise Invalid(f"{place}: networks and vlan name different VLANs. Remove one.")
+        row["networks"] = tagged
+    return row
