@@ -55,7 +55,7 @@
           report: ""
       register: variables
 
-    - name: Start them, and remove them again
+    - name: Start temporary guests from the replicas, and remove them again
       pve.mobility.failover_drill:
         guests: "{{ variables.given.guests }}"
         boot_order: "{{ variables.given.boot_order }}"
@@ -82,5 +82,5 @@
     - name: Make sure that all guests boot
       ansible.builtin.assert:
         that: failover_drill.problems | length == 0
-        fail_msg: "{{ failover_drill.summary }} {{ failover_drill.problems | join(' ') }}"
+        fail_msg: The drill has failed. The reasons are shown above.
         quiet: true

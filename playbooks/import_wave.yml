@@ -15,7 +15,8 @@
 # an inventory with one host per cluster.
 #
 # Variables, with defaults in parentheses (lists can be separated by commas):
-#   vms: VMs on the ESXi host that is the storage esx, such as esx:web1,esx:web2, or a .csv file (list)
+#   vms: VMs on the ESXi host that is the storage esx, such as esx:web1,esx:web2, or a CSV or xlsx file, also one of
+#     RVTools (list)
 #   storage: storage for the disks
 #   networks: bridge for the network cards, or a dictionary with bridges by port group
 #   node (the one with the most free memory): node that imports and runs the VMs
@@ -90,5 +91,5 @@
     - name: Make sure that all VMs boot
       ansible.builtin.assert:
         that: import_wave.problems | length == 0
-        fail_msg: "{{ import_wave.summary }} {{ import_wave.problems | join(' ') }}"
+        fail_msg: "Problems with {{ import_wave.problems | length }} of {{ import_wave.vms | length }} VMs. The reasons are shown above."
         quiet: true

@@ -139,7 +139,8 @@ options:
   virtio:
     description:
       - Whether the guest has the virtio drivers. It then gets VirtIO disks and network cards, which are the fastest.
-      - Otherwise, Windows gets SATA disks and e1000 cards, and other systems get the devices that they had.
+      - Otherwise it never gets VirtIO. Windows gets SATA disks and e1000 cards. Other systems keep their controller if
+        it is known and can boot, and get SATA if not. Set it for cloud images, which may have no other drivers.
     type: bool
     default: false
   start:

@@ -55,7 +55,8 @@ options:
     description:
       - What proves that a guest has booted, either a port on which it has to listen, or a command that has to succeed
         in it. VMs need the guest agent for it.
-      - By default, the guest agent of a VM has to answer, and the services of a container have to be started (systemd).
+      - By default, the guest agent of a VM has to answer, and the services of a container have to be started
+        (systemd, OpenRC or SysV init).
         A VM without the agent is watched for a minute, and reported as V(started).
     type: str
     default: ""

@@ -13,12 +13,13 @@ version_added: 1.0.0
 author: pve.mobility contributors (@pve-mobility)
 description:
   - Makes sure that a VM exists that was made from the source. The first line of its notes says where it comes from, so
-    it can be renamed or moved, and is not imported again.
+    it can be renamed or moved, and is not imported again. Another O(vmid) or O(name) asks for a second VM.
   - The source is only read.
   - Before the import, the module checks whether the VM is running on the old host, has snapshots, has disks that cannot
     be read, fits on the storage, and gets devices for which it has drivers.
   - Then it creates the VM, copies one disk after the other, starts the VM, and waits until it proves that it boots.
-  - After an interruption or a failure, run the same task again. Disks that were copied are not copied again.
+  - After an interruption or a failure, run the same task again. Disks that were copied are kept if the source is known
+    to be unchanged, or if O(accept) has V(import-restart).
 notes:
   - "Privileges: C(Datastore.Audit) on C(/storage), C(Datastore.AllocateSpace) on the storages for disks, C(SDN.Use) on
     C(/sdn/zones), and on C(/vms) C(VM.Allocate), C(VM.Audit), C(VM.Config.CDROM), C(VM.Config.CPU), C(VM.Config.Disk),
@@ -26,7 +27,7 @@ notes:
     C(Datastore.Allocate) on their storages. O(start) and O(live) need C(VM.PowerMgmt) and C(VM.GuestAgent.Audit) on
     C(/vms), and O(proof) inside the guest needs C(VM.GuestAgent.Unrestricted)."
   - Reads the notes of all VMs, with one request for each.
-  - Do not import the same VM twice at the same time.
+  - Two runs of the same import at the same time create one VM.
 extends_documentation_fragment:
   - pve.mobility.api
   - pve.mobility.attributes
@@ -40,6 +41,7 @@ options:
   source:
     description:
       - The storage and the name of the VM or file, such as V(esx:erp1) or V(nfs:appliance.ova), or a volume ID.
+      - With V(*:erp1), the VM is looked up on all ESXi storages.
       - Several disk images make one VM, with the first one to boot from.
     type: list
     elements: str
@@ -61,8 +63,8 @@ options:
     description: Number of CPU cores. By default as in the source. Set it for disk images.
     type: int
   memory:
-    description: Memory in MiB. By default as in the source. Set it for disk images.
-    type: int
+    description: Memory in MiB, or for example V(16G). By default as in the source. Set it for disk images.
+    type: raw
 seealso:
   - module: pve.mobility.import_wave
 """
@@ -90,7 +92,8 @@ EXAMPLES = r"""
     source: uploads:debian-13.qcow2
     name: web3
     cores: 2
-    memory: 4096
+    memory: 4G
+    virtio: true
     storage: tank
     networks: vmbr0
 """
@@ -98,7 +101,7 @@ EXAMPLES = r"""
 RETURN = r"""
 state:
   description:
-    - V(boots) if the VM has proved that it boots, V(imported) if it is complete without such a proof, V(planned) in
+    - V(boots) if the VM is running and has proved that it boots, V(imported) if it is complete otherwise, V(planned) in
       check mode.
   returned: success
   type: str
@@ -124,6 +127,24 @@ source:
   type: str
   sample: esx:ha-datacenter/ds1/billing-db/billing-db.vmx
 size: {description: Size of the disks that are imported in bytes., returned: success, type: int, sample: 118111600640}
+stopped:
+  description: Whether the VM has booted after an earlier import and is off now. It is not started again.
+  returned: success
+  type: bool
+  sample: false
+hardware:
+  description: The new VM in words. Like the next three values, it is empty if the VM was imported earlier.
+  returned: success
+  type: str
+  sample: 2 cores, 4 GiB memory, BIOS, 1 disk on SATA, net0 on vmbr0 VLAN 20
+memory_mib: {description: Memory of the new VM., returned: success, type: int, sample: 4096}
+controller: {description: Controller of its boot disk., returned: success, type: str, sample: sata}
+networks:
+  description: Its network cards.
+  returned: success
+  type: list
+  elements: dict
+  sample: [{card: net0, port_group: Production, bridge: vmbr0, vlan: 20}]
 disks:
   description: The disks to import, with their sizes in bytes. Empty if the VM was imported earlier.
   returned: success

@@ -14,7 +14,7 @@ author: pve.mobility contributors (@pve-mobility)
 description:
   - Imports several VMs in parallel, like M(pve.mobility.import_vm). A VM that cannot be imported does not stop the
     others.
-  - In check mode, returns the plan with sizes, duration and findings.
+  - In check mode, returns the plan with sizes, memory, controllers, bridges, VLANs, duration and findings.
   - Run it again to continue after an interruption, and to test VMs again that have not proved that they boot. VMs that
     boot are left alone.
 notes:
@@ -31,8 +31,10 @@ attributes:
 options:
   vms:
     description:
-      - The VMs, as sources such as V(esx:web1), dictionaries with the options of M(pve.mobility.import_vm), or C(.csv)
-        files on the host of the task, with a line for each VM. The first line has the names of these options.
+      - The VMs, as sources such as V(esx:web1), dictionaries with the options of M(pve.mobility.import_vm), or tables
+        on the host of the task.
+      - A table is a CSV or xlsx file with these options as columns, or the sheet vInfo of RVTools. xlsx needs
+        C(openpyxl). See R(Moving from VMware, ansible_collections.pve.mobility.docsite.moving_from_vmware).
       - The other options of this module apply to all VMs that do not set them.
     type: list
     elements: raw
@@ -109,8 +111,9 @@ from typing import Any
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 
 from ..module_utils.api.errors import Invalid
-from ..module_utils.execution.imports.request import ImportRequest, from_options, rows_of
+from ..module_utils.execution.imports.request import ImportRequest, from_options, listed_vms
 from ..module_utils.execution.imports.wave import import_wave
+from ..module_utils.model.meant import meant
 from ..module_utils.surface import IMPORT, ONE_IMPORT, Call, main, settle, spec
 
 SPEC = spec(
@@ -125,20 +128,29 @@ SPEC = spec(
 def work(call: Call) -> dict[str, Any]:
     params = call.params
     shared = {name: params[name] for name in IMPORT}
-    requests = [_request({**shared, **row}) for item in params["vms"] for row in rows_of(item)]
-    return import_wave(
+    if params["parallel"] < 1 or params["rate"] <= 0:
+        raise Invalid("parallel and rate must be greater than 0.")
+    lists = [listed_vms(item, params["networks"]) for item in params["vms"]]
+    requests = [_request(place, {**shared, **row}) for listed in lists for place, row in listed.rows]
+    result = import_wave(
         call.session, requests, call.report, parallel=params["parallel"], rate=params["rate"] * 1e6, check=call.check
     )
+    return {**result, "warnings": [note for listed in lists for note in listed.notes]}
 
 
-def _request(row: dict[str, Any]) -> ImportRequest:
+def _request(place: str, row: dict[str, Any]) -> ImportRequest:
     """:raises Invalid: a row has an unknown option, or a wrong value."""
+    if unknown := sorted(row.keys() - ONE_IMPORT.keys()):
+        raise Invalid(f"{place}: {unknown[0]} is not an option of import_vm.{meant(unknown[0], ONE_IMPORT)}")
     checked = ArgumentSpecValidator(ONE_IMPORT).validate(
         {name: value for name, value in row.items() if value is not None}
     )
     if checked.error_messages:
-        raise Invalid(f"vms: {row.get('source', 'a VM without source')}: {checked.error_messages[0]}.")
-    return from_options(settle(checked.validated_parameters, ONE_IMPORT))
+        raise Invalid(f"{place}: {checked.error_messages[0]}.")
+    try:
+        return from_options(settle(checked.validated_parameters, ONE_IMPORT))
+    except Invalid as problem:
+        raise Invalid(f"{place}: {problem.message}") from None
 
 
 if __name__ == "__main__":

@@ -57,10 +57,29 @@ def test_only_a_proof_counts_as_booted() -> None:
     )
     assert results(cluster) == {
         "good": ("booted", None),
-        "hangs": ("started", "the guest agent does not answer, still running after N s, with disk reads"),
+        "hangs": ("started", "it seems to hang while it boots (60 MiB read from its disks, nothing written)"),
         "silent": ("started", "the guest agent does not answer, still running after N s, with disk reads"),
         "old": ("started", None),
         "ct": ("booted", None),
+    }
+
+
+def test_an_empty_disk_fails():
+    found = results(lab(plain={"agent": 0, "bootable": False}, agent={"bootable": False}))
+    assert set(found.values()) == {("failed", "it found no system to boot (only 512 bytes read from its disks)")}
+
+
+def test_a_container_needs_no_systemd():
+    ct = {"type": "ct", "agent": None}
+    cluster = lab(
+        alpine={**ct, "failing": "systemctl"},
+        program={**ct, "failing": ["systemctl", "rc-status"]},
+        hangs={**ct, "boot_time": "never"},
+    )
+    assert results(cluster) == {
+        "alpine": ("booted", None),
+        "program": ("started", None),
+        "hangs": ("started", "its services have not started, still running after N s"),
     }
 
 

@@ -7,6 +7,7 @@ from __future__ import annotations
 import random
 import re
 import socket
+import threading
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -20,8 +21,9 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.imports.wav
 from ansible_collections.pve.mobility.plugins.module_utils.surface import ONE_IMPORT
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
 from tests.conformance.client import Lab
+from tests.integration.as_user import call
 from tests.integration.drill_kill import everything
-from tests.integration.inprocess import Killed, LabSession, lab_shell, reading
+from tests.integration.inprocess import Killed, LabSession, lab_shell, reading, together
 
 CLUSTER = yaml.safe_load((Path(pve_lab.__file__).parent / "clusters" / "vmware.yml").read_text(encoding="utf-8"))
 DEFAULTS = {name: row.get("default") for name, row in ONE_IMPORT.items()}
@@ -120,7 +122,7 @@ def test_an_interrupted_wave_imports_nothing_twice() -> None:
     [
         ("esx:web", "There is no esx:web to import. Did you mean esx:web1?"),
         ("nas:partial.ovf", r"its disk \S+ is missing. Copy it to the same folder"),
-        ("nas:partial.ova", "scsi1 could not be copied: tar: partial_1.vmdk: Not found in archive"),
+        ("nas:partial.ova", "sata1 could not be copied: tar: partial_1.vmdk: Not found in archive"),
         ("nas:notes.ovf", "it is not a valid OVF file. Export the VM again"),
         ("tank:vm-100-disk-0", "There is no tank:vm-100-disk-0 to import"),
         ("nowhere:web1", "The storage nowhere does not exist"),
@@ -210,5 +212,181 @@ def test_check_mode_changes_nothing() -> None:
     cluster = lab()
     before = everything(cluster)
     result = wave(cluster, "esx:web1", "esx:db1", "esx:mail1", check=True)
-    assert result["summary"] == "2 of 3 VMs would be imported: 100 GiB, about 17 min at 100 MB/s. 1 cannot."
+    assert result["summary"] == "2 of 3 VMs would be imported: 100 GiB, about 17 min at 100 MB/s. 1 cannot be imported."
     assert everything(cluster) == before
+
+
+def exported(**spec):
+    return lab(exports=[{"storage": "nas", **SMALL, **spec}])
+
+
+def findings(row):
+    return [item["id"] for item in row["findings"]]
+
+
+def vms(cluster):
+    return sorted(vmid for vmid in cluster.cluster.fs.vmlist if vmid != 100)
+
+
+def config(cluster, row):
+    return cluster.get(f"/nodes/{row['node']}/qemu/{row['vmid']}/config")
+
+
+def test_an_ovf_with_two_controllers_is_refused_and_its_images_are_imported():
+    cluster = exported(file="db.ovf", disks=["1G", {"size": "2G", "controller": 1}])
+    assert "has 2 disks on several controllers" in results(cluster, "nas:db.ovf")["db"][1]
+    (row,) = wave(cluster, "nas:db.vmdk + nas:db_1.vmdk")["vms"]
+    assert (row["state"], row["size"]) == ("boots", 3 * 2**30)
+
+
+def test_an_export_of_windows_10_gets_sata():
+    (row,) = wave(exported(file="desk.ovf", guest_os="windows9-64"), "nas:desk.ovf", check=True)["vms"]
+    assert row["controller"] == "sata" and "set ostype" in row["findings"][0]["remedy"]
+
+
+def test_an_image_is_planned_with_the_size_of_its_disk():
+    (row,) = wave(exported(file="a.qcow2", disks=[{"size": "500G", "used": "1M"}]), "nas:a.qcow2", check=True)["vms"]
+    assert row["result"].endswith(", 500 GiB")
+
+
+def test_a_split_vmdk_is_refused():
+    cluster = exported(file="a.ovf", disks=[{"size": "4G", "split": True}])
+    for source in ("nas:a.ovf", "nas:a.vmdk", "nas:a-s001.vmdk"):
+        assert findings(wave(cluster, source)["vms"][0]) == ["import-split-vmdk"]
+    assert re.search(
+        "extents are not allowed.*qemu-img convert", results(cluster, "nas:a.ovf", preflight="skip")["a"][1]
+    )
+    assert vms(cluster) == []
+
+
+@pytest.mark.parametrize("other", [{"vmid": 300}, {"name": "second"}])
+def test_another_id_or_name_is_another_vm(other):
+    cluster = exported(file="a.ovf")
+    wave(cluster, "nas:a.ovf")
+    (row,) = wave(cluster, "nas:a.ovf", **other)["vms"]
+    assert row.items() >= {**other, "state": "boots"}.items()
+    cluster.request("PUT", f"/nodes/{row['node']}/qemu/{row['vmid']}/config", {"name": "renamed"})
+    assert not wave(cluster, "nas:a.ovf", **other)["changed"]
+    assert len(vms(cluster)) == 2
+
+
+def test_a_second_copy_of_a_server_needs_consent_and_gets_its_own_address():
+    cluster = lab(**small(1))
+    (first,) = wave(cluster, "esx:vm0")["vms"]
+    assert "(import-duplicate)" in results(cluster, "esx:vm0", name="test")["test"][1]
+    (second,) = wave(cluster, "esx:vm0", name="test", accept=["import-duplicate"])["vms"]
+    assert all(config(cluster, first)[key] != config(cluster, second)[key] for key in ("net0", "smbios1"))
+
+
+def test_a_stopped_vm_is_not_said_to_boot():
+    cluster = lab(**small(1))
+    (row,) = wave(cluster, "esx:vm0")["vms"]
+    cluster.post(f"/nodes/{row['node']}/qemu/{row['vmid']}/status/stop")
+    cluster.advance(30)
+    again = wave(cluster, "esx:vm0")
+    assert (again["changed"], again["vms"][0]["state"], again["problems"]) == (False, "imported", [])
+    assert again["summary"] == "0 of 1 VM boot, 1 imported earlier and stopped since."
+
+
+def copies(cluster):
+    return sum(task.type == "qmconfig" for task in cluster.cluster.tasks.of_node("pve1"))
+
+
+def interrupt(cluster, source, pause=3600):
+    """Leave a VM that gets one of its two disks."""
+
+    def step(_number):
+        if copies(cluster):
+            raise Killed
+
+    with pytest.raises(Killed):
+        wave(cluster, source, step=step, node="pve1")
+    cluster.advance(pause)
+
+
+@pytest.mark.parametrize(("pause", "accept", "total"), [(0, [], 2), (3600, [], 3), (3600, ["import-restart"], 2)])
+def test_disks_from_esxi_are_only_kept_if_the_old_vm_cannot_have_run(pause, accept, total):
+    cluster = lab(**small(1))
+    interrupt(cluster, "esx:vm0", pause)
+    (row,) = wave(cluster, "esx:vm0", accept=accept)["vms"]
+    assert (row["state"], copies(cluster), vms(cluster)) == ("boots", total, [101])
+    assert ("import-restart" in findings(row)) == (total == 3)
+
+
+@pytest.mark.parametrize(("later", "total"), [(0, 2), (600, 3)])
+def test_disks_from_files_are_only_kept_if_those_are_the_same(later, total):
+    cluster = exported(file="a.ovf")
+    interrupt(cluster, "nas:a.ovf")
+    cluster.cluster.storages.find("nas:import/a_1.vmdk", "pve1").created += later
+    assert (results(cluster, "nas:a.ovf")["a"][0], copies(cluster)) == ("boots", total)
+
+
+def test_a_file_that_changes_during_the_import_is_noticed():
+    cluster = exported(file="a.ovf")
+
+    def step(_number):
+        cluster.cluster.storages.find("nas:import/a.vmdk", "pve1").created += copies(cluster)
+
+    assert "has changed during the import" in results(cluster, "nas:a.ovf", step=step, node="pve1")["a"][1]
+    assert (results(cluster, "nas:a.ovf")["a"][0], copies(cluster)) == ("boots", 4)
+
+
+def test_an_incomplete_vm_that_was_used_is_not_removed():
+    cluster = lab(**small(1))
+    interrupt(cluster, "esx:vm0")
+    for action in ("start", "stop"):
+        cluster.post(f"/nodes/pve1/qemu/101/status/{action}")
+        cluster.advance(60)
+    before = everything(cluster)
+    assert "may have been used" in results(cluster, "esx:vm0")["vm0"][1]
+    assert everything(cluster) == before
+
+
+@pytest.mark.parametrize("seed", range(12))
+def test_runs_of_the_same_import_create_one_vm(seed):
+    dice, cluster = random.Random(seed), lab(**small(3))
+    before, clock, live = everything(cluster), LabSession(cluster).clock, seed % 4 == 3
+
+    def run():
+        me, options = threading.current_thread(), {"storage": "tank", "networks": "vmbr0", "boot_timeout": 300.0}
+
+        def step(_number):
+            # The other runs get their turn between any two requests.
+            if threading.current_thread() is me:
+                clock.sleep(dice.choice((0.0, 0.0, 0.05, 0.5)))
+
+        names = dice.sample(range(3), 3)
+        requests = [from_options({**DEFAULTS, **options, "live": live, "source": [f"esx:vm{n}"]}) for n in names]
+        result = import_wave(LabSession(cluster, step), requests, SILENT, parallel=2, rate=1e8)
+        return result["problems"] or result["summary"]
+
+    assert together(cluster, run, run, run, apart=dice.choice((0.0, 1.0, 5.0))) == ["3 of 3 VMs boot."] * 3
+    assert len(vms(cluster)) == 3
+    assert sum(" snapshots" in name for name in everything(cluster) - before) == 6, "two disks for each"
+
+
+def from_table(cluster, path, text, **options):
+    path.write_text(text, encoding="utf-8")
+    return call(cluster, "import_wave", {"vms": [str(path)], "storage": "tank", "networks": "vmbr0", **options}).result
+
+
+@pytest.mark.main_path
+def test_an_export_of_rvtools_is_imported_from_several_hosts(tmp_path):
+    cluster = lab(
+        storages={**CLUSTER["storages"], "esx2": {**CLUSTER["storages"]["esx"], "server": "10.0.0.51"}},
+        esxi={"10.0.0.50": {"vms": {"both": SMALL}}, "10.0.0.51": {"vms": {"both": SMALL, "web": SMALL}}},
+    )
+    text = "VM,Powerstate,Memory,Network #1\nweb,poweredOff,2048,Production\nboth,poweredOff,,\n"
+    web, both = from_table(cluster, tmp_path / "vInfo.csv", text, networks={"production": "vmbr0,tag=20"})["vms"]
+    assert (
+        web["hardware"] == "2 cores, 2 GiB memory, BIOS, 2 disks on VMware PVSCSI, net0 (Production) on vmbr0 VLAN 20"
+    )
+    assert web["state"] == "boots" and config(cluster, web)["net0"].endswith("bridge=vmbr0,tag=20")
+    assert both["problem"] == "both is not unique: give esx:both or esx2:both as its source."
+
+
+def test_names_in_a_table_are_checked(tmp_path):
+    text = "source,name,node,memory\nesx:VM0,,\nesx:vm1,My DB_1,\nesx:vm2,,PVE2,16\nesx:vm3,vm2\n"
+    case, name, node, twice = from_table(lab(**small(4)), tmp_path / "a.csv", text)["vms"]
+    assert case["problem"].endswith("Did you mean esx:vm0?") and name["problem"].endswith("such as My-DB-1.")
+    assert (node["node"], findings(node), findings(twice)) == ("pve2", ["import-memory-low"], ["import-name"])

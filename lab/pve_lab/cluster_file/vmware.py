@@ -5,7 +5,8 @@
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
+from collections import Counter
+from dataclasses import dataclass, replace
 from typing import Any
 
 from pve_lab.cluster_file.reader import Map, as_size, fail, suggestion
@@ -37,6 +38,7 @@ class Disk:
     used: int
     missing: bool = False
     rdm: bool = False
+    split: bool = False
 
 
 class ForeignVm:
@@ -59,6 +61,7 @@ class ForeignVm:
         self.boots = spec.integer("boot_disk", 0, 0)
         self.encrypted = spec.flag("encrypted")
         disks = spec.rows("disks") if spec.has("disks") else ["40G"]
+        self._units: Counter[int] = Counter()
         self.disks = [self._disk(spec, name, index, value) for index, value in enumerate(disks)]
 
     @property
@@ -71,10 +74,13 @@ class ForeignVm:
             value = {"size": value}
         own = Map(where, value)
         size = as_size(where, own.take("size"))
+        controller = own.integer("controller", 0, 0)
+        unit = self._units[controller]
+        self._units[controller] += 1
         disk = Disk(
-            f"{own.choice('bus', ('scsi', 'sata', 'ide', 'nvme'), 'scsi')}0:{index + (index > 6)}",
+            f"{own.choice('bus', ('scsi', 'sata', 'ide', 'nvme'), 'scsi')}{controller}:{unit + (unit > 6)}",
             own.text("file", f"{name}_{index}.vmdk" if index else f"{name}.vmdk"),
-            size, own.size("used", int(size * FILL)), own.flag("missing"), own.flag("rdm"),
+            size, own.size("used", int(size * FILL)), own.flag("missing"), own.flag("rdm"), own.flag("split"),
         )  # fmt: skip
         own.done()
         return disk
@@ -87,13 +93,22 @@ class ForeignVm:
         system = self.system if boots else System()
         return Volume(f"{folder}{disk.file}", content, form, disk.size, disk.used, system=system, vm=vm)
 
+    def files(self, folder: str, disk: Disk, content: str) -> list[Volume]:
+        """The image of a disk, or the descriptor and the extents of a split one."""
+        image = self.volume(folder, disk, content)
+        if not disk.split:
+            return [image]
+        names = (image.name.replace(".vmdk", f"-s00{number}.vmdk") for number in (1, 2))
+        extents = [replace(image, name=name, size=image.size // 2, used=image.used // 2) for name in names]
+        return [replace(image, used=512), *extents]
+
     # ------------------------------------------------------------ what Proxmox VE makes of it
 
     def keys(self) -> dict[str, Disk]:
         """Disks by their key in Proxmox VE, in the order of the file; it has no NVMe."""
         found: dict[str, Disk] = {}
         for disk in sorted(self.disks, key=lambda item: (item.slot.startswith("nvme"), item.slot)):
-            bus = disk.slot[: disk.slot.index("0:")].replace("nvme", "scsi")
+            bus = disk.slot.rstrip("0123456789:").replace("nvme", "scsi")
             found[f"{bus}{sum(key.startswith(bus) for key in found)}"] = disk
         return found
 
@@ -128,14 +143,23 @@ class ForeignVm:
         return self._described(args, net, warnings)
 
     def as_ovf(self) -> dict[str, Any]:
-        """GuestImport/OVF.pm:parse_ovf."""
+        """GuestImport/OVF.pm:parse_ovf. It ignores the number of the controller, so the last disk at a place wins."""
+        places: Counter[str] = Counter()
+        keys = []
+        for disk in self.keys().values():
+            controller = disk.slot.partition(":")[0].replace("nvme", "scsi")
+            keys.append((f"{controller.rstrip('0123456789')}{places[controller]}", disk))
+            places[controller] += 1
+        # VMware gives Windows 10 the ID 1, "other".
+        ostype = "other" if self.guest_os in {"windows9", "windows9-64"} else self.ostype
         args = {
             "name": re.sub(r"[^a-zA-Z0-9\-.]", "", self.name), "cores": str(self.cores * self.sockets),
-            "memory": str(self.memory), "ostype": self.ostype, "boot": f"order={';'.join(self.keys())}",
+            "memory": str(self.memory), "ostype": ostype, "boot": f"order={';'.join(key for key, _disk in keys)}",
         }  # fmt: skip
         if self.efi:
             args["bios"] = "ovmf"
-        return self._described(args, {f"net{i}": {"model": model} for i, model in enumerate(self.cards)}, [])
+        net = {f"net{i}": {"model": model} for i, model in enumerate(self.cards)}
+        return self._described(args, net, []) | {"disks": {key: [disk.file, disk.size] for key, disk in keys}}
 
     def _described(self, args: dict[str, Any], net: dict[str, Any], warnings: list[dict[str, str]]) -> dict[str, Any]:
         disks = {key: [disk.file, disk.size] for key, disk in self.keys().items()}
@@ -197,8 +221,8 @@ def _files(vm: ForeignVm, file: str, form: str, described: dict[str, Any]) -> li
     """Disks in an archive are volumes below it that no list shows."""
     if form not in {"ova", "ovf"}:
         vm.disks[0].file = file
-        return [vm.volume("import/", vm.disks[0], "import")]
+        return vm.files("import/", vm.disks[0], "import")
     folder, content = (f"import/{file}/", "archived") if form == "ova" else ("import/", "import")
-    images = [vm.volume(folder, disk, content) for disk in vm.disks if not disk.missing]
+    images = [image for disk in vm.disks if not disk.missing for image in vm.files(folder, disk, content)]
     size = 4500 + (sum(image.used for image in images) if form == "ova" else 0)
     return [Volume(f"import/{file}", "import", form, size, 4500, vm=described), *images]

@@ -182,6 +182,10 @@ class NewDisks(Steps):
         active = self.cluster.storages.active(volid.partition(":")[0], self.node.name)
         if volume is None or not active or (volume.vm or {}).get("error"):
             raise Die(f"cannot import from '{volid}' - could not get size of {volid}")
+        extent = re.sub(r"\.vmdk$", "-s001.vmdk", volid)
+        if extent != volid and self.cluster.storages.find(extent, self.node.name):
+            # pve-storage Plugin.pm:file_size_info, for images that are not trusted.
+            raise Die(f"{path(self.cluster, volid)}: multiple children or extents are not allowed!")
         return volume
 
     def _extract(self, source: str) -> Sim:

@@ -15,8 +15,15 @@ if TYPE_CHECKING:
 
 
 MIB = 2**20
-READS = {None: MIB // 16, False: 60 * MIB, True: 400 * MIB}
+READS = {None: 512, False: 60 * MIB, True: 400 * MIB}
 """Bytes that a guest reads from its disks until it finds nothing to boot, until it crashes, and until it has booted."""
+
+
+def disk_activity(cluster: Cluster, node: Node, vmid: int, uptime: int) -> dict[str, int]:
+    """Bytes that a VM has read and written. Only a system that has started goes on with both."""
+    started = starts(cluster, node, vmid)[1]
+    seconds = uptime if started else 0
+    return {"diskread": READS[started] * min(20, uptime) // 20 + seconds * 2048, "diskwrite": seconds * 4096}
 
 
 def has_booted(cluster: Cluster, node: Node, vmid: int) -> bool:
@@ -29,7 +36,7 @@ def has_booted(cluster: Cluster, node: Node, vmid: int) -> bool:
 def starts(cluster: Cluster, node: Node, vmid: int) -> tuple[System, bool | None]:
     """The system that the firmware of a guest loads, and whether it has the driver for its disk; None: there is none.
 
-    Only imported disks say what is on them. All others have a system that starts.
+    Only imported disks say what is on them. For all others, the traits of the guest do.
     """
     config = cluster.config(cluster.entry_on(node, node.running[vmid].type, vmid)).current
     known: dict[str, System] = {}
@@ -38,7 +45,8 @@ def starts(cluster: Cluster, node: Node, vmid: int) -> tuple[System, bool | None
         if volume is not None and volume.system is not None:
             known[drive.key] = volume.system
     if not known:
-        return System(guest_agent=cluster.trait(vmid).guest_agent), True
+        traits = cluster.trait(vmid)
+        return System(guest_agent=traits.guest_agent), (traits.boot_seconds is not None) if traits.bootable else None
     boot, efi = config.get("boot", ""), config.get("bios") == "ovmf"
     for key in boot.removeprefix("order=").split(";") if boot.startswith("order=") else known:
         system, controller = known.get(key, System()), _controller(config, key)

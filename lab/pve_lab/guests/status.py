@@ -7,7 +7,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, Any
 
-from pve_lab.guests.inside import READS, starts
+from pve_lab.guests.inside import disk_activity
 from pve_lab.pve.formats import parse_property_string
 from pve_lab.pve.identity import identity
 from pve_lab.pve.pvestatd import guest_values
@@ -61,8 +61,7 @@ def vm_current(cluster: Cluster, entry: VmEntry) -> dict[str, Any]:
     row = vm_status(cluster, entry, full=True)
     current = cluster.config(entry).current
     if row["status"] == "running":
-        booting = READS[starts(cluster, cluster.nodes[entry.node], entry.vmid)[1]] * min(20, row["uptime"]) // 20
-        row |= {"diskread": booting + row["uptime"] * 2048, "diskwrite": row["uptime"] * 4096}
+        row |= disk_activity(cluster, cluster.nodes[entry.node], entry.vmid, row["uptime"])
     if parse_property_string(current.get("agent", ""), "enabled").get("enabled") == "1":
         row["agent"] = 1
     vga = parse_property_string(current.get("vga", ""), "type")

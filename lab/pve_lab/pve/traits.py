@@ -18,6 +18,7 @@ class Traits:
     :ivar cpu_load: share of its CPUs that it uses, 0…1.
     :ivar boot_seconds: until its services and its guest agent have started; None: it hangs while it boots.
     :ivar guest_agent: it has one. :ivar failing: commands with any of these texts fail in it.
+    :ivar bootable: there is a system on its disks.
     """
 
     memory_used: int | None = None
@@ -28,6 +29,7 @@ class Traits:
     boot_seconds: float | None = 20.0
     guest_agent: bool = True
     failing: list[str] = field(default_factory=list)
+    bootable: bool = True
 
 
 DEFAULT = Traits()

@@ -57,6 +57,27 @@ WORKING = Kind(
     Severity.BLOCK,
     "set working_storage to a storage that holds files, allows disk images, and has enough space",
 )
+HIDDEN = Kind(
+    "import-disks-hidden",
+    Severity.BLOCK,
+    "import it from the ESXi host, or give all its VMDK files as source, the boot disk first (unpack an OVA with tar)",
+)
+SPLIT = Kind(
+    "import-split-vmdk",
+    Severity.BLOCK,
+    "make one file of it (qemu-img convert -O qcow2 NAME.vmdk NAME.qcow2), and give that as source",
+)
+LITTLE_MEMORY = Kind("import-memory-low", Severity.WARN, "a plain number is MiB, so write 16G for 16 GiB")
+DUPLICATE = Kind(
+    "import-duplicate",
+    Severity.BLOCK,
+    "give the vmid of that VM, or accept this finding to create a second VM with MAC addresses of its own",
+)
+RESTART = Kind(
+    "import-restart",
+    Severity.WARN,
+    "to keep the copied disks, accept this finding if the source has not changed or run",
+)
 
 _DELTA = re.compile(r"-\d{6}\.vmdk$")
 _MOST = {"ide": 4, "sata": 6, "scsi": 31}
@@ -72,6 +93,8 @@ class ImportFacts:
     :ivar working: the storage to which an OVA is extracted; None if there is none.
     :ivar namesake: a guest with the name. :ivar owner: the guest that has the wanted ID.
     :ivar unread: guests whose notes may say that they were imported from this source.
+    :ivar sibling: another VM from this source. :ivar maybe_renamed: its notes lack the name that it was given.
+    :ivar outdated: why disks that an earlier run has copied may not match the source any more.
     """
 
     source: ForeignVm
@@ -86,6 +109,9 @@ class ImportFacts:
     namesake: str | None = None
     owner: str | None = None
     unread: tuple[str, ...] = ()
+    sibling: str | None = None
+    maybe_renamed: bool = False
+    outdated: str | None = None
 
 
 def judge_import(facts: ImportFacts) -> Iterator[Finding]:
@@ -98,7 +124,15 @@ def identity(facts: ImportFacts) -> Iterator[Finding]:
     """Report guests that may be this one, or stand in its way."""
     name = facts.vm.name
     if facts.namesake:
-        yield NAME.found(f"{facts.namesake} is also called {name}, and its notes do not say that it was imported")
+        yield NAME.found(f"{facts.namesake} is also called {name}, and its notes do not name this source")
+    if facts.sibling:
+        # Files are often templates for several VMs. A second copy of a server would have its IP addresses.
+        harmless = not (facts.source.on_esxi or facts.maybe_renamed)
+        yield DUPLICATE.found(
+            f"{name} would be a second VM from the source of {facts.sibling}",
+            "make sure that they get different IP addresses" if harmless else DUPLICATE.remedy,
+            severity=Severity.INFO if harmless else None,
+        )
     if facts.owner:
         yield NUMBER.found(f"the ID for {name} belongs to {facts.owner}")
     if facts.unread:
@@ -119,6 +153,16 @@ def source(facts: ImportFacts) -> Iterator[Finding]:
         yield SNAPSHOTS.found(f"{name} has snapshots on the old host ({', '.join(deltas)})", disks=deltas)
     if not vm.disks:
         yield ENCRYPTED.found(f"{name} has no disks that Proxmox VE can see, so it is probably encrypted")
+    if vm.hidden:
+        yield HIDDEN.found(
+            f"{name} has {len(vm.disks) + len(vm.hidden)} disks on several controllers, but Proxmox VE only imports"
+            f" {len(vm.disks)}, because it finds {vm.hidden[0]} twice",
+            disks=list(vm.hidden),
+        )
+    for volid in vm.split:
+        yield SPLIT.found(f"{volid} belongs to a VMDK of several files, which Proxmox VE does not import", volid=volid)
+    if facts.outdated:
+        yield RESTART.found(f"the interrupted import of {name} starts from the beginning, because {facts.outdated}")
     for volid, why in facts.unreadable.items():
         yield UNREADABLE.found(f"{volid} of {name} cannot be read ({why})", volid=volid)
 
@@ -128,12 +172,21 @@ def devices(facts: ImportFacts) -> Iterator[Finding]:
     vm, name = facts.vm, facts.vm.name
     ostype = vm.settings.get("ostype", "")
     if not vm.virtio and ostype.startswith("w"):
-        yield DRIVERS.found(f"{name} runs Windows and gets SATA disks and e1000 cards, which need no new drivers")
+        yield DRIVERS.found(f"{name} runs Windows and gets slower disks and cards that need no new drivers")
+    elif not vm.virtio and ostype == "other":
+        yield DRIVERS.found(
+            f"the system of {name} is unknown, so it gets slower disks and cards that need no new drivers",
+            "set ostype, for example to win10 or l26, and virtio: true if the guest has those drivers",
+        )
     if vm.settings.get("bios") == "ovmf":
         yield FIRMWARE.found(f"{name} boots with UEFI, and its boot entries cannot be imported")
     if "tpmstate0" in vm.settings:
         yield TPM.found(f"{name} gets an empty TPM, because the content of the old one cannot be imported")
     needed = whole(vm.settings, "memory") * MIB
+    had = whole(facts.source.settings, "memory") * MIB
+    if 0 < needed < (had / 4 if had else 256 * MIB):
+        before = f", but had {gib(had)}" if had else ""
+        yield LITTLE_MEMORY.found(f"{name} gets only {gib(needed)} of memory{before}", memory=needed, before=had)
     if facts.memory is not None and needed > facts.memory:
         yield MEMORY.found(
             f"{name} needs {gib(needed)} of memory, but {facts.node} only has {gib(max(0, facts.memory))} free",

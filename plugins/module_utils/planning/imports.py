@@ -6,16 +6,23 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from ..model.disk_move import FILES, MIB, StoragePlace
 from ..model.errors import Invalid
 from ..model.foreign_vm import ForeignCard, ForeignVm, NewCard, NewDisk, NewVm
+from ..model.propstring import whole
+from ..model.quantity import count, gib
+from .failover.boot import FIRMWARE_READS, SYSTEM_READS
 
 _FIRMWARE = {"bios": "seabios", "uefi": "ovmf"}
 _MODELS = frozenset({"e1000", "e1000e", "vmxnet3"})
 """Network cards that VMware and Proxmox VE both have."""
+_NO_SATA = frozenset({"w2k", "wxp", "w2k3"})
+_SATA_PORTS = 6
+_DEFAULT_MEMORY_MIB = 512
+_CONTROLLERS = {"virtio-scsi-single": "VirtIO SCSI", "pvscsi": "VMware PVSCSI", "lsi": "LSI SCSI"}
 _NO_NAME = re.compile(r"[^A-Za-z0-9.-]+")
 
 
@@ -57,6 +64,8 @@ def networks(value: Any) -> dict[str, str]:
             port = f"{port.get('bridge') or ''}{vlan}"
         if not re.fullmatch(r"[\w.-]+(,tag=\d+)?", str(port)):
             raise Invalid(f"networks: {name or port} needs a bridge, for example vmbr0, or vmbr0,tag=20 with a VLAN.")
+        if not 1 <= int(str(port).partition("=")[2][:9] or 1) <= 4094:
+            raise Invalid(f"networks: the VLAN in {port} must be 1 to 4094.")
         found["" if name == "default" else str(name)] = str(port)
     return found
 
@@ -67,24 +76,21 @@ def new_vm(vm: ForeignVm, wish: ImportWish, places: Mapping[str, StoragePlace]) 
     settings |= {key: str(value) for key, value in (("cores", wish.cores), ("memory", wish.memory)) if value}
     if wish.cores:
         settings.pop("sockets", None)
-    settings["ostype"] = wish.ostype or settings.get("ostype", "l26")
+    settings["ostype"] = wish.ostype or settings.get("ostype", "other" if vm.on_esxi else "l26")
     if wish.firmware:
         settings["bios"] = _FIRMWARE[wish.firmware]
-    windows = settings["ostype"].startswith("w")
-    bus = "scsi" if wish.virtio else "sata" if windows else None
-    if wish.virtio or not windows:
-        # OVF files rarely name the controller, and UEFI cannot boot from the default one.
-        settings["scsihw"] = "virtio-scsi-single" if wish.virtio else settings.get("scsihw", "virtio-scsi-single")
-    else:
-        settings.pop("scsihw", None)
+    # Exports of Windows 10 arrive as "other".
+    windows = settings["ostype"].startswith("w") or settings["ostype"] == "other"
+    keys, controller = _disk_keys(vm, settings, virtio=wish.virtio)
+    settings.pop("scsihw", None)
+    if controller:
+        settings["scsihw"] = controller
     disks = []
-    for number, disk in enumerate(vm.disks):
+    for key, disk in zip(keys, vm.disks, strict=True):
         storage = wish.storages.get(disk.key) or wish.storages.get("")
         if not storage:
             raise Invalid(f"storage names none for {disk.key} of {vm.name}.")
-        disks.append(
-            NewDisk(f"{bus}{number}" if bus else disk.key, disk, storage, format=_format(places.get(storage), wish))
-        )
+        disks.append(NewDisk(key, disk, storage, format=_format(places.get(storage), wish)))
     first = disks[0].storage if disks else wish.storages.get("", "")
     if settings.get("bios") == "ovmf":
         settings["efidisk0"] = f"{first}:1,efitype=4m"
@@ -95,15 +101,80 @@ def new_vm(vm: ForeignVm, wish: ImportWish, places: Mapping[str, StoragePlace]) 
     cards = []
     for number, card in enumerate(vm.cards):
         network = wish.port_groups[number] if number < len(wish.port_groups) else None
-        names = (*([network] if network else []), card.key, "")
+        alike = [name for name in wish.networks if network and name.casefold() == network.casefold()]
+        names = (*(alike if len(alike) == 1 else [network] if network else []), card.key, "")
         port = next((wish.networks[name] for name in names if name in wish.networks), None)
-        cards.append(NewCard(card.key, network, port.partition(",")[0] if port else None))
+        bridge, _tag, vlan = (port or "").partition(",tag=")
+        cards.append(NewCard(card.key, network or None, bridge or None, vlan=int(vlan) if vlan else None))
         if port:
             settings[card.key] = f"{_model(card, wish.virtio, windows)},bridge={port}"
-    name = wish.name or _NO_NAME.sub("-", vm.name).strip("-.")
+    name = ".".join(filter(None, (part.strip("-") for part in _NO_NAME.sub("-", wish.name or vm.name).split("."))))
+    if not name or name != (wish.name or name):
+        raise Invalid(
+            f"'{wish.name or vm.name}' is not a valid VM name: set name to letters, digits, hyphens and dots, such"
+            f" as {name or 'web1'}."
+        )
     return NewVm(
         name=name, settings=settings | {"name": name}, disks=tuple(disks), cards=tuple(cards), virtio=wish.virtio
     )
+
+
+def _disk_keys(vm: ForeignVm, settings: Mapping[str, str], *, virtio: bool) -> tuple[list[str], str | None]:
+    """Return the new key of each disk, and the SCSI controller. The guest must have the driver when it boots.
+
+    VMware has no VirtIO: where Proxmox VE names it, it is a default, not what the guest had.
+    """
+    numbers, ostype, had = range(len(vm.disks)), settings["ostype"], settings.get("scsihw")
+    if virtio:
+        return [f"scsi{number}" for number in numbers], "virtio-scsi-single"
+    linux, keys = ostype.startswith("l"), [disk.key for disk in vm.disks]
+    if not ostype.startswith("w"):
+        if not any(key.startswith("scsi") for key in keys):
+            return keys, None
+        # UEFI cannot boot from LSI.
+        if had == "pvscsi" or (had == "lsi" and linux and settings.get("bios") != "ovmf"):
+            return keys, had
+    if linux and len(keys) > _SATA_PORTS:
+        # Linux loads further drivers once it has its first disk.
+        return [f"sata{at}" if at < _SATA_PORTS else f"scsi{at - _SATA_PORTS}" for at in numbers], "pvscsi"
+    return [f"{'ide' if ostype in _NO_SATA else 'sata'}{number}" for number in numbers], None
+
+
+def without_identity(vm: ForeignVm) -> ForeignVm:
+    """Return a source for a second VM, which must not have the MAC addresses and the UUID of the first."""
+    settings = {key: value for key, value in vm.settings.items() if key != "smbios1"}
+    return replace(vm, settings=settings, cards=tuple(replace(card, mac=None) for card in vm.cards))
+
+
+def hardware(vm: NewVm | None) -> dict[str, Any]:
+    """Return what a plan shows of a VM, as values and in words."""
+    if vm is None:
+        return {"memory_mib": None, "controller": None, "networks": [], "hardware": None}
+    memory = whole(vm.settings, "memory", _DEFAULT_MEMORY_MIB)
+    buses = dict.fromkeys(disk.key.rstrip("0123456789") for disk in vm.disks)
+    controllers = [vm.settings["scsihw"] if bus == "scsi" else bus for bus in buses]
+    titles = " and ".join(_CONTROLLERS.get(name, name.upper()) for name in controllers)
+    cards = [
+        f"{card.key}{f' ({card.network})' if card.network else ''} on {card.bridge or 'no bridge'}"
+        f" {f'VLAN {card.vlan}' if card.vlan else 'without VLAN'}"
+        for card in vm.cards
+    ]
+    parts = [
+        count(whole(vm.settings, "cores", 1) * whole(vm.settings, "sockets", 1), "core"),
+        f"{gib(memory * MIB)} memory",
+        "UEFI" if vm.settings.get("bios") == "ovmf" else "BIOS",
+        f"{count(len(vm.disks), 'disk')} on {titles}",
+        *(cards or ["no network card"]),
+    ]
+    return {
+        "memory_mib": memory,
+        "controller": next(iter(controllers), None),
+        "networks": [
+            {"card": card.key, "port_group": card.network, "bridge": card.bridge, "vlan": card.vlan}
+            for card in vm.cards
+        ],
+        "hardware": ", ".join(parts),
+    }
 
 
 def _format(place: StoragePlace | None, wish: ImportWish) -> str | None:
@@ -119,22 +190,18 @@ def _model(card: ForeignCard, virtio: bool, windows: bool) -> str:
     return f"{model}={card.mac}" if card.mac else model
 
 
-LOADER, SYSTEM = 4 * MIB, 100 * MIB
-"""Bytes that are read until nothing is found to boot from, and until a system runs: at most, and at least."""
-
-
 def likely(config: Mapping[str, Any], read: int, proof: str = "") -> str:
     """Return the likely reason why a VM has not proved that it boots.
 
     :param config: as the API returns it. :param read: bytes from its disks. :param proof: what was asked for.
     """
-    if read < LOADER:
+    if read < FIRMWARE_READS:
         other = "bios" if config.get("bios") == "ovmf" else "uefi"
         return (
             "it found nothing to boot from. Check its boot order. If that is right, delete it, and import it again with"
             f" firmware: {other}. An encrypted VM must be decrypted before."
         )
-    if read < SYSTEM:
+    if read < SYSTEM_READS:
         return (
             "it has stopped while it was booting, probably because it has no driver for its disks. Look at its console."
         )
@@ -149,8 +216,11 @@ def worded(row: Mapping[str, Any]) -> str:
     match row["state"]:
         case "boots":
             return f"imported{where}, boots: {row['proof']}"
+        case "imported" if row["stopped"]:
+            return f"imported{where} by an earlier run, and stopped since"
         case "imported":
             return f"imported{where}, " + (f"not proven to boot: {row['problem']}" if row["problem"] else "not started")
         case "failed":
             return f"not imported: {row['problem']}"
-    return f"would be imported{where}"
+    known = all(disk["size"] for disk in row["disks"])
+    return f"would be imported{where}, {gib(row['size']) if known else 'size unknown'}"

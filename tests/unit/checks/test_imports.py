@@ -53,6 +53,11 @@ def vm(**changes: Any) -> dict[str, Any]:
 FAULTS: list[tuple[str, dict[str, Any]]] = [
     ("import-running", source(running=True)),
     ("import-snapshots", source(disks=(replace(DISK, volid="esx:dc/ds1/web/web-000002.vmdk"),))),
+    ("import-disks-hidden", source(hidden=("scsi0",))),
+    ("import-split-vmdk", source(split=(DISK.volid,))),
+    ("import-memory-low", source(settings={"memory": "16384"}) | vm(settings={"memory": "16"})),
+    ("import-duplicate", {"sibling": "104 web"}),
+    ("import-restart", {"outdated": "its source has changed since"}),
     ("import-encrypted", source(disks=())),
     ("import-disk-unreadable", {"unreadable": {DISK.volid: "no format"}}),
     ("import-drivers", vm(settings={"ostype": "win10"})),

@@ -11,7 +11,6 @@ from typing import Any
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import from_answer
-from ansible_collections.pve.mobility.plugins.module_utils.execution.imports.request import table
 from ansible_collections.pve.mobility.plugins.module_utils.execution.imports.sources import unusable
 from ansible_collections.pve.mobility.plugins.module_utils.model.disk_move import StoragePlace
 from ansible_collections.pve.mobility.plugins.module_utils.model.errors import Invalid
@@ -157,8 +156,23 @@ def test_what_proxmox_ve_says_of_a_source_is_explained(name: str) -> None:
     assert said["reason"] not in message
 
 
-def test_a_table_may_come_from_a_spreadsheet() -> None:
-    rows = [{"source": "esx:web1", "memory": "2048"}, {"source": "esx:web2", "port_groups": "A, B"}]
-    assert table('# wave 1\nsource,memory,port_groups\nesx:web1,2048,\n\nesx:web2,,"A, B"\n') == rows
-    assert table("Source; Memory;port_groups\nesx:web1;2048;\nesx:web2;;A, B\n") == rows
-    assert table("") == []
+@pytest.mark.parametrize(
+    ("ostype", "scsihw", "bios", "key", "controller"),
+    [
+        ("l26", "virtio-scsi-single", "ovmf", "sata0", None),
+        ("l26", "", "seabios", "sata0", None),
+        ("l26", "lsi", "seabios", "scsi0", "lsi"),
+        ("l26", "lsi", "ovmf", "sata0", None),
+        ("other", "", "seabios", "sata0", None),
+        ("other", "pvscsi", "seabios", "scsi0", "pvscsi"),
+        ("w2k3", "lsi", "seabios", "ide0", None),
+    ],
+)
+def test_no_guest_gets_virtio_unasked(ostype, scsihw, bios, key, controller):
+    vm = made(source(ostype=ostype, scsihw=scsihw, bios=bios))
+    assert (vm.disks[0].key, vm.settings.get("scsihw")) == (key, controller)
+
+
+def test_notes_keep_the_name_and_the_version():
+    begun = ImportNote("nas:import/a.ova", vmid=104, name="web", version="0af3")
+    assert import_note(str(begun), 104) == begun

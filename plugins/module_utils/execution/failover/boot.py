@@ -11,13 +11,23 @@ from dataclasses import dataclass
 from typing import Any
 
 from ...api.errors import ApiError, MobilityError, PermissionDenied, TaskFailed
+from ...planning.failover.boot import boot_problem
 from ...work.steps import ClusterSteps, Steps
 
 POLL = 3.0
 STILL = 60.0
 """Seconds for which a guest is watched that has nothing to prove that it has booted."""
-SERVICES = "systemctl is-system-running | grep -Eq 'running|degraded'"
-"""Succeeds in a container when its services have started."""
+_NO_SYSTEMD = "[ ! -d /run/systemd/system ]"
+SERVICES = (
+    "systemctl is-system-running | grep -Eq 'running|degraded'",
+    (
+        f"{_NO_SYSTEMD} && ! grep -Eqsx 'openrc|rc|rcS' /proc/[0-9]*/comm"
+        " && { rc-status -r | grep -qx default || runlevel | grep -q ' [2-5]$'; }"
+    ),
+)
+"""One succeeds in a container when its services have started: that for systemd, or that for OpenRC and SysV init."""
+OTHER_INIT = f"{_NO_SYSTEMD} && [ ! -d /run/openrc ] && ! runlevel"
+"""Succeeds in a container that has none of these, such as one that runs a single program."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -73,16 +83,31 @@ class Boot:
                 raise TaskFailed(f"It started, but did not run any more after {seconds} s.")
             if proof := (yield from self._prove()):
                 return BootResult(state="booted", proof=proof, seconds=seconds)
+            if seconds >= min(limit, STILL) and self._has_other_init():
+                return BootResult(
+                    state="started", proof=f"still running after {seconds} s, without a known init system"
+                )
             if seconds >= limit:
                 break
             yield POLL
         reads = int(status.get("diskread") or 0)
-        seen = f"still running after {seconds} s, {'with' if reads else 'without'} disk reads"
-        missing = "the guest agent does not answer" if self.agent else "its services have not started"
-        if self.proof or not provable:
-            missing = f"{self.proof} did not succeed" if self.proof else "it may hang"
-        problem = None if reads and not provable else f"{missing}, {seen}"
+        problem = None if self.inside else boot_problem(reads, int(status.get("diskwrite") or 0))
+        seen = f"still running after {seconds} s{'' if problem or self.inside else ', with disk reads'}"
+        if provable and not problem:
+            missing = "its services have not started" if self.inside else "the guest agent does not answer"
+            problem = f"{f'{self.proof} did not succeed' if self.proof else missing}, {seen}"
         return BootResult(state="started", proof=seen, problem=problem, read=reads)
+
+    def _has_other_init(self) -> bool:
+        """Whether it is a container that cannot report that its services have started."""
+        if self.inside is None or self.proof:
+            return False
+        try:
+            self.inside(OTHER_INIT)
+        except MobilityError as error:
+            # Images of single programs may have no shell.
+            return 'Failed to exec "sh"' in error.message
+        return True
 
     def _prove(self) -> Steps:
         """Return what proves that the guest has booted; None if nothing does yet."""
@@ -94,11 +119,11 @@ class Boot:
             return None
         what = f"port {self.proof} is open" if self.proof.isdigit() else f"{self.proof} succeeded"
         if self.inside is not None:
-            try:
-                self.inside(_command(self.proof or SERVICES))
-            except MobilityError:
-                return None
-            return what if self.proof else "its services have started"
+            for command in [_command(self.proof)] if self.proof else SERVICES:
+                with contextlib.suppress(MobilityError):
+                    self.inside(command)
+                    return what if self.proof else "its services have started"
+            return None
         try:
             if not self.proof:
                 if self.agent:

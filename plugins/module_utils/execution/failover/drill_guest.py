@@ -14,6 +14,7 @@ from ...api.errors import Conflict, MobilityError, NotFound, TaskFailed
 from ...api.session import Session
 from ...model.cluster import Guest
 from ...model.replication import ReplicationJob
+from ...planning.failover.boot import FIRMWARE_READS
 from ...planning.failover.drill import StandIn
 from ...work.report import Report
 from ...work.steps import Steps
@@ -50,7 +51,10 @@ class Trial:
         """Set the result."""
         self.row |= {"state": state, "problem": problem, **facts}
         self.known = True
-        self.report.say(f"  {self.item.guest.label}  {worded(self.row)}", _COLOURS[state])
+        self.report.say(
+            f"  {self.item.guest.label}  drill finished: {'not proven' if state == 'started' else state}",
+            _COLOURS[state],
+        )
 
     def _boot(self) -> Steps:
         site, item = self.site, self.item
@@ -74,7 +78,8 @@ class Trial:
             inside=None if vm else self._inside,
         )
         result = yield from boot.start()
-        self.end(result.state, result.problem, proof=result.proof, boot_s=result.seconds)
+        empty = vm and result.state != "booted" and result.read < FIRMWARE_READS
+        self.end("failed" if empty else result.state, result.problem, proof=result.proof, boot_s=result.seconds)
 
     def _inside(self, command: str) -> None:
         item = self.item

@@ -4,6 +4,9 @@
 
 The VM comes first, and its notes say what it is made from. So whatever interrupts an import, the next run finds the VM
 and continues with what is missing. Each step is decided by a look at the VM.
+
+Runs of the same import share that VM. Each takes the next free ID before it looks for the VM of another run, so it
+either sees that VM or competes for the same ID. Each change names the digest of the configuration that it is based on.
 """
 
 from __future__ import annotations
@@ -11,25 +14,32 @@ from __future__ import annotations
 import contextlib
 import re
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from ...api import tasks
 from ...api.errors import ApiError, Conflict, Locked, MaybeSent, MobilityError, NotFound, TaskFailed
 from ...api.progress import Progress
-from ...model.foreign_vm import ImportNote, NewDisk, NewVm, import_note
+from ...checks.imports import RESTART, SPLIT
+from ...model.foreign_vm import ForeignVm, ImportNote, NewDisk, NewVm, import_note
 from ...model.quantity import count
 from ...planning.imports import likely, worded
 from ...work.engine import OUTAGE
 from ...work.report import Report, Row
 from ...work.steps import ClusterSteps, Steps
 from ..failover.boot import POLL, Boot
+from .existing import ImportedVms, copied_disks, outdated
 from .prepare import ImportPlan
+from .sources import SourceCatalog
 
 TRIES = 3
 """How often a request without an answer is sent again, once it is clear that it had no effect."""
 _TASKS = ("qmcreate", "qmconfig", "qmstart")
-_DISK = re.compile(r"(?:ide|sata|scsi|virtio)\d+")
+_OVERTAKEN = re.compile(r"checksum mis+match|modified configuration|can't lock file '[^']*lock-\d+|already running")
+"""How Proxmox VE refuses a change because another run has made one, or is making one."""
+_OVERTAKEN_TRIES = 10
+_SEVERAL_FILES = re.compile(r"multiple children or extents|backing file not allowed|'data-file' references")
+_STATES = {"boots": "boots", "imported": "imported, not proven to boot", "failed": "not imported"}
 _COLOURS = {"boots": "green", "imported": "yellow", "failed": "red"}
 
 
@@ -38,13 +48,15 @@ class VmImport:
     """See above.
 
     :ivar row: its result. :ivar copying: it still needs the link to the old host. :ivar known: it has a result.
-    :ivar error: why it failed.
+    :ivar error: why it failed. :ivar brief: its result is shown later, with those of the others.
     """
 
     cluster: ClusterSteps
     plan: ImportPlan
     row: dict[str, Any]
     report: Report
+    imported: ImportedVms
+    brief: bool = False
     copying: bool = True
     known: bool = False
     changed: bool = False
@@ -59,9 +71,9 @@ class VmImport:
 
     def steps(self) -> Steps:
         try:
-            if self.plan.vm is not None:
+            if self.plan.vm is not None and self.plan.original is not None:
                 self.changed = True
-                yield from self._copy(self.plan.vm)
+                yield from self._copy(self.plan.vm, self.plan.original)
             self.copying = False
             yield from self._boot()
         except MobilityError as error:
@@ -72,7 +84,8 @@ class VmImport:
         """Set the result."""
         self.row |= {"state": state, "problem": problem, **facts}
         self.known = True
-        self.report.say(f"  {self.row['vmid'] or ''} {self.row['name']}  {worded(self.row)}", _COLOURS[state])
+        text = _STATES[state] if self.brief else worded(self.row)
+        self.report.say(f"  {self.row['vmid'] or ''} {self.row['name']}  {text}", _COLOURS[state])
 
     @property
     def sent(self) -> int:
@@ -97,13 +110,15 @@ class VmImport:
 
     # ------------------------------------------------------------ copying
 
-    def _copy(self, vm: NewVm) -> Steps:
+    def _copy(self, vm: NewVm, source: ForeignVm) -> Steps:
         """Do what is missing, until the notes say that the VM is complete."""
         tries, until = 0, self.cluster.session.clock.monotonic() + OUTAGE
+        overtaken, trusted = 0, RESTART.id in self.plan.request.accept
         while True:
             config = yield from self._config()
             if config is None:
-                yield from self._create(vm)
+                yield from self._create(vm, source)
+                until = self.cluster.session.clock.monotonic() + OUTAGE
                 continue
             if config.get("lock") == "create" and self.cluster.session.clock.monotonic() < until:
                 # Its notes are written last.
@@ -117,6 +132,13 @@ class VmImport:
                 return
             if (yield from self._adopted()):
                 continue
+            if not trusted:
+                trusted = True
+                if why := (
+                    yield from self.cluster.ask(outdated, self.cluster.session, self.plan.node, note, config, source)
+                ):
+                    yield from self._discard(why)
+                    continue
             if note.live and not (yield from self._live_is_complete(config)):
                 continue
             missing = [] if note.live else [disk for disk in vm.disks if disk.key not in config]
@@ -124,15 +146,54 @@ class VmImport:
                 if missing:
                     yield from self._import(missing[0], vm, config)
                 else:
-                    notes = ImportNote(self.plan.source).within(str(config["description"]))
-                    done = {"description": notes, "boot": vm.boot}
-                    yield from self.cluster.ask(self.cluster.session.put, f"{self.path}/config", done)
+                    yield from self._finish(vm, source, note, config)
+                overtaken = 0
             except MaybeSent:
                 # The next look shows whether it was carried out.
                 tries += 1
                 if tries > TRIES:
                     raise
                 yield POLL
+            except (ApiError, TaskFailed) as failure:
+                if not _OVERTAKEN.search(failure.message):
+                    raise
+                # Tasks of other users may be invisible, so they cannot be waited for.
+                if (overtaken := overtaken + 1) > _OVERTAKEN_TRIES:
+                    raise Conflict(f"Another run is importing it as {self.row['vmid']}. Wait for that run.") from None
+                yield POLL
+
+    def _finish(self, vm: NewVm, source: ForeignVm, note: ImportNote, config: Mapping[str, Any]) -> Steps:
+        """Mark the VM as complete. :raises Conflict: its files were replaced meanwhile."""
+        session = self.cluster.session
+        if not (source.on_esxi or note.live):
+            version = yield from self.cluster.ask(lambda: SourceCatalog(session).version(self.plan.node, source))
+            if version != source.version:
+                raise Conflict(
+                    f"{source.source} has changed during the import. Run this again to copy all disks again."
+                )
+        notes = replace(note, vmid=None).within(str(config["description"]))
+        done = {"description": notes, "boot": vm.boot, "digest": config.get("digest")}
+        yield from self.cluster.ask(session.put, f"{self.path}/config", done)
+
+    def _discard(self, why: str) -> Steps:
+        """Remove what an earlier run has copied. :raises Conflict: it may hold the only copy of some data."""
+        rows = yield from self.cluster.ask(self._tasks)
+        created = max((row["starttime"] for row in rows if row["type"] == "qmcreate"), default=0)
+        if not created or any(row["type"] == "qmstart" and row["starttime"] >= created for row in rows):
+            raise Conflict(
+                f"The import as {self.row['vmid']} cannot be resumed, because {why}. That VM may have been used"
+                f" meanwhile: delete it, or accept {RESTART.id} to keep its disks."
+            )
+        yield from self._remove()
+
+    def _twin(self, source: ForeignVm) -> Steps:
+        """Return the VM that another run of this import has created, if there is one."""
+        request = self.plan.request
+        # A live import extracts its archive before the notes are written.
+        while not (yield from self.cluster.ask(self.imported.refresh, 3600 if request.live and source.archive else 60)):
+            yield POLL
+        found = (vm.guest for vm in self.imported.made_from(self.plan.source) if vm.answers(request))
+        return next((guest for guest in found if guest.vmid != self.row["vmid"]), None)
 
     def _config(self) -> Steps:
         """Return the configuration of the VM, None if it does not exist."""
@@ -143,11 +204,16 @@ class VmImport:
         except NotFound:
             return None
 
-    def _create(self, vm: NewVm) -> Steps:
+    def _create(self, vm: NewVm, source: ForeignVm) -> Steps:
         """Create the VM, without disks unless it is to run meanwhile."""
         session, request = self.cluster.session, self.plan.request
         number = request.vmid or int((yield from self.cluster.ask(session.get, "/cluster/nextid")))
-        note = ImportNote(self.plan.source, vmid=number, live=request.live)
+        self.row["vmid"] = None
+        if twin := (yield from self._twin(source)):
+            self.plan.node = twin.node
+            self.row |= {"vmid": twin.vmid, "node": twin.node}
+            return
+        note = ImportNote(self.plan.source, vmid=number, live=request.live, name=vm.name, version=source.version)
         params: dict[str, Any] = {"vmid": number, **vm.settings, "description": str(note)}
         if request.live:
             params |= {disk.key: disk.value for disk in vm.disks}
@@ -160,10 +226,12 @@ class VmImport:
             yield POLL
             return
         except ApiError as refusal:
-            if "already exists" in refusal.reason and not request.vmid:
+            taken = "already exists" in refusal.reason or _OVERTAKEN.search(refusal.reason)
+            if taken and (not request.vmid or (yield from self._twin(source))):
                 return
             raise
         self.row["vmid"] = number
+        self.imported.own.add(number)
         try:
             yield from self._follow(task)
         except TaskFailed as failure:
@@ -171,10 +239,15 @@ class VmImport:
                 raise self._stuck(failure.message) from None
             self.row["vmid"] = None
             raise
+        finally:
+            self.imported.own.discard(number)
+        if not request.live and (yield from self._twin(source)):
+            # A lower ID became free just then, so the two runs did not compete for the same.
+            yield from self._remove()
 
     def _import(self, disk: NewDisk, vm: NewVm, config: Mapping[str, Any]) -> Steps:
         """Copy a disk. If the first one fails, the VM is removed again."""
-        there = [key for key, value in config.items() if _DISK.fullmatch(key) and "media=cdrom" not in str(value)]
+        there = copied_disks(config)
         if other := sorted(set(there) - {item.key for item in vm.disks}):
             raise Conflict(
                 f"An earlier run started to import it as {self.row['vmid']} with other options ({other[0]}). Use the"
@@ -183,13 +256,19 @@ class VmImport:
         self.disk, self.progress = disk, Progress()
         session, params = self.cluster.session, {disk.key: disk.value, "import-working-storage": self.plan.working}
         try:
-            task = yield from self.cluster.ask(session.post, f"{self.path}/config", params)
+            task = yield from self.cluster.ask(
+                session.post, f"{self.path}/config", params | {"digest": config.get("digest")}
+            )
             yield from self._follow(task)
             self.copied += disk.source.size
         except MaybeSent:
             raise
         except (ApiError, TaskFailed) as failure:
+            if _OVERTAKEN.search(failure.message):
+                raise
             failure.message = f"{disk.key} could not be copied: {failure.message}"
+            if _SEVERAL_FILES.search(failure.message):
+                failure.message += f" The image has several files: {SPLIT.remedy}."
             if there:
                 kept = f"{count(len(there), 'disk')} of {len(vm.disks)}"
                 failure.message += f" {self.row['vmid']} keeps {kept}. Run this again to continue, or delete it."
@@ -273,11 +352,18 @@ class VmImport:
             windows=str(config.get("ostype", "")).startswith("w"),
         )
         self.changed |= not running
-        result = yield from (boot.watch(self.cluster.session.clock.monotonic()) if running else boot.start())
+        try:
+            result = yield from (boot.watch(session.clock.monotonic()) if running else boot.start())
+        except (ApiError, TaskFailed) as failure:
+            if not _OVERTAKEN.search(failure.message):
+                raise
+            result = yield from boot.watch(session.clock.monotonic())
         if result.state != "booted":
             self.end("imported", likely(config, result.read, proof), proof=result.proof)
             return
         self.changed = True
-        notes = ImportNote(self.plan.source, proof=result.proof).within(str(config.get("description") or ""))
+        before = str(config.get("description") or "")
+        note = import_note(before, self.row["vmid"]) or ImportNote(self.plan.source)
+        notes = replace(note, proof=result.proof).within(before)
         yield from self.cluster.ask(session.put, f"{self.path}/config", {"description": notes})
         self.end("boots", proof=result.proof, boot_s=result.seconds)

@@ -4,25 +4,27 @@
 
 from __future__ import annotations
 
+import contextlib
 from collections import Counter
-from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from ...api import read
 from ...api.errors import Invalid, MobilityError, NotFound
 from ...api.session import Session
 from ...checks.finding import Finding
-from ...checks.imports import ImportFacts, judge_import
+from ...checks.imports import RESTART, ImportFacts, judge_import
 from ...model.cluster import Guest, Resources
 from ...model.disk_move import FILES, StoragePlace, places
-from ...model.foreign_vm import ForeignVm, ImportNote, NewVm
+from ...model.foreign_vm import ANY_ESXI, ForeignVm, ImportNote, NewVm
 from ...model.guest_config import MIB
+from ...model.meant import spelled
 from ...model.propstring import whole
 from ...model.storage import takes_disks
-from ...planning.imports import new_vm
+from ...planning.imports import new_vm, without_identity
 from ..locate import find_node, read_resources
+from .existing import ImportedVm, ImportedVms, outdated
 from .request import ImportRequest
-from .sources import FRESH, find_source, is_called, read_notes, read_source, unreadable
+from .sources import FRESH, SourceCatalog, is_called, unreadable
 
 
 @dataclass(slots=True, kw_only=True)
@@ -30,6 +32,7 @@ class ImportPlan:
     """:ivar vm: what will be created; None if it has been imported before. :ivar note: of the VM that exists already.
 
     :ivar working: storage to which an OVA is extracted, unless it is that of the OVA.
+    :ivar original: the source as it was read. :ivar stopped: the VM has proved earlier that it boots, and is off now.
     """
 
     request: ImportRequest
@@ -38,13 +41,15 @@ class ImportPlan:
     guest: Guest | None = None
     note: ImportNote | None = None
     vm: NewVm | None = None
+    original: ForeignVm | None = None
+    stopped: bool = False
     working: str | None = None
     findings: list[Finding] = field(default_factory=list)
 
     @property
     def name(self) -> str:
         found = self.vm or self.guest
-        return (found.name if found is not None else self.request.wish.name) or self.source
+        return (found.name if found is not None else self.request.wish.name) or self.source.removeprefix(f"{ANY_ESXI}:")
 
 
 class ImportPlanner:
@@ -53,50 +58,72 @@ class ImportPlanner:
     def __init__(self, session: Session) -> None:
         self.session = session
         self.seen: Resources = read_resources(session)
-        self.notes, self.unread = read_notes(session, self.seen.guests)
+        self.imported = ImportedVms(session, self.seen.guests)
+        self._catalog = SourceCatalog(session)
+        self._storages = {item.id: item for item in read.storages(session)}
         # Without Sys.Audit on the node, its memory is not known.
         self._free = {
             node.name: node.maxmem - node.mem if node.maxmem else None for node in self.seen.nodes if node.online
         }
         self._taken: Counter[tuple[str, str]] = Counter()
-        self._planned: set[str] = set()
+        self._planned: dict[str, list[ImportPlan]] = {}
+        self._claimed: dict[str | int | None, str] = {}
 
     def plan(self, request: ImportRequest) -> ImportPlan:
         """:raises MobilityError: the source cannot be read."""
         try:
+            request = self._with_host(request)
             nodes = self._nodes(request)
-            found = [find_source(self.session, nodes, wanted) for wanted in request.source]
+            found = [self._catalog.find(nodes, wanted) for wanted in request.source]
         except MobilityError:
             # The old host may be gone for good.
-            if known := self._known(lambda source: is_called(source, ", ".join(request.source))):
-                return self._done(request, known)
+            wanted = ", ".join(request.source)
+            for _vmid, vm in sorted(self.imported.found.items()):
+                if vm.note.vmid is None and vm.answers(request) and is_called(vm.note.source, wanted):
+                    return self._done(request, vm)
             raise
         rows = [row for _node, row in found]
         volumes = ", ".join(str(row["volid"]) for row in rows)
-        if volumes in self._planned:
-            raise Invalid(f"{volumes} is in the list twice.")
-        known = self._known(lambda source: source == volumes)
-        if known is not None and self.notes[known.vmid].vmid is None:
+        if not all(request.differs_from(plan.request) for plan in self._planned.get(volumes, ())):
+            raise Invalid(f"{volumes} is in the list twice. For two VMs, give each its own name.")
+        known = next((vm for vm in self.imported.made_from(volumes) if vm.answers(request)), None)
+        if known is not None and known.note.vmid is None:
             return self._done(request, known)
-        node = known.node if known is not None else found[0][0]
-        source = read_source(self.session, node, rows)
-        return self._new(request, source, node, known)
+        node = known.guest.node if known is not None else found[0][0]
+        return self._new(request, self._catalog.read(node, rows), node, known)
 
-    def _known(self, meant: Callable[[str], bool]) -> Guest | None:
-        """Return the VM that was made from a source. Of several, the others are copies of the first."""
-        found = sorted(vmid for vmid, note in self.notes.items() if meant(note.source))
-        return self.seen.guest(found[0]) if found else None
+    def _with_host(self, request: ImportRequest) -> ImportRequest:
+        """Find the ESXi host of a VM of which only the name is known."""
+        storage, _colon, name = request.source[0].partition(":")
+        if storage != ANY_ESXI:
+            return request
+        hosts = [item.id for item in self._storages.values() if item.type == "esxi"]
+        if not hosts:
+            raise NotFound("The cluster has no storage of type ESXi that the user may see: add one for the old host.")
+        found = []
+        for host in hosts:
+            with contextlib.suppress(NotFound):
+                there = replace(request, source=(f"{host}:{name}",))
+                if len(hosts) > 1:
+                    self._catalog.find(self._nodes(there)[:1], there.source[0])
+                found.append(there)
+        if len(found) > 1:
+            raise Invalid(f"{name} is not unique: give {' or '.join(item.source[0] for item in found)} as its source.")
+        if not found:
+            raise NotFound(f"None of the ESXi storages ({', '.join(hosts)}) has a VM {name}.")
+        return found[0]
 
-    def _done(self, request: ImportRequest, guest: Guest) -> ImportPlan:
-        note = self.notes[guest.vmid]
-        return ImportPlan(request=request, source=note.source, node=guest.node, guest=guest, note=note)
+    def _done(self, request: ImportRequest, vm: ImportedVm) -> ImportPlan:
+        guest, note = replace(vm.guest, name=vm.name), vm.note
+        stopped = bool(note.proof) and self.session.get(f"{guest.path}/status/current")["status"] != "running"
+        return ImportPlan(request=request, source=note.source, node=guest.node, guest=guest, note=note, stopped=stopped)
 
     def _nodes(self, request: ImportRequest) -> list[str]:
         """Return the nodes that can import it, best first. :raises NotFound: there is none."""
         if request.node is not None:
-            return [find_node(self.seen, request.node).name]
+            return [find_node(self.seen, spelled(request.node, [node.name for node in self.seen.nodes])).name]
         wanted = {item.partition(":")[0] for item in request.source} | set(request.wish.storages.values())
-        defined = {item.id: item for item in read.storages(self.session)}
+        defined = self._storages
         if missing := sorted(wanted - defined.keys()):
             raise NotFound(
                 f"The storage {missing[0]} does not exist, or the user has no access to it.",
@@ -108,15 +135,18 @@ class ImportPlanner:
             raise NotFound(f"No node that is online has all of these storages: {', '.join(sorted(wanted))}.")
         return sorted(able, key=lambda node: -(self._free[node] or 0))
 
-    def _new(self, request: ImportRequest, source: ForeignVm, node: str, known: Guest | None) -> ImportPlan:
+    def _new(self, request: ImportRequest, source: ForeignVm, node: str, known: ImportedVm | None) -> ImportPlan:
+        related = self.imported.made_from(source.source)
+        siblings = [f"{vm.guest.vmid} {vm.name}" for vm in related if vm is not known]
+        siblings += [plan.name for plan in self._planned.get(source.source, ())]
         rows = self.session.get(f"/nodes/{node}/storage", {"format": True}, fresh=FRESH)
         there = places(rows, self.session.get("/storage", fresh=FRESH))
-        vm = new_vm(source, request.wish, there)
+        vm = new_vm(without_identity(source) if siblings else source, request.wish, there)
         working = _working(request, source, there, vm)
         bridges = self.session.get(f"/nodes/{node}/network", {"type": "any_bridge"}, fresh=FRESH)
-        others = [guest for guest in self.seen.named(vm.name) if known is None or guest.vmid != known.vmid]
+        others = [guest for guest in self.seen.named(vm.name) if all(guest.vmid != item.guest.vmid for item in related)]
         owner = self.seen.guest(request.vmid) if request.vmid and known is None else None
-        config = self.session.get(f"{known.path}/config") if known is not None else {}
+        config = self.session.get(f"{known.guest.path}/config") if known is not None else {}
         copied = Counter[str]()
         for disk in vm.disks:
             copied[disk.storage] += disk.source.size if disk.key in config else 0
@@ -130,25 +160,32 @@ class ImportPlanner:
             bridges=frozenset(str(row["iface"]) for row in bridges),
             unreadable=unreadable(self.session, node, source),
             working=working,
-            namesake=others[0].label if others else None,
-            owner=owner.label if owner is not None else None,
-            unread=() if known is not None else tuple(guest.label for guest in self.unread),
+            namesake=others[0].label if others else self._claimed.get(vm.name),
+            owner=owner.label if owner is not None else self._claimed.get(request.vmid),
+            unread=() if known is not None else tuple(guest.label for guest in self.imported.unread),
+            sibling=siblings[0] if siblings and known is None else None,
+            maybe_renamed=not request.vmid and not all(item.note.name for item in related),
+            outdated=outdated(self.session, node, known.note, config, source)
+            if known and RESTART.id not in request.accept
+            else None,
         )
         return ImportPlan(
             request=request,
             source=source.source,
             node=node,
-            guest=known,
-            note=self.notes[known.vmid] if known is not None else None,
+            guest=known.guest if known is not None else None,
+            original=source,
+            note=known.note if known is not None else None,
             vm=vm,
             working=working if working != source.source.partition(":")[0] else None,
             findings=list(judge_import(facts)) if request.preflight != "skip" else [],
         )
 
     def reserve(self, plan: ImportPlan) -> None:
-        """Keep space and memory for a VM that will be imported."""
+        """Keep name, ID, space and memory for a VM that will be imported."""
         if plan.vm is not None:
-            self._planned.add(plan.source)
+            self._planned.setdefault(plan.source, []).append(plan)
+            self._claimed |= dict.fromkeys(filter(None, (plan.name, plan.request.vmid)), f"the VM from {plan.source}")
             for name, size in plan.vm.needs().items():
                 self._taken[self._key(name, plan.node)] += size
             if (free := self._free.get(plan.node)) is not None:
@@ -156,7 +193,7 @@ class ImportPlanner:
 
     def _key(self, name: str, node: str) -> tuple[str, str]:
         """Shared storage is the same one on all nodes."""
-        shared = any(item.id == name and item.shared for item in read.storages(self.session))
+        shared = name in self._storages and self._storages[name].shared
         return name, "" if shared else node
 
 

@@ -4,15 +4,17 @@
 
 from __future__ import annotations
 
-import csv
+import os
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass
-from pathlib import Path
 from typing import Any
 
 from ...api.errors import Invalid
 from ...checks.judge import import_kinds
+from ...inputs.cells import mebibytes
+from ...inputs.tables import SUFFIXES
+from ...inputs.vm_table import VmList, read_vm_table
 from ...planning.imports import ImportWish, networks
 from ...planning.preflight.request import storage_map
 from ..accepting import accepted, requested
@@ -44,18 +46,29 @@ class ImportRequest:
         """Whether ``proof`` is an address that has to accept connections, and not something inside the guest."""
         return re.fullmatch(r"[\w.{}-]+:\d+", self.proof) is not None
 
+    def differs_from(self, other: ImportRequest) -> bool:
+        """Whether two requests for one source are for two VMs."""
+        if self.vmid and other.vmid:
+            return self.vmid != other.vmid
+        return bool(self.wish.name and other.wish.name and self.wish.name != other.wish.name)
+
     def proof_of(self, name: str) -> str:
         return self.proof.replace("{name}", name)
 
 
 def from_options(options: Mapping[str, Any]) -> ImportRequest:
     """Read the options of ``import_vm``. :raises Invalid: one is wrong."""
+    if not options["source"]:
+        raise Invalid("source is empty: give a storage and a name, for example esx:web1.")
     if not options["storage"]:
-        raise Invalid(f"storage is missing for {options['source'][0]}.")
+        raise Invalid("storage is missing: name the storage for the disks.")
     source = tuple(str(item).strip() for item in options["source"])
     for item in source:
         if not all(item.partition(":")):
             raise Invalid(f"source is {item}: give a storage and a name, for example esx:{item.strip(':')}.")
+    ostype = (options["ostype"] or "").lower()
+    if not re.fullmatch(r"|other|solaris|l2[46]|wxp|w2k[38]?|wvista|win\d\d?", ostype):
+        raise Invalid(f"ostype is {options['ostype']}: give a type of Proxmox VE, such as l26 for Linux, or win11.")
     storages = storage_map(options["storage"], "storage")
     return requested(
         ImportRequest,
@@ -66,6 +79,8 @@ def from_options(options: Mapping[str, Any]) -> ImportRequest:
             options,
             storages={"" if name == "default" else name: storage for name, storage in storages.items()},
             networks=networks(options["networks"]),
+            ostype=ostype,
+            memory=_memory(options["memory"]),
             port_groups=tuple(options["port_groups"]),
         ),
         working=options["working_storage"],
@@ -73,25 +88,22 @@ def from_options(options: Mapping[str, Any]) -> ImportRequest:
     )
 
 
-def rows_of(item: Any) -> Sequence[dict[str, Any]]:
-    """Return the options of the VMs that are meant. :raises Invalid: it is a file without any."""
-    if isinstance(item, dict):
-        return [{str(name): value for name, value in item.items()}]
-    if not str(item).lower().endswith(".csv"):
-        return [{"source": item}]
+def _memory(value: Any) -> int:
     try:
-        rows = table(Path(item).expanduser().read_text(encoding="utf-8-sig"))
-    except (OSError, ValueError) as problem:
-        raise Invalid(f"{item} cannot be read: {problem}.") from None
-    if not rows:
-        raise Invalid(f"{item} has no VMs: the first line needs at least the word source, the next ones a VM each.")
-    return rows
+        memory = mebibytes(str(value or 0).strip())
+    except ValueError as problem:
+        raise Invalid(f"memory is {value}: {problem}.") from None
+    if 0 < memory < 16:
+        raise Invalid(f"memory is {memory} MiB, less than Proxmox VE allows: write {memory}G for {memory} GiB.")
+    return memory
 
 
-def table(text: str) -> list[dict[str, str]]:
-    """Read the VMs of a wave from a table (CSV). Empty cells are left out."""
-    lines = [line for line in text.splitlines() if line.strip() and not line.startswith("#")]
-    # Spreadsheets use semicolons where numbers have decimal commas.
-    semicolons = bool(lines) and lines[0].count(";") > lines[0].count(",")
-    rows = csv.DictReader(lines, delimiter=";" if semicolons else ",", restval="", skipinitialspace=True)
-    return [{key.strip().lower(): cell.strip() for key, cell in row.items() if key and cell.strip()} for row in rows]
+def listed_vms(item: Any, default_networks: Any) -> VmList:
+    """Return the VMs that an item of the option ``vms`` stands for. :raises Invalid: a table cannot be read."""
+    if isinstance(item, dict):
+        place = f"vms: {item.get('source', 'a VM without source')}"
+        return VmList([(place, {str(name): value for name, value in item.items()})])
+    text = str(item).strip()
+    if os.path.isfile(os.path.expanduser(text)) or (text.lower().endswith(SUFFIXES) and ":" not in text):
+        return read_vm_table(text, default_networks)
+    return VmList([("vms", {"source": item})])

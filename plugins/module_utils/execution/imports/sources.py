@@ -1,28 +1,30 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What can be imported, and what has been: sources on a storage, and notes of VMs that came from them.
-
-Requests: one for each VM of the cluster, and for each source its metadata; the content of a source's storage once.
-"""
+"""What can be imported. Requests: the content of a storage once, and for each source its metadata or sizes."""
 
 from __future__ import annotations
 
+import hashlib
 import posixpath
 import re
 from collections.abc import Iterable, Mapping
-from functools import partial
+from dataclasses import replace
 from typing import Any
 
 from ...api.errors import ApiError, Invalid, NodeUnreachable, NotFound, PermissionDenied
 from ...api.session import Session
-from ...model.cluster import Guest
-from ...model.foreign_vm import ForeignCard, ForeignDisk, ForeignVm, ImportNote, foreign_vm, import_note
+from ...model.foreign_vm import ANY_ESXI, ForeignCard, ForeignDisk, ForeignVm, foreign_vm
+from ...model.grouped import grouped
 from ...model.meant import meant
 from ...model.propstring import whole
-from ..snapshot.reader import Reader
 
+_SUGGESTIONS = 20
+"""For a whole wave: each compares a name with all others."""
+_EXTENT = re.compile(r"-(?:[sf]\d{3}|flat)\.vmdk$")
+_DESCRIPTOR_BYTES = 2**16
+"""A VMDK that holds data is never smaller."""
 FRESH = 300.0
-"""Seconds for which the content of a storage counts as known: all imports of a wave are prepared with one look."""
+"""Seconds for which storages and bridges count as known: all imports of a wave are prepared with one look."""
 _DESCRIBED = ("vmx", "ovf", "ova")
 """Formats of VMs; everything else is a disk image."""
 _CAUSES = {
@@ -31,6 +33,7 @@ _CAUSES = {
     ),
     "import-tools package not installed": "the node lacks the package pve-esxi-import-tools. Install it there",
     r"error parsing (\S+), file seems not to exist": r"its disk \1 is missing. Copy it to the same folder",
+    "volume_size_info on": "it is not a disk image of the format that its name says, or a file of it is missing",
     "No such file or directory": "it no longer exists",
     "OVF parser terminated|parser error": "it is not a valid OVF file. Export the VM again",
     r"'\*\.ovf'+ failed": "the archive has no OVF file, or does not exist. Export the VM again",
@@ -43,108 +46,122 @@ _CAUSES = {
 """What Proxmox VE says of sources that cannot be read, and what that means."""
 
 
-def read_notes(session: Session, guests: Iterable[Guest]) -> tuple[dict[int, ImportNote], list[Guest]]:
-    """Return where VMs were imported from, by ID, and the guests of which that is unknown."""
-    found: dict[int, ImportNote] = {}
-    unread: list[Guest] = []
-    with Reader(session) as reader:
+class SourceCatalog:
+    """Finds and reads sources. It remembers the content of each storage."""
 
-        def read(guest: Guest) -> None:
+    def __init__(self, session: Session) -> None:
+        self.session = session
+        self._content: dict[tuple[str, str], Mapping[str, list[Mapping[str, Any]]] | ApiError] = {}
+        self._suggested = 0
+
+    def _listed(self, node: str, storage: str) -> Mapping[str, list[Mapping[str, Any]]]:
+        """Return the rows by volume ID and by ``STORAGE:NAME``."""
+        if (node, storage) not in self._content:
             try:
-                row = reader.get("guest_configs", f"{guest.path}/config", {"current": 1})
-            except NotFound:
-                row = None
-            if row is None:
-                unread.append(guest)
-            elif note := import_note(str(row.get("description") or ""), guest.vmid):
-                found[guest.vmid] = note
+                rows = self.session.get(f"/nodes/{node}/storage/{storage}/content", {"content": "import"}) or ()
+                self._content[node, storage] = grouped((name, row) for row in rows for name in _names(row))
+            except ApiError as error:
+                self._content[node, storage] = error
+        found = self._content[node, storage]
+        if isinstance(found, ApiError):
+            raise found.with_traceback(None)
+        return found
 
-        reader.each([partial(read, guest) for guest in guests if guest.type == "qemu"])
-    return found, sorted(unread, key=lambda guest: guest.vmid)
+    def find(self, nodes: Iterable[str], wanted: str) -> tuple[str, Mapping[str, Any]]:
+        """Return a node that sees the source, and its row in the content of the storage.
 
+        :param wanted: ``STORAGE:NAME`` or a volume ID. :raises Invalid: the storage cannot be read, or several match.
+        :raises NotFound: no node sees it.
+        """
+        failure: ApiError | None = None
+        listed: Mapping[str, list[Mapping[str, Any]]] = {}
+        for node in nodes:
+            try:
+                listed = self._listed(node, wanted.partition(":")[0])
+            except PermissionDenied:
+                raise
+            except ApiError as error:
+                failure = error
+                continue
+            if len(rows := listed.get(wanted, [])) > 1:
+                raise Invalid(f"{wanted} is not unique: use one of {', '.join(str(row['volid']) for row in rows)}.")
+            if rows:
+                return node, rows[0]
+        if failure is not None:
+            raise unusable(wanted, failure) from None
+        self._suggested += 1
+        names = list(listed) if self._suggested <= _SUGGESTIONS else []
+        alike = next((name for name in names if name.casefold() == wanted.casefold()), wanted)
+        raise NotFound(f"There is no {wanted} to import.{meant(alike, names)}")
 
-def find_source(session: Session, nodes: Iterable[str], wanted: str) -> tuple[str, Mapping[str, Any]]:
-    """Return a node that sees the source, and its row in the content of the storage.
+    def read(self, node: str, rows: list[Mapping[str, Any]]) -> ForeignVm:
+        """Return the VM that the metadata describes, or one with disk images. :raises Invalid: it cannot be read."""
+        volids = [str(row["volid"]) for row in rows]
+        storage, _colon, volume = volids[0].partition(":")
+        if not (described := [row["volid"] for row in rows if row.get("format") in _DESCRIBED]):
+            disks = (ForeignDisk(f"scsi{at}", volid, self._size(node, volid)) for at, volid in enumerate(volids))
+            name = posixpath.splitext(posixpath.basename(volume))[0]
+            vm = ForeignVm(
+                source=", ".join(volids), name=name, disks=tuple(disks), cards=(ForeignCard("net0", "virtio"),)
+            )
+        elif len(rows) > 1:
+            raise Invalid(f"{described[0]} is a whole VM: only disk images can be combined.")
+        else:
+            row = self._get(volids[0], f"/nodes/{node}/storage/{storage}/import-metadata", volume=volume)
+            vm = foreign_vm(volids[0], row, whole(rows[0], "size") if rows[0]["format"] == "ova" else 0)
+        split = tuple(disk.volid for disk in vm.disks if self._is_split(node, disk.volid))
+        return replace(vm, split=split, version=self.version(node, vm))
 
-    :param wanted: ``STORAGE:NAME`` or a volume ID. :raises Invalid: the storage cannot be read, or several match.
-    :raises NotFound: no node sees it.
-    """
-    storage = wanted.partition(":")[0]
-    failure: ApiError | None = None
-    names: set[str] = set()
-    for node in nodes:
+    def version(self, node: str, vm: ForeignVm) -> str:
+        """Return a digest of its disks, and of the sizes and times of its files. An ESXi host reports no times."""
+        files = [self._file(node, volid) for volid in (vm.source, *(disk.volid for disk in vm.disks))]
+        facts = (
+            [(disk.volid, disk.size) for disk in vm.disks],
+            [(whole(row, "size"), whole(row, "ctime")) for row in files],
+        )
+        return hashlib.sha256(repr(facts).encode()).hexdigest()[:12]
+
+    def _file(self, node: str, volid: str) -> Mapping[str, Any]:
+        return self._listed(node, volid.partition(":")[0]).get(volid, [{}])[0]
+
+    def _is_split(self, node: str, volid: str) -> bool:
+        """Whether it is the descriptor of a VMDK whose data is in other files, or one of those."""
+        descriptor = self._file(node, _EXTENT.sub(".vmdk", volid)) or self._file(node, volid)
+        return volid.endswith(".vmdk") and 0 < whole(descriptor, "size") < _DESCRIPTOR_BYTES
+
+    def _size(self, node: str, volid: str) -> int:
+        """Return the size of the disk in an image. The content of the storage only has that of the file."""
+        path = f"/nodes/{node}/storage/{volid.partition(':')[0]}/content/{volid}"
+        return 0 if self._is_split(node, volid) else whole(self._get(volid, path), "size")
+
+    def _get(self, volid: str, path: str, **params: str) -> Any:
         try:
-            rows = session.get(f"/nodes/{node}/storage/{storage}/content", {"content": "import"}, fresh=FRESH)
+            return self.session.get(path, params)
         except PermissionDenied:
             raise
         except ApiError as error:
-            failure = error
-            continue
-        if row := _chosen(rows or (), wanted):
-            return node, row
-        names |= {f"{storage}:{name}" for row in rows or () for name in _names(row)[1:]}
-    if failure is not None:
-        raise unusable(wanted, failure) from None
-    raise NotFound(f"There is no {wanted} to import.{meant(wanted, names)}")
-
-
-def _chosen(rows: Iterable[Mapping[str, Any]], wanted: str) -> Mapping[str, Any] | None:
-    """Return the row with this ID, else with this name."""
-    found: list[Mapping[str, Any]] = []
-    for row in rows:
-        names = _names(row)
-        if wanted == names[0]:
-            return row
-        if wanted.partition(":")[2] in names[1:]:
-            found.append(row)
-    if len(found) > 1:
-        raise Invalid(f"{wanted} is not unique: use one of {', '.join(str(row['volid']) for row in found)}.")
-    return found[0] if found else None
+            raise unusable(volid, error) from None
 
 
 def is_called(source: str, wanted: str) -> bool:
     """Whether somebody means this source, which can no longer be looked up."""
-    names = _names({"volid": source, "format": source.rpartition(".")[2]})
-    return wanted == source or (
-        source.partition(":")[0] == wanted.partition(":")[0] and wanted.partition(":")[2] in names[1:]
-    )
+    if wanted.startswith(f"{ANY_ESXI}:") and source.endswith(".vmx"):
+        wanted = source.partition(":")[0] + wanted.removeprefix(ANY_ESXI)
+    return wanted in _names({"volid": source, "format": source.rpartition(".")[2]})
 
 
-def _names(row: Mapping[str, Any]) -> list[str]:
-    """Return the volume ID, and what people call it: the name on ESXi, or that of a file."""
-    volid = str(row["volid"])
-    file = posixpath.basename(volid.partition(":")[2])
+def _names(row: Mapping[str, Any]) -> set[str]:
+    """Return the volume ID, and what people call it: the storage with the name on ESXi, or with that of a file."""
+    storage, _colon, volume = str(row["volid"]).partition(":")
+    file = posixpath.basename(volume)
     stem = [posixpath.splitext(file)[0]] if row.get("format") in _DESCRIBED else []
-    return [volid, *([str(row["name"])] if row.get("name") else [file, *stem])]
-
-
-def read_source(session: Session, node: str, rows: list[Mapping[str, Any]]) -> ForeignVm:
-    """Return the VM that the metadata describes, or one with disk images.
-
-    :raises Invalid: it cannot be imported, and why.
-    """
-    volid, kind = str(rows[0]["volid"]), rows[0].get("format")
-    if kind not in _DESCRIBED:
-        name = posixpath.splitext(posixpath.basename(volid.partition(":")[2]))[0]
-        disks = (ForeignDisk(f"scsi{i}", str(row["volid"]), whole(row, "size")) for i, row in enumerate(rows))
-        source = ", ".join(str(row["volid"]) for row in rows)
-        return ForeignVm(source=source, name=name, disks=tuple(disks), cards=(ForeignCard("net0", "virtio"),))
-    if len(rows) > 1:
-        raise Invalid(f"{volid} is a whole VM: only disk images can be combined.")
-    storage, _colon, volume = volid.partition(":")
-    try:
-        row = session.get(f"/nodes/{node}/storage/{storage}/import-metadata", {"volume": volume})
-    except PermissionDenied:
-        raise
-    except ApiError as error:
-        raise unusable(volid, error) from None
-    return foreign_vm(volid, row, whole(rows[0], "size") if kind == "ova" else 0)
+    return {f"{storage}:{name}" for name in (volume, *([row["name"]] if row.get("name") else [file, *stem]))}
 
 
 def unreadable(session: Session, node: str, vm: ForeignVm) -> dict[str, str]:
     """Return why disks on an ESXi host cannot be read, by volume. Raw device mappings and encrypted disks cannot."""
     found = {}
-    for disk in vm.disks if vm.source.endswith(".vmx") else ():
+    for disk in vm.disks if vm.on_esxi else ():
         try:
             session.get(f"/nodes/{node}/storage/{disk.volid.partition(':')[0]}/content/{disk.volid}")
         except (NodeUnreachable, PermissionDenied):

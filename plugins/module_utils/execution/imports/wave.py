@@ -12,12 +12,13 @@ from typing import Any
 from ...api import read
 from ...api.errors import MobilityError
 from ...api.session import Session
+from ...model.foreign_vm import ANY_ESXI
 from ...model.quantity import count, duration, gib
-from ...planning.imports import worded
+from ...planning.imports import hardware, worded
 from ...work.engine import Group, drive
 from ...work.report import Report, Row
 from ...work.steps import ClusterSteps, Lane
-from ..changes import refuse_blocking
+from ..changes import refuse_blocking, warnings_of
 from ..failover.boot import POLL
 from ..rights import read_rights, require
 from .importing import VmImport
@@ -74,16 +75,24 @@ class Wave:
 def import_one(session: Session, request: ImportRequest, report: Report, check: bool = False) -> dict[str, Any]:
     """Return the result of ``import_vm``. :raises MobilityError: the VM was not imported."""
     _require(session, [request])
-    plan = ImportPlanner(session).plan(request)
+    planner = ImportPlanner(session)
+    plan = planner.plan(request)
     refuse_blocking(f"{plan.name} cannot be imported", plan.findings, request.accept, request.preflight)
     row = _row(plan)
-    done = _run(session, [(plan, row)], parallel=1, report=report, check=check)
+    done = _run(planner, [(plan, row)], parallel=1, brief=False, report=report, check=check)
     if row["state"] == "failed" and (error := done[0].error) is not None:
         error.message = f"{plan.name} was not imported: {error.message}"
         raise error
     new = {**plan.vm.settings, **{disk.key: disk.value for disk in plan.vm.disks}} if plan.vm is not None else {}
     changed = any(item.changed for item in done) or (check and bool(done))
-    return {**row, "result": worded(row), "changed": changed, "diff": {"before": {}, "after": new}}
+    warnings = warnings_of([item for item in plan.findings if item.id not in request.accept])
+    return {
+        **row,
+        "result": worded(row),
+        "changed": changed,
+        "warnings": warnings,
+        "diff": {"before": {}, "after": new},
+    }
 
 
 def import_wave(
@@ -113,7 +122,7 @@ def import_wave(
         rows.append(_row(plan) | failure)
         ready += [(plan, rows[-1])] if not failure else []
     start = session.clock.monotonic()
-    done = _run(session, ready, parallel=parallel, report=report, check=check)
+    done = _run(planner, ready, brief=True, parallel=parallel, report=report, check=check)
     size = sum(row["size"] for plan, row in ready if plan.vm is not None)
     for row in rows:
         row["result"] = worded(row)
@@ -128,14 +137,21 @@ def import_wave(
 
 
 def _run(
-    session: Session, plans: Sequence[tuple[ImportPlan, dict[str, Any]]], *, parallel: int, report: Report, check: bool
+    planner: ImportPlanner,
+    plans: Sequence[tuple[ImportPlan, dict[str, Any]]],
+    *,
+    brief: bool,
+    parallel: int,
+    report: Report,
+    check: bool,
 ) -> list[VmImport]:
     """Import what has not been imported, and start what has not proved that it boots. Return those."""
+    session = planner.session
     cluster = ClusterSteps(session)
     todo = [
-        VmImport(cluster=cluster, plan=plan, row=row, report=report)
+        VmImport(cluster=cluster, plan=plan, row=row, report=report, imported=planner.imported, brief=brief)
         for plan, row in plans
-        if plan.vm is not None or (row["state"] == "imported" and plan.request.start)
+        if plan.vm is not None or (row["state"] == "imported" and plan.request.start and not plan.stopped)
     ]
     if not check:
         wave = Wave(parallel=parallel, queue=list(todo), group=Group(session.clock), since=session.clock.monotonic())
@@ -146,18 +162,21 @@ def _run(
 def _row(plan: ImportPlan) -> dict[str, Any]:
     """Return the result for a VM before anything is done."""
     disks, note = plan.vm.disks if plan.vm is not None else (), plan.note
+    proof = note.proof if note is not None and not plan.stopped else ""
     return {
         "source": plan.source,
         "name": plan.name,
         "vmid": plan.guest.vmid if plan.guest is not None else None,
         "node": plan.node,
-        "state": "planned" if note is None or note.vmid is not None else "boots" if note.proof else "imported",
+        "state": "planned" if note is None or note.vmid is not None else "boots" if proof else "imported",
+        "stopped": plan.stopped,
+        **hardware(plan.vm),
         "size": sum(disk.source.size for disk in disks),
         "disks": [
             {"disk": disk.key, "from": disk.source.volid, "storage": disk.storage, "size": disk.source.size}
             for disk in disks
         ],
-        "proof": note.proof if note is not None and note.proof else None,
+        "proof": proof or None,
         "boot_s": None,
         "problem": None,
         "findings": [item.as_dict() for item in plan.findings],
@@ -172,16 +191,17 @@ def _require(session: Session, requests: Sequence[ImportRequest]) -> None:
     rights, storages = read_rights(session), {name for item in requests for name in item.wish.storages.values()}
     require(rights, uses, "to import VMs", storage=sorted(storages))
     sources = {name.partition(":")[0] for item in requests for name in item.source}
-    hosts = [item.id for item in read.storages(session) if item.type == "esxi" and item.id in sources]
+    hosts = [item.id for item in read.storages(session) if item.type == "esxi" and sources & {item.id, ANY_ESXI}]
     require(rights, ["import_vm.esxi"], "to read disks of an ESXi host", storage=hosts)
 
 
 def _summary(rows: Sequence[Mapping[str, Any]], size: int, rate: float, check: bool) -> str:
-    found = Counter(row["state"] for row in rows)
+    found = Counter("stopped" if row["stopped"] else row["state"] for row in rows)
     if check:
         time = f"{gib(size)}, about {duration(size / rate)} at {rate / 1e6:.0f} MB/s"
-        cannot = f" {found['failed']} cannot." if found["failed"] else ""
+        cannot = f" {found['failed']} cannot be imported." if found["failed"] else ""
         return f"{found['planned']} of {count(len(rows), 'VM')} would be imported: {time}.{cannot}"
     without = f", {found['imported']} imported without proof" if found["imported"] else ""
+    without += f", {found['stopped']} imported earlier and stopped since" if found["stopped"] else ""
     failed = f", {found['failed']} not imported" if found["failed"] else ""
     return f"{found['boots']} of {count(len(rows), 'VM')} boot{without}{failed}."

@@ -1,0 +1,113 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The VMs that imports have made or begun, known by their notes. One request for each VM of the cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+from functools import partial
+from typing import Any
+
+from ...api import tasks
+from ...api.errors import NotFound
+from ...api.read import cluster_time
+from ...api.session import Session
+from ...model.cluster import Guest
+from ...model.disk import VM_KEYS, DiskKind, vm_disk
+from ...model.foreign_vm import ForeignVm, ImportNote, import_note
+from ..locate import read_resources
+from ..snapshot.reader import Reader
+from .request import ImportRequest
+
+_PAUSE_S = 30
+"""Between two disks of one import. Nobody starts, uses and shuts down the old VM in that time."""
+
+
+@dataclass(frozen=True, slots=True)
+class ImportedVm:
+    """``name`` is from its configuration, because the list of guests lags."""
+
+    guest: Guest
+    name: str
+    note: ImportNote
+
+    def answers(self, request: ImportRequest) -> bool:
+        """Whether a request for its source means this VM, which may have been renamed since."""
+        if request.vmid:
+            return request.vmid == self.guest.vmid
+        return not request.wish.name or request.wish.name in (self.name, self.note.name)
+
+
+class ImportedVms:
+    """:ivar unread: VMs whose notes are unknown. :ivar own: IDs that this run is creating."""
+
+    def __init__(self, session: Session, guests: Iterable[Guest]) -> None:
+        self.session = session
+        self.found: dict[int, ImportedVm] = {}
+        self.unread: list[Guest] = []
+        self.own: set[int] = set()
+        self._settled: set[int] = set()
+        self._creating: dict[int, float] = {}
+        self._read(guests)
+
+    def made_from(self, source: str) -> list[ImportedVm]:
+        """Return the VMs from a source, lowest ID first."""
+        return sorted((vm for vm in self.found.values() if vm.note.source == source), key=lambda vm: vm.guest.vmid)
+
+    def refresh(self, patience_s: float) -> bool:
+        """Read the VMs that are new or incomplete. Return False while one is being created: its notes come last.
+
+        :param patience_s: after which it is taken for something else, such as the restore of a backup.
+        """
+        guests = read_resources(self.session).guests
+        self._settled &= {guest.vmid for guest in guests}
+        self.found = {vmid: vm for vmid, vm in self.found.items() if vmid in self._settled}
+        self._read(guest for guest in guests if guest.vmid not in self._settled and guest.vmid not in self.own)
+        return all(self.session.clock.monotonic() - since > patience_s for since in self._creating.values())
+
+    def _read(self, guests: Iterable[Guest]) -> None:
+        before, self._creating = self._creating, {}
+        with Reader(self.session) as reader:
+
+            def read(guest: Guest) -> None:
+                try:
+                    row = reader.get("guest_configs", f"{guest.path}/config", {"current": 1})
+                except NotFound:
+                    row = None
+                if row is None:
+                    self.unread += [] if guest in self.unread else [guest]
+                elif row.get("lock") == "create":
+                    self._creating[guest.vmid] = before.get(guest.vmid, self.session.clock.monotonic())
+                else:
+                    if note := import_note(str(row.get("description") or ""), guest.vmid):
+                        self.found[guest.vmid] = ImportedVm(guest, str(row.get("name", "")), note)
+                    if note is None or note.vmid is None:
+                        self._settled.add(guest.vmid)
+
+            reader.each([partial(read, guest) for guest in guests if guest.type == "qemu"])
+        self.unread.sort(key=lambda guest: guest.vmid)
+
+
+def copied_disks(config: Mapping[str, Any]) -> list[str]:
+    """Return the keys of the disks that a VM has so far."""
+    return [
+        key for key, value in config.items() if VM_KEYS.match(key) and vm_disk(key, str(value)).kind is DiskKind.DISK
+    ]
+
+
+def outdated(session: Session, node: str, note: ImportNote, config: Mapping[str, Any], source: ForeignVm) -> str | None:
+    """Return why the disks of an incomplete VM may be of another time than its source; None if they are not."""
+    if note.live:
+        return None
+    if note.version not in ("", source.version):
+        return "its source has changed since"
+    if not 0 < len(copied_disks(config)) < len(source.disks) or (note.version and not source.on_esxi):
+        return None
+    # An ESXi host does not report when a disk was written. Only copies without a pause are known to match.
+    rows = [row for row in tasks.listed(session, node, vmid=note.vmid) if row["type"] == "qmconfig"]
+    ended = max((int(row.get("endtime") or 0) for row in rows if tasks.listed_status(row).good), default=0)
+    now = cluster_time(session, None)
+    if any(tasks.listed_status(row).running for row in rows) or (now is not None and now - ended <= _PAUSE_S):
+        return None
+    return "its source may have changed since, and its disks would then be of different times"
