@@ -19,6 +19,7 @@
 #   mode (auto): online, restart or offline, as in the module migrate
 #   target_storage: for disks on local storage
 #   bwlimit: limit of each move, such as 100M
+#   max_pause: cancel a live move that does not converge when its allowed pause exceeds this, such as 2s
 #   accept: IDs of findings to accept
 #   move_timeout (0): how long to wait, such as 1h; 0 means no limit
 #   pve_hosts (localhost): inventory hosts that represent clusters
@@ -41,6 +42,7 @@
           mode: auto
           target_storage:
           bwlimit: ""
+          max_pause: ""
           accept: []
           # Ansible warns about a variable with the name timeout, but it works too.
           move_timeout: "{{ timeout | default('0') }}"
@@ -54,6 +56,7 @@
         mode: "{{ variables.given.mode }}"
         target_storage: "{{ variables.given.target_storage or omit }}"
         bwlimit: "{{ variables.given.bwlimit or omit }}"
+        max_pause: "{{ variables.given.max_pause or omit }}"
         accept: "{{ variables.given.accept }}"
         timeout: "{{ variables.given.move_timeout }}"
       register: migrated

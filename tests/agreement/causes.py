@@ -26,7 +26,7 @@ CAUSES: dict[str, str] = {
     "cpu-too-many": r"MAX \d+ vcpus allowed",
     "bridge-missing": r"bridge '\S+' does not exist",
     "vlan-refused": r"vlan aware feature need to be enabled|no physical interface on bridge",
-    "nic-mtu": r"is bigger than the bridge MTU",
+    "nic-mtu": r"is bigger than (?:the )?bridge MTU",
     "network-no-address": NO_WAY_BACK,
     "network-many-addresses": NO_WAY_BACK,
     "node-maintenance": r"not online",
@@ -39,6 +39,9 @@ CAUSES: dict[str, str] = {
     "version-backwards": r"keeping the guest identity",
     "storage-not-on-target": r"is not available on node|is disabled",
     "volume-missing": r"unable to determine size for volume|volume '\S+' does not exist|owned by other guest",
+    "volume-foreign": r"owned by other (?:VM|guest)",
+    "volume-aliased": r"aliased volumes",
+    "cpu-affinity": r"taskset: failed",
     "space-unsure": r"out of space|no space left|not enough free space",
     "storage-missing": r"storage '\S+' does not exist",
     "storage-not-on-source": r"is not available on node|is disabled",
@@ -55,7 +58,9 @@ CAUSES: dict[str, str] = {
     "linked-clone": r"as it's a clone of|: clone of",
     "has-clones": r"referenced by linked clone",
     # Without with-local-disks, the log has another reason for an image in the drive of a running VM.
-    "local-media": r"local cdrom image|can't migrate local cdrom drive|iso/\S+': can't live migrate attached local",
+    "local-media": r"local cdrom image|can't migrate local cdrom drive|iso/\S+': can't live migrate attached local"
+    # With a default target storage, the image is first refused as the wrong content for that.
+    r"|content type 'iso' is not available",
     "local-disk": r"without with-local-disks option",
     "replica-missing": r"not a replication target",
     "replica-impossible": r"unable to replicate|missing replicate feature",
@@ -73,7 +78,7 @@ CAUSES: dict[str, str] = {
 
 
 MAYBE = {"space-unsure"}
-"""Such a move may also go well."""
+"""Warnings that a move may fail, by something that the API does not show."""
 
 
 def refuses(kind: str) -> bool:

@@ -116,13 +116,15 @@ def draw(seed: int) -> Case:
 
 
 def _drawn(seed: int, rng: random.Random) -> Case:
-    from tests.agreement.twists import TWISTS  # twists need the world that is made here
+    from tests.agreement.twists import TWISTS, YEARS_OF_USE  # twists need the world that is made here
 
     world = _plausible(rng)
     for twist in rng.sample(TWISTS, rng.choices((0, 1, 2, 3), (1, 5, 4, 2))[0]):
         note = twist(world)
         if note:
             world.drawn.append(note)
+    if world.chance(0.3) and (note := rng.choice(YEARS_OF_USE)(world)):
+        world.drawn.append(note)
     return Case(
         seed, world.cluster, GUEST, world.target, world.mode, world.with_local_disks, world.storage_map,
         tuple(world.drawn), world.busy,

@@ -49,13 +49,11 @@ def differences(state: ClusterState, vmid: int, said: Precondition | str | None)
     config = state.config(vmid)
     if not isinstance(said, Precondition) or config is None:
         return {}
-    named = {disk.volid for disk in config.disks}
     foreseen = foresee(state, guest)
     found = {
         "running": (foreseen.running, said.running),
         "hindrances": (_hindrances(foreseen.hindrances, guest.node), _hindrances(said.hindrances, guest.node)),
-        # The snapshot does not hold what only a guest's snapshots name.
-        "local_disks": (_disks(foreseen, named), _disks(said, named)),
+        "local_disks": (_disks(foreseen), _disks(said)),
         "local_resources": (set(foreseen.local_resources), set(said.local_resources)),
         "mapped": (dict(foreseen.mapped), dict(said.mapped)),
         "dependents": (set(foreseen.dependents), set(said.dependents)),
@@ -71,9 +69,5 @@ def _hindrances(rows: Mapping[str, Any], source: str) -> dict[str, tuple[set[Any
     }
 
 
-def _disks(said: Precondition, named: set[str]) -> set[tuple[Any, ...]]:
-    return {
-        (disk.volid, disk.cdrom, disk.attached, disk.cloudinit, disk.tpmstate)
-        for disk in said.local_disks
-        if disk.volid in named
-    }
+def _disks(said: Precondition) -> set[tuple[Any, ...]]:
+    return {(disk.volid, disk.cdrom, disk.attached, disk.cloudinit, disk.tpmstate) for disk in said.local_disks}

@@ -18,7 +18,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight.ve
 from tests.agreement import foretold
 from tests.agreement.carry import Outcome, carry_out
 from tests.agreement.case import Case
-from tests.agreement.causes import refuses, shows
+from tests.agreement.causes import MAYBE, refuses, shows
 from tests.agreement.session import snapshot
 from tests.conformance.client import Cut, Lab
 
@@ -44,6 +44,7 @@ class Word(enum.Enum):
     PASSED = "passed, and it moved"
     BLOCKED = "blocked, and it failed for that reason"
     HARM = "blocked because of the harm it does, which nothing keeps from happening"
+    WARNED = "warned that it might fail, and it failed for that reason"
     MISS = "MISS: passed, but it failed"
     FALSE_ALARM = "FALSE ALARM: blocked, but it moved"
     WRONG_CAUSE = "WRONG CAUSE: it failed for another reason than those predicted"
@@ -103,7 +104,12 @@ def run(case: Case) -> Result:
         # The HA manager has brought it there already.
         return Result(case, Word.PASSED, blocking, Outcome(True, True, "there already"), False, differs)
     outcome = carry_out(lab, case, api_node)
-    return Result(case, _compare(blocking, outcome, brought_back), blocking, outcome, told, differs)
+    word = _compare(blocking, outcome, brought_back, guest is not None and state.managed(guest))
+    if word in (Word.MISS, Word.WRONG_CAUSE) and any(
+        it.id in MAYBE and shows(it.id, outcome.text) for it in verdict.findings
+    ):
+        word = Word.WARNED
+    return Result(case, word, blocking, outcome, told, differs)
 
 
 def _move_a_disk(lab: Lab, case: Case, api_node: str) -> None:
@@ -124,10 +130,12 @@ def _sees_most(lab: Lab, name: str) -> bool:
     )
 
 
-def _compare(blocking: tuple[Finding, ...], outcome: Outcome, brought_back: bool) -> Word:
+def _compare(blocking: tuple[Finding, ...], outcome: Outcome, brought_back: bool, managed: bool) -> Word:
     known = kinds()
     # A kind that is not known yet is one that somebody just writes: it has to prove itself.
     enforced = [item for item in blocking if item.id not in known or refuses(item.id)]
+    # Only the HA manager knows of maintenance mode.
+    enforced = [item for item in enforced if managed or item.id != "node-maintenance"]
     if not blocking:
         fine = outcome.moved or (brought_back and outcome.arrived)
         return Word.PASSED if fine else Word.MISS

@@ -31,9 +31,11 @@ def test_prediction_and_outcome_agree(first: int, results: dict[int, Result]) ->
     assert not bad, shrink(bad[0]).text()
 
 
-def test_a_service_that_the_ha_manager_cannot_move_off_a_node_in_maintenance() -> None:
-    """It tries the same old node again and again, and drops what others ask for."""
-    result = run(draw(881449))
+@pytest.mark.parametrize("seed", [881449, 805], ids=["maintenance", "failback"])
+def test_a_service_that_the_ha_manager_cannot_move(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    """It tries the same node again and again, and drops what others ask for."""
+    monkeypatch.setattr("tests.agreement.twists.YEARS_OF_USE", [lambda _world: None])
+    result = run(draw(seed))
     assert {item.id for item in result.blocking} == {"ha-busy"}
     assert not result.bad, result.text()
 

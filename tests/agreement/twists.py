@@ -9,9 +9,11 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from tests.agreement import twists_guest, twists_ha, twists_nodes, twists_storage
+from tests.agreement import twists_guest, twists_ha, twists_nodes, twists_storage, twists_use
 from tests.agreement.draw import World
 
 Twist = Callable[[World], str | bool | None]
 
 TWISTS: list[Twist] = [*twists_nodes.TWISTS, *twists_storage.TWISTS, *twists_guest.TWISTS, *twists_ha.TWISTS]
+YEARS_OF_USE: list[Twist] = twists_use.TWISTS
+"""At most one of these comes on top."""

@@ -80,6 +80,7 @@ def check_start(cluster: Cluster, node: Node, vmid: int, config: GuestConfig, ma
     :param machine: the version it is to run as.
     :raises StartFailure: with the lines that precede the error.
     """
+    _snippets(cluster, node, vmid, config)
     check_hookscript(cluster, node, vmid, config)
     _machine(node, machine)
     _volumes(cluster, node, config)
@@ -98,6 +99,18 @@ def check_hookscript(cluster: Cluster, node: Node, vmid: int, config: GuestConfi
         or not cluster.storages.active(script.partition(":")[0], node.name)
     ):
         raise StartFailure(f"hookscript error for {vmid} on pre-start: script '{script}' does not exist")
+
+
+def _snippets(cluster: Cluster, node: Node, vmid: int, config: GuestConfig) -> None:
+    """Each start but that for a live migration writes the cloud-init drive again (Cloudinit.pm)."""
+    entry = cluster.guest(vmid)
+    if entry is None or entry.node != node.name or not any(drive.cloudinit for drive in drives(config.current)):
+        return
+    for volid in parse_property_string(config.current.get("cicustom", ""), "user").values():
+        # A cluster file that lists the snippet nowhere does not say where it is.
+        homes = [name for name in cluster.nodes if cluster.storages.find(volid, name) is not None]
+        if homes and node.name not in homes:
+            raise StartFailure(f"volume '{volid}' does not exist")
 
 
 def _machine(node: Node, machine: str) -> None:
@@ -168,6 +181,9 @@ def _cpus(node: Node, config: GuestConfig) -> None:
     most = int(config.current.get("sockets", "1")) * int(config.current.get("cores", "1"))
     if most > node.cpu.cpus:
         raise StartFailure(f"MAX {node.cpu.cpus} vcpus allowed per VM on this node")
+    bound = [int(number) for number in re.findall(r"\d+", config.current.get("affinity", ""))]
+    if bound and min(bound) >= node.cpu.cpus:
+        raise StartFailure(QEMU_EXITED, "taskset: failed to set pid 0's affinity: Invalid argument")
 
 
 def _cpu(node: Node, config: GuestConfig) -> None:

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from pve_lab.pve.node import Nic, Node
 
 _PORT = re.compile(r"(?:(?:eth|bond)\d+|en[^.]+)(?:\.\d+)?")
-"""What Proxmox VE takes for a physical port of a bridge."""
+"""What Proxmox VE takes for a physical port of a bridge before libpve-common-perl 9.1.1."""
 
 
 def bridges(cluster: Cluster, node: Node) -> set[str]:
@@ -38,14 +38,25 @@ def not_attached(cluster: Cluster, node: Node, config: GuestConfig) -> tuple[str
         if bridge not in bridges(cluster, node):
             return key, f"bridge '{bridge}' does not exist"
         nic = _bridge(node, bridge)
+        if nic is not None and "name" in device and int(device.get("mtu", "0")) > nic.mtu:
+            # Only devices of containers have a name (pve-container LXC.pm:update_lxc_config).
+            return key, f"{key}: MTU size '{device['mtu']}' is bigger than bridge MTU '{nic.mtu}'"
         if nic is None or nic.options.get("bridge_vlan_aware"):
             continue
         if device.get("trunks"):
             return key, "vlan aware feature need to be enabled to use trunks"
         ports = str(nic.options.get("bridge_ports", "")).split()
-        if device.get("tag") and not any(_PORT.fullmatch(port) for port in ports):
+        if device.get("tag") and not any(_physical(node, port) for port in ports):
             return key, f"no physical interface on bridge '{bridge}'"
     return None
+
+
+def _physical(node: Node, port: str) -> bool:
+    """IPRoute2.pm:get_physical_bridge_ports goes by the kind of link."""
+    version = [int(part) for part in re.findall(r"\d+", node.packages.get("libpve-common-perl", "99"))]
+    if version < [9, 1, 1]:
+        return bool(_PORT.fullmatch(port))
+    return next((nic.type for nic in node.nics if nic.iface == port), "eth") in {"eth", "bond", "vlan"}
 
 
 def mtu_too_big(node: Node, config: GuestConfig) -> str | None:

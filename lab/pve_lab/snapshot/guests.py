@@ -8,7 +8,13 @@ from typing import Any
 
 from pve_lab.cluster_file.reader import Map
 from pve_lab.guests.keys import is_disk
-from pve_lab.pve.formats import format_size, parse_property_string, print_property_string
+from pve_lab.pve.formats import (
+    GuestConfig,
+    format_size,
+    parse_property_string,
+    print_guest_config,
+    print_property_string,
+)
 from pve_lab.pve.identity import new_identity
 from pve_lab.snapshot.notes import Notes
 from pve_lab.snapshot.observed import Observed
@@ -48,24 +54,34 @@ class Guests:
         if pool:
             self.pools.setdefault(pool, []).append(vmid)
         row: dict[str, Any] = {"node": node, "type": kind}
+        sections: dict[str, dict[str, str]] = {}
         if config is None:
             self._notes.add("The configurations of guests {names} are unknown. The copies have no disks.", vmid)
             row["config"] = _unread(guest, kind)
         else:
-            snapshot = config.text("snapshot")
-            if snapshot:
+            snapshot, sections = config.text("snapshot"), _snapshots(kind, config)
+            row |= without_empty({"missing": config.names("absent") or None})
+            if snapshot and sections:
+                sections.setdefault(snapshot, {})
+            elif snapshot:
                 row["snapshots"] = [snapshot]
                 self._notes.add("Of snapshots of guests, only the latest ones are known.")
             row["config"] = _config(vmid, kind, config, self._now)
             self.volumes |= {
                 (node, str(value).partition(",")[0])
-                for key, value in row["config"].items()
+                for section in (row["config"], *sections.values())
+                for key, value in section.items()
                 if is_disk(kind, key) or key in ("hookscript", "vmstate")
             }
+            row["config"] |= {"parent": snapshot} if snapshot and sections else {}
             row["config"] |= _boot(kind, row["config"], guest.size("maxdisk", 0))
         tags = guest.names("tags")
         if tags:
             row["config"]["tags"] = ";".join(tags)
+        if sections:
+            current = {key: str(value) for key, value in row["config"].items()}
+            dated = {name: section | {"snaptime": str(self._now)} for name, section in sections.items()}
+            row["config"] = print_guest_config(GuestConfig(current, snapshots=dated))
         row["running"] = self._process(guest, process)
         if row["running"] is not False:
             row |= self._activity(vmid, node, guest)
@@ -121,6 +137,9 @@ def _config(vmid: int, kind: str, row: Map, now: int) -> dict[str, Any]:
         "lock": row.text("lock"),
         "hookscript": row.text("hookscript"),
     }
+    found["cicustom"] = ",".join(f"{role}={volid}" for role, volid in row.map("snippets").rest())
+    for key, value in row.map("ties").rest():
+        found[key] = f"cpus=0,hostnodes={value}" if key.startswith("numa") else value
     if row.flag("identified"):
         found["meta"] = print_property_string(new_identity(vmid, now))
     for disk in rows(row.at("disks"), row.take("disks")):
@@ -132,6 +151,18 @@ def _config(vmid: int, kind: str, row: Map, now: int) -> dict[str, Any]:
     for device in rows(row.at("devices"), row.take("devices")):
         found[device.text("key", "")] = device.text("value")
     return {key: _plain(value) for key, value in found.items() if value not in (None, False, "")}
+
+
+def _snapshots(kind: str, config: Map) -> dict[str, dict[str, str]]:
+    """The disks of each snapshot."""
+    found: dict[str, dict[str, str]] = {}
+    for row in rows(config.at("snapshot_disks"), config.take("snapshot_disks")):
+        disk = row.map("disk")
+        key = disk.text("key", "")
+        value = _disk(kind, key, disk)
+        for name in row.names("snapshots"):
+            found.setdefault(name, {})[key] = value
+    return found
 
 
 def _plain(value: Any) -> Any:

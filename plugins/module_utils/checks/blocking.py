@@ -20,14 +20,18 @@ SNAPSHOT_LIVE = Kind(
     "delete the snapshots, replicate the VM to the target, or stop it and move it offline (on ZFS)",
 )
 SNAPSHOT_TYPE = Kind(
-    "snapshot-type", Severity.BLOCK, "delete the snapshots, or move the volume to ZFS or shared storage first"
+    "snapshot-type", Severity.BLOCK, "delete the snapshots; they would stay behind if the disk moved to another storage"
 )
-LINKED_CLONE = Kind("linked-clone", Severity.BLOCK, "make it independent first by moving the disk to another storage")
+LINKED_CLONE = Kind(
+    "linked-clone",
+    Severity.BLOCK,
+    "make it independent first by moving the disk to another storage (move_disk with delete: true)",
+)
 HAS_CLONES = Kind("has-clones", Severity.BLOCK, "make the clones independent first, or leave the template where it is")
 
 
 def snapshots(move: MoveFacts) -> Iterator[Finding]:
-    """Report snapshots of local volumes. Only the precondition of Proxmox VE lists exactly what they hold."""
+    """Report snapshots of local volumes."""
     held = _held(move)
     live = sorted(key for key, volume in held.items() if move.live and not (volume is not None and volume.replicated))
     if live:
@@ -54,16 +58,19 @@ def snapshots(move: MoveFacts) -> Iterator[Finding]:
 def _held(move: MoveFacts) -> dict[str, Travel | None]:
     """Return the local volumes in snapshots by key; None if nothing else is known about a volume."""
     volumes = {volume.disk.volid: volume for volume in move.volumes}
-    told = {disk.volid: disk for disk in move.precondition.local_disks if disk.snapshots}
+    told = {disk.volid: disk for disk in move.local_disks if disk.snapshots and not disk.volid.startswith("/")}
     found: dict[str, Travel | None] = {}
     for volid, disk in told.items():
         volume = volumes.get(volid)
-        if not disk.cdrom and not (volume is not None and volume.disk.kind is DiskKind.VMSTATE):
+        memory = volume.disk.kind is DiskKind.VMSTATE if volume is not None else "-state-" in volid
+        if not disk.cdrom and not memory:
             found[disk.drive or volid] = volume
     config = move.config
     if config is not None and config.snapshot is not None and move.guest.type == "lxc":
         # The precondition of a container does not list volumes.
-        found |= {volume.disk.key: volume for volume in volumes.values() if volume.copied}
+        found |= {
+            volume.disk.key: volume for volume in volumes.values() if volume.copied and config.snapshots_of(volume.disk)
+        }
     return found
 
 
@@ -87,13 +94,18 @@ def clones(move: MoveFacts) -> Iterator[Finding]:
                 storage=volume.disk.storage,
                 base=volume.disk.base,
             )
-    users = move.state.clones_of(move.guest.vmid)
-    # A cloud-init drive is never part of a linked clone.
-    disks = [volume for volume in move.volumes if volume.copied and volume.disk.kind is not DiskKind.CLOUDINIT]
-    if users and move.guest.type == "qemu" and disks:
+    users = [vmid for vmid in move.state.clones_of(move.guest.vmid) if _needs_local_base(move, vmid)]
+    if users and move.guest.type == "qemu":
         yield HAS_CLONES.found(
             f"template {move.guest.label} is on local storage, and {few([str(vmid) for vmid in users])}"
             f" {are(users, 'is a linked clone', 'are linked clones')} of it",
             node=move.guest.node,
             clones=list(users),
         )
+
+
+def _needs_local_base(move: MoveFacts, vmid: int) -> bool:
+    """Return whether a linked clone depends on one of the volumes that the move would take away from its node."""
+    clone = move.state.config(vmid)
+    bases = tuple(f"{volume.disk.volid}/" for volume in move.volumes if volume.copied)
+    return clone is not None and any(disk.volid.startswith(bases) for disk in clone.all_disks)

@@ -49,6 +49,8 @@ def memory(move: MoveFacts) -> Iterator[Finding]:
         )
         yield MEMORY.found(
             f"{guest.label} needs {gib(need.memory)} on {target.name}, where {taken}",
+            # Assigning more than there is does no harm as long as the guests do not use it.
+            severity=Severity.WARN if need.used and there.used + need.used <= target.maxmem else None,
             node=target.name,
             needs=need.memory,
             promised=there.least,

@@ -25,6 +25,8 @@ HOST = Kind(
 CUSTOM = Kind(
     "cpu-custom", Severity.WARN, "check that the target has the flags of the CPU type, or move the VM offline"
 )
+_ANY_VENDOR = ("x86-64-v", "kvm", "qemu", "custom-")
+"""CPU types that can be meant for mixed clusters. Live moves between vendors often work with them."""
 
 
 def processor(move: MoveFacts) -> Iterator[Finding]:
@@ -40,6 +42,7 @@ def processor(move: MoveFacts) -> Iterator[Finding]:
     if here.vendor and target.cpu.vendor and here.vendor != target.cpu.vendor:
         yield VENDOR.found(
             f"{move.guest.label} is running on {_vendor(here)}, but {move.target.name} has {_vendor(target.cpu)}",
+            severity=Severity.WARN if config.cpu.type.startswith(_ANY_VENDOR) else None,
             node=move.target.name,
             vendors={move.guest.node: here.vendor, move.target.name: target.cpu.vendor},
         )

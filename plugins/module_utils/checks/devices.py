@@ -1,19 +1,19 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Devices: node devices that a guest uses, shared directories, memory encryption, scripts (docs/proxmox-ve.md §1.3)."""
+"""Devices: node devices that a guest uses, shared directories, memory encryption (docs/proxmox-ve.md §1.3)."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ..model.move import Mode, MoveFacts
+from ..model.move import MoveFacts
 from .finding import Finding, Kind, Severity
 
 PASSTHROUGH = Kind("passthrough", Severity.BLOCK)
 FORCED = Kind(
     "passthrough-forced",
     Severity.BLOCK,
-    "remove the device, or take the guest out of HA (ignored) and move it while it is stopped",
+    "remove the device, or map it on both nodes and move the guest while it is stopped",
 )
 MAPPING = Kind("mapping-missing", Severity.BLOCK)
 VIRTIOFS = Kind("virtiofs-live", Severity.BLOCK, "stop the VM and move it offline")
@@ -23,11 +23,6 @@ CLIPBOARD = Kind(
     "clipboard", Severity.BLOCK, "set the clipboard of its display back to default and restart it, or move it offline"
 )
 ARGUMENTS = Kind("qemu-args", Severity.WARN, "review the arguments, and test the move with a copy of the VM first")
-HOOKSCRIPT = Kind(
-    "hookscript-local",
-    Severity.BLOCK,
-    "put the script on shared storage, or copy it to the target and accept this if your user cannot see the copy",
-)
 CONTAINER_DEVICE = Kind("container-device", Severity.WARN, "check that the target has the device under the same path")
 _CONFIDENTIAL = frozenset({"amd-sev", "intel-tdx"})
 
@@ -44,9 +39,10 @@ def passthrough(move: MoveFacts) -> Iterator[Finding]:
             yield from _clipboard(move)
         elif key.startswith("virtiofs"):
             shares = True
-        elif move.managed and not name:
+        elif move.managed and not name and (move.live or key not in _CONFIDENTIAL):
             yield FORCED.found(
                 f"{move.guest.label} uses {key} of {move.guest.node}, and the HA manager would move the guest anyway",
+                CONFIDENTIAL.remedy if key in _CONFIDENTIAL else None,
                 node=move.guest.node,
                 key=key,
             )
@@ -60,9 +56,10 @@ def passthrough(move: MoveFacts) -> Iterator[Finding]:
                 )
         else:
             what = f"{key} is mapped to {name}" if name else f"{key} is a device of {move.guest.node}"
+            mappable = ", or map the device on both nodes" if key.startswith(("hostpci", "usb")) else ""
             yield PASSTHROUGH.found(
                 f"{what}, so the guest cannot be moved{' while it is running' if move.live else ''}",
-                "stop the guest and move it offline" if name else f"remove {key}, or map the device on both nodes",
+                "stop the guest and move it offline" if name else f"remove {key}{mappable}",
                 node=move.guest.node,
                 key=key,
                 mapping=name or None,
@@ -114,7 +111,7 @@ def mappings(move: MoveFacts) -> Iterator[Finding]:
 
 
 def unchecked(move: MoveFacts) -> Iterator[Finding]:
-    """Report what Proxmox VE does not check: QEMU arguments, devices of containers, hook scripts."""
+    """Report what Proxmox VE does not check: QEMU arguments and devices of containers."""
     config = move.config
     if config is None:
         return
@@ -130,29 +127,3 @@ def unchecked(move: MoveFacts) -> Iterator[Finding]:
                 key=device.key,
                 device=device.value,
             )
-    if config.hookscript:
-        yield from _hookscript(move, config.hookscript)
-
-
-def _hookscript(move: MoveFacts, script: str) -> Iterator[Finding]:
-    storage = move.state.storage(script.partition(":")[0])
-    if storage is None:
-        return
-    status = move.state.storage_on(storage.id, move.target.name)
-    if not storage.on(move.target.name):
-        why = f"which {move.target.name} does not have"
-    elif not storage.shared:
-        if move.state.seen_on(move.target.name, script):
-            return
-        why = f"which is local, and the script was not found on {move.target.name}"
-    elif status is not None and not status.active:
-        why = f"which is not active on {move.target.name}"
-    else:
-        return
-    yield HOOKSCRIPT.found(
-        f"hook script {script} of {move.guest.label} is on {storage.id}, {why}",
-        severity=Severity.BLOCK if move.mode is not Mode.OFFLINE else Severity.WARN,
-        node=move.target.name,
-        storage=storage.id,
-        script=script,
-    )

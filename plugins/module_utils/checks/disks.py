@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from ..model.disk import DiskKind
+from ..model.disk import DiskKind, is_foreign, owner_of
 from ..model.disk_move import DiskMove
 from ..model.quantity import count, gib
 from ..model.storage import DISK_CONTENT, takes_disks
@@ -43,6 +43,8 @@ BASE = Kind(
     "keep the source (delete: false), or make the clones independent first by moving their disks",
 )
 UNLINKED = Kind("disk-unlinked", Severity.INFO, "nothing to do")
+FOREIGN = Kind("disk-foreign", Severity.BLOCK, "move only the other disks, and let the owner move this one")
+ALIASED = Kind("disk-aliased", Severity.BLOCK, "keep the source (delete: false), or move the other disk")
 
 _VERSION = re.compile(r"(\d+)\.(\d+)(?:\+pve\d+)?(?:\.pxe)?$")
 
@@ -55,6 +57,7 @@ def judge_disks(moves: Sequence[DiskMove]) -> Iterator[Finding]:
     for move in moves:
         for check in (same, snapshots, replication) if move.renamed else (running, snapshots, replication, clones):
             findings += check(move)
+        findings += other_users(move)
     for found in (*findings, *space(moves)):
         yield replace(found, guest=moves[0].guest.vmid)
 
@@ -93,6 +96,26 @@ def same(move: DiskMove) -> Iterator[Finding]:
         storage=move.target.id,
         ids=sorted({str(move.disk.storage), move.target.id}),
     )
+
+
+def other_users(move: DiskMove) -> Iterator[Finding]:
+    """Report a volume that belongs to another VMID, or that another disk of the guest uses."""
+    disk, guest, deletes = move.disk, move.guest, move.delete and not move.renamed
+    if is_foreign(disk.volid, guest.vmid) and disk.kind is not DiskKind.CLOUDINIT:
+        yield FOREIGN.found(
+            f"{disk.key} of {guest.label} is {disk.volid}, which belongs to VMID {owner_of(disk.volid)}: its owner"
+            f" will not know the new volume ID{', and the original would be deleted' if deletes else ''}",
+            severity=None if deletes else Severity.WARN,
+            storage=disk.storage,
+            volid=disk.volid,
+            owner=owner_of(disk.volid),
+        )
+    if move.aliases and deletes:
+        yield ALIASED.found(
+            f"{disk.key} of {guest.label} is the same volume as {', '.join(move.aliases)}, so it must not be deleted",
+            storage=disk.storage,
+            keys=list(move.aliases),
+        )
 
 
 def running(move: DiskMove) -> Iterator[Finding]:
@@ -156,7 +179,8 @@ def replication(move: DiskMove) -> Iterator[Finding]:
     """Report a replicated disk that leaves ZFS, or goes to a storage that a replication target lacks."""
     jobs = [job for job in move.jobs if job.removing is None]
     disk, place = move.disk, move.target
-    inside = move.source is not None and move.source.type == "zfspool"
+    # A disk that comes from shared storage becomes a part of the jobs.
+    inside = move.source is not None and (move.source.type == "zfspool" or (move.source.shared and not place.shared))
     if not jobs or not inside or not disk.replicable:
         return
     missing = sorted({job.target for job in jobs if not place.on(job.target)})
@@ -171,6 +195,8 @@ def replication(move: DiskMove) -> Iterator[Finding]:
         why = f"{place.id} is of type {place.type}, so the next run of {listed} would fail"
     yield REPLICATION.found(
         f"{disk.key} of {move.guest.label} is replicated ({listed}), and {why}",
+        "remove the job when all disks are on shared storage" if place.shared else None,
+        severity=Severity.WARN if place.shared else None,
         storage=place.id,
         jobs=[job.id for job in jobs],
         type=place.type,

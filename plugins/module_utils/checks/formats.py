@@ -6,7 +6,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ..model.disk import DiskKind
 from ..model.disk_move import FILES
 from ..model.move import MoveFacts
 from ..model.storage import MOVABLE, Storage
@@ -19,7 +18,9 @@ FORMAT = Kind(
     "map the storage to one of the same type, move the VM while it is running, or move the disk to another storage"
     " first",
 )
-SOURCE_TYPE = Kind("storage-type", Severity.BLOCK, "move the disk to another storage first")
+SOURCE_TYPE = Kind(
+    "storage-type", Severity.BLOCK, "move the disk to another storage first (move_disk with delete: true)"
+)
 THIN_LOST = Kind(
     "thin-lost",
     Severity.WARN,
@@ -28,7 +29,7 @@ THIN_LOST = Kind(
 MAPPING_IGNORED = Kind(
     "mapping-ignored",
     Severity.WARN,
-    "move the disks with move_disk afterwards, or take the guest out of HA for the move",
+    "move the disks with move_disk afterwards",
 )
 
 _FORMATS = {
@@ -71,7 +72,7 @@ def formats(move: MoveFacts) -> Iterator[Finding]:
 def _fits(move: MoveFacts, volume: Travel, source: Storage, target: Storage) -> bool:
     form = volume.disk.format or "raw"
     config = move.config
-    held = config is not None and config.snapshot is not None and volume.disk.kind is not DiskKind.UNUSED
+    held = config is not None and bool(config.snapshots_of(volume.disk))
     if source.type == "zfspool" or target.type == "zfspool":
         return source.type == target.type
     if source.type != target.type and form not in _FORMATS.get(target.type, _RAW):

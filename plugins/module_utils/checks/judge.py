@@ -38,7 +38,9 @@ from . import (
     space,
     storage,
     tasks,
+    ties,
     unjudged,
+    volumes,
     work,
     zfs,
 )
@@ -66,9 +68,13 @@ MOVE_CHECKS: tuple[MoveCheck, ...] = (
     devices.passthrough,
     devices.mappings,
     devices.unchecked,
+    ties.files,
+    ties.settings,
+    ties.controller,
     storage.on_target,
     storage.local_disks,
     storage.volumes_are_there,
+    volumes.names,
     media.local_media,
     media.cloudinit_name,
     shared_flag.not_shared,
@@ -117,7 +123,8 @@ PREVENTS_START = frozenset(
         ha.NODE_AFFINITY,
         devices.PASSTHROUGH,
         devices.MAPPING,
-        devices.HOOKSCRIPT,
+        ties.HOOKSCRIPT,
+        ties.SNIPPET,
         devices.CONTAINER_DEVICE,
         storage.MISSING,
         storage.NOT_ON_TARGET,
@@ -139,7 +146,9 @@ def judge_move(move: MoveFacts) -> Iterator[Finding]:
 
 def judge_start(move: MoveFacts) -> Iterator[Finding]:
     """Return what prevents a start of the guest on the target without a move, for example after its node failed."""
-    return (item for item in _alone(move, _START_CHECKS) if item.id in PREVENTS_START)
+    return (
+        item for item in _alone(move, _START_CHECKS) if item.id in PREVENTS_START and "snapshots" not in item.evidence
+    )
 
 
 def _alone(move: MoveFacts, checks: Iterable[MoveCheck] = MOVE_CHECKS) -> Iterator[Finding]:

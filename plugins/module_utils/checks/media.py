@@ -4,7 +4,9 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
+from typing import Any
 
 from ..model.disk import DiskKind
 from ..model.move import MoveFacts
@@ -21,17 +23,29 @@ CLOUDINIT_NAME = Kind(
 
 def local_media(move: MoveFacts) -> Iterator[Finding]:
     """Report local media, which block every move."""
-    for disk in move.precondition.local_disks:
-        if not disk.cdrom or disk.cloudinit:
+    for disk in move.local_disks:
+        # For a migration, Proxmox VE goes by this part of the name alone.
+        if not disk.cdrom or re.search(r"vm-\d+-cloudinit", disk.volid):
             continue
         drive = disk.drive or "a drive"
         if disk.volid == "cdrom":
             what = f"{drive} of {move.guest.label} uses the physical CD drive of {move.guest.node}"
         else:
-            what = f"{drive} holds {disk.volid}, which is on a local storage of {move.guest.node}"
+            what = f"{drive} of {move.guest.label} holds {disk.volid}, which is on a local storage of {move.guest.node}"
+        remedy, held = f"eject it ({drive}: none), or use an image on shared storage", ", ".join(disk.snapshots)
+        evidence: dict[str, Any] = {}
+        if held and disk.attached:
+            remedy = f"eject it ({drive}: none), and delete snapshot {held}, which has it too"
+        elif held:
+            what, evidence = f"in snapshot {held}, {what}", {"snapshots": list(disk.snapshots)}
+            remedy = f"delete snapshot {held}, or set {drive}: none,media=cdrom in its part of the configuration file"
+        elif not disk.attached:
+            what = f"in a pending change, {what}"
+            remedy = f"revert that change (qm set {move.guest.vmid} --revert {drive})"
         yield LOCAL_MEDIA.found(
             what,
-            f"eject it ({drive}: none), or use an image on shared storage",
+            remedy,
+            **evidence,
             node=move.guest.node,
             storage=disk.storage if disk.volid != "cdrom" else None,
             volid=disk.volid,

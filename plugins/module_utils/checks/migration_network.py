@@ -281,7 +281,6 @@ def _in_use(scope: Scope, name: str) -> Iterator[Finding]:
     nodes = [
         _node(facts) for facts in scope.facts() if state.knows("node_facts.interfaces", facts.name) or not facts.online
     ]
-    guarded = bool(state.ha_resources) or not state.knows("ha")
     for finding in prove(name, nodes).findings:
         severity = finding.severity
         if finding.id == UNPROVEN.id:
@@ -289,7 +288,8 @@ def _in_use(scope: Scope, name: str) -> Iterator[Finding]:
         elif finding.id in _NEEDED and scope.only_nodes is not None:
             # Targets of a move are judged with that move.
             severity = Severity.WARN
-        elif finding.id == COROSYNC.id and not guarded:
+        elif finding.id == COROSYNC.id:
+            # A risk, but the cluster already works this way.
             severity = Severity.WARN
         yield replace(finding, severity=severity)
 

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from ..model.guest_config import Nic
 from ..model.move import Mode, MoveFacts
 from ..model.network import DEFAULT_MTU, Interface, ranges
+from ..model.version import older
 from .finding import Finding, Kind, Severity
 
 BRIDGE = Kind("bridge-missing", Severity.BLOCK)
@@ -19,7 +20,9 @@ NIC_MTU = Kind("nic-mtu", Severity.BLOCK)
 BRIDGE_MTU = Kind("bridge-mtu", Severity.WARN, "set the same MTU on the bridge of every node")
 
 _PORT = re.compile(r"(?:(?:eth|bond)\d+|en[^.]+)(?:\.\d+)?")
-"""Names that Proxmox VE accepts as a physical port of a bridge."""
+"""Names that count as a physical port of a bridge before libpve-common-perl 9.1.1."""
+_VIRTUAL = frozenset({"bridge", "vxlan", "vnet", "dummy", "OVSBridge", "OVSIntPort"})
+"""Types of interfaces that never do."""
 
 
 def devices(move: MoveFacts) -> Iterator[Finding]:
@@ -63,6 +66,15 @@ def _missing(move: MoveFacts, nic: Nic, bridge: Interface | None, there: frozens
     )
 
 
+def _is_physical(move: MoveFacts, port: str) -> bool:
+    """Return whether the target can put a VLAN on a port: a card, a bond or a VLAN. In doubt, it can."""
+    facts, interface = move.state.facts(move.target.name), move.state.interface(move.target.name, port)
+    version = facts.packages.get("libpve-common-perl") if facts is not None else None
+    if version is not None and older(version, "9.1.1"):
+        return bool(_PORT.fullmatch(port))
+    return interface is None or interface.type not in _VIRTUAL
+
+
 def _vlans(move: MoveFacts, nic: Nic, bridge: Interface) -> Iterator[Finding]:
     target = move.target.name
     if bridge.type != "bridge" or not (nic.tag or nic.trunks):
@@ -71,8 +83,9 @@ def _vlans(move: MoveFacts, nic: Nic, bridge: Interface) -> Iterator[Finding]:
         why = None
         if nic.trunks:
             why = f"has trunks ({nic.trunks}), but {bridge.name} on {target} is not VLAN-aware"
-        elif not any(_PORT.fullmatch(port) for port in bridge.ports):
+        elif not any(_is_physical(move, port) for port in bridge.ports):
             why = f"has tag {nic.tag}, but {bridge.name} on {target} is not VLAN-aware and has no physical port"
+            why += f" that its release recognizes ({', '.join(bridge.ports)})" if bridge.ports else ""
         if why is not None:
             yield REFUSED.found(
                 f"{nic.key} of {move.guest.label} {why}",
@@ -93,6 +106,7 @@ def _vlans(move: MoveFacts, nic: Nic, bridge: Interface) -> Iterator[Finding]:
             f"{nic.key} of {move.guest.label} needs VLAN {', '.join(lost)}, which {bridge.name} on {target} does not"
             " carry",
             f"add VLAN {', '.join(lost)} to bridge-vids of {bridge.name} on {target}",
+            severity=Severity.WARN if nic.link_down or not bridge.ports else _severity(move),
             node=target,
             vlans=lost,
             device=nic.key,
@@ -103,7 +117,7 @@ def _vlans(move: MoveFacts, nic: Nic, bridge: Interface) -> Iterator[Finding]:
 def _mtu(move: MoveFacts, nic: Nic, bridge: Interface) -> Iterator[Finding]:
     target = move.target.name
     there = _effective(move, target, bridge)
-    if move.guest.type == "qemu" and nic.model == "virtio" and nic.mtu is not None and nic.mtu > max(there, 1):
+    if nic.model in ("virtio", "veth") and nic.mtu is not None and nic.mtu > max(there, 1):
         yield NIC_MTU.found(
             f"{nic.key} of {move.guest.label} has MTU {nic.mtu}, but {bridge.name} on {target} only has {there}",
             f"set MTU {nic.mtu} on {bridge.name} of {target}, or a smaller one on {nic.key}",
@@ -118,9 +132,11 @@ def _mtu(move: MoveFacts, nic: Nic, bridge: Interface) -> Iterator[Finding]:
     home = move.state.interface(move.guest.node, bridge.name)
     here = _effective(move, move.guest.node, home) if home is not None else there
     if there < here and (nic.mtu is None or nic.mtu == 1 or nic.mtu > there):
+        inherits = move.live and nic.model == "virtio"
+        refused = "; Proxmox VE 9 refuses the move if the VM was started with the larger one" if inherits else ""
         yield BRIDGE_MTU.found(
             f"{bridge.name}, used by {nic.key} of {move.guest.label}, has MTU {there} on {target}, but {here} on"
-            f" {move.guest.node}",
+            f" {move.guest.node}{refused}",
             node=target,
             device=nic.key,
             bridge=bridge.name,

@@ -54,7 +54,7 @@ def _impossible(move: MoveFacts, job: ReplicationJob) -> Iterator[Finding]:
         yield CANNOT.found(
             f"{disk.key} of {move.guest.label} is on {where} and cannot be replicated, so job {job.id} fails, and with"
             f" it the move to {move.target.name}",
-            f"set replicate=0 for {disk.key}, move it to ZFS or shared storage, or remove the job",
+            f"{exclusion(move.state, move.guest.vmid, disk)}, or remove the job",
             node=move.target.name,
             storage=disk.storage,
             job=job.id,
@@ -66,9 +66,11 @@ def _impossible(move: MoveFacts, job: ReplicationJob) -> Iterator[Finding]:
 def unreplicable(state: ClusterState, vmid: int) -> Iterator[tuple[Disk, str]]:
     """Return disks that make replication fail, each with its storage or path (docs/proxmox-ve.md §6.1, §6.4)."""
     config = state.config(vmid)
-    for disk in config.disks if config is not None else ():
+    if config is None:
+        return
+    for disk in config.all_disks:
         storage = state.storage(disk.storage or "")
-        if not disk.replicable:
+        if not config.replicates(disk):
             continue
         if disk.kind in (DiskKind.DEVICE, DiskKind.BIND):
             yield disk, disk.volid
@@ -76,11 +78,28 @@ def unreplicable(state: ClusterState, vmid: int) -> Iterator[tuple[Disk, str]]:
             yield disk, f"{storage.id} ({storage.type})"
 
 
+def exclusion(state: ClusterState, vmid: int, disk: Disk) -> str:
+    """Return how to keep a disk from making replication fail."""
+    config = state.config(vmid)
+    held = ", ".join(config.snapshots_of(disk)) if config is not None else ""
+    if held and (not disk.replicate or (config is not None and disk not in config.disks)):
+        return f"delete snapshot {held}, in which it is still to be replicated"
+    if disk.kind is DiskKind.UNUSED:
+        fix = f"remove {disk.key} if it is no longer needed"
+    else:
+        fix = f"{'move it to ZFS or shared storage, or ' if disk.storage else ''}set replicate=0 for {disk.key}"
+    return f"delete snapshot {held}, then {fix}" if held else fix
+
+
 def replicated(state: ClusterState, vmid: int) -> list[Disk]:
     """Return the disks that a replication job copies, including unused ones."""
     config = state.config(vmid)
     storages = {item.id for item in state.storages if item.type == ZFS and not item.shared}
-    return [disk for disk in config.disks if disk.replicable and disk.storage in storages] if config is not None else []
+    return (
+        [disk for disk in config.disks if config.replicates(disk) and disk.storage in storages]
+        if config is not None
+        else []
+    )
 
 
 def _elsewhere(move: MoveFacts) -> Finding:
@@ -119,13 +138,13 @@ def health(guest: Guest, job: ReplicationJob, now: int, thresholds: Thresholds) 
         times = "once" if job.fail_count == 1 else f"{job.fail_count} times in a row"
         yield FAILING.found(
             f"{what} has failed {times}",
-            "check the log of the job and fix the error; a move now has to copy more data",
+            "check the log of the job and fix the error; a move there runs the job first, and fails with it",
             **facts,
             error=job.error,
             fail_count=job.fail_count,
         )
     if not job.last_sync:
-        yield NEVER.found(f"{what} of {guest.label} has never completed a run", **facts)
+        yield NEVER.found(f"{what} of {guest.label} has never completed a run", f"{NEVER.remedy} {job.id}", **facts)
         return
     gap = interval(job, now)
     age = now - job.last_sync

@@ -4,12 +4,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
 from ..model.cluster import Guest
-from ..model.disk import DiskKind
+from ..model.disk import DiskKind, is_foreign, owner_of
 from ..model.grouped import grouped
 from ..model.ha_config import allowed_nodes
 from ..model.quantity import are, few
@@ -17,7 +17,7 @@ from ..model.replication import ReplicationJob
 from ..model.state import ClusterState
 from ..model.zfs_facts import ZfsFacts
 from .finding import Finding, Kind, Severity
-from .replication import health, interval, replicated, spell, unreplicable
+from .replication import exclusion, health, interval, replicated, spell, unreplicable
 from .scope import Scope
 
 DURATION = Kind("replica-duration", Severity.WARN, "give the job a longer interval, a faster link or a higher rate")
@@ -38,6 +38,8 @@ UNUSED = Kind(
     Severity.INFO,
     "replicate to a node that the rules allow, or allow this one; keep the replica if it is for disaster recovery",
 )
+SKIPPED = Kind("replica-skipped", Severity.WARN, "put it on shared storage, or set replicate=0 if it needs no copy")
+CLONE = Kind("replica-clone", Severity.WARN)
 _FULL = 0.8
 """Share of the time that the jobs of a node may use together."""
 
@@ -51,6 +53,7 @@ def jobs(scope: Scope) -> Iterator[Finding]:
                 yield from _pace(scope, guest, job)
                 yield from _volumes(scope, guest, job)
                 yield from _purpose(scope, guest, job)
+                yield from gaps(scope.state, guest, job, scope.state.replication_jobs)
 
 
 def _pace(scope: Scope, guest: Guest, job: ReplicationJob) -> Iterator[Finding]:
@@ -73,12 +76,38 @@ def _volumes(scope: Scope, guest: Guest, job: ReplicationJob) -> Iterator[Findin
         yield replace(finding, message=f"{what}: {finding.message}", evidence={"job": job.id, **finding.evidence})
 
 
+def gaps(state: ClusterState, guest: Guest, job: ReplicationJob, others: Sequence[ReplicationJob]) -> Iterator[Finding]:
+    """Report disks that get no replica although Proxmox VE accepts the job. :param others: jobs of the cluster."""
+    config = state.config(guest.vmid)
+    for disk in config.disks if config is not None else ():
+        storage = state.storage(disk.storage or "")
+        if storage is None or storage.shared or not disk.replicable:
+            continue
+        facts: dict[str, Any] = {"guest": guest.vmid, "storage": storage.id, "key": disk.key}
+        if is_foreign(disk.volid, guest.vmid):
+            yield SKIPPED.found(
+                f"replication silently leaves out {disk.key} of {guest.label}, because {disk.volid} belongs to VMID"
+                f" {owner_of(disk.volid)}",
+                **facts,
+            )
+        elif disk.base is not None and not job.last_sync:
+            template = owner_of(f"{storage.id}:{disk.base}")
+            if not any(other.guest == template and other.target == job.target for other in others):
+                yield CLONE.found(
+                    f"{disk.key} of {guest.label} is a linked clone of {disk.base}, and cannot be replicated to"
+                    f" {job.target} unless that node has the template",
+                    f"replicate template {template} to {job.target} first, or use a full clone",
+                    node=job.target,
+                    **facts,
+                )
+
+
 def unsupported(state: ClusterState, guest: Guest) -> Iterator[Finding]:
     """Report disks for which Proxmox VE refuses any replication job of the guest."""
     for disk, where in unreplicable(state, guest.vmid):
         yield UNSUPPORTED.found(
             f"{disk.key} of {guest.label} is on {where}, which cannot be replicated",
-            f"move it to ZFS or shared storage, or set replicate=0 for {disk.key}",
+            exclusion(state, guest.vmid, disk),
             guest=guest.vmid,
             storage=disk.storage,
             key=disk.key,

@@ -18,8 +18,8 @@ SPACE = Kind(
 )
 SPACE_UNSURE = Kind(
     "space-unsure",
-    Severity.BLOCK,
-    "check the used space of the volumes (zfs list, lvs), and accept this finding if it fits",
+    Severity.WARN,
+    "check that the used space of the volumes fits (zfs list, lvs)",
 )
 HEADROOM = Kind("space-headroom", Severity.WARN, "free space on the target, or choose another one")
 
@@ -55,10 +55,10 @@ def space(move: MoveFacts) -> Iterator[Finding]:
         others = _others(move, name, free - need.most)
         if need.sure > free:
             yield _short(move, SPACE, name, need, need.sure, free)
-        elif need.most > free:
-            yield _short(move, SPACE_UNSURE, name, need, need.most, free)
         elif need.sure + others.sure > free:
             yield _short(move, SPACE, name, need, need.sure + others.sure, free, others)
+        elif need.most > free:
+            yield _short(move, SPACE_UNSURE, name, need, need.most, free)
         elif need.most + others.most > free:
             yield _short(move, SPACE_UNSURE, name, need, need.most + others.most, free, others)
         elif status.total and free - need.most - others.most < status.total * move.thresholds.storage_headroom / 100:
@@ -83,7 +83,6 @@ def _short(
     return kind.found(
         f"storage {name} on {move.target.name} has {gib(free)} free, {at_most}{gib(wanted)} needed for"
         f" {', '.join(need.keys)} of {move.guest.label}{with_them}",
-        severity=Severity.WARN if others is not None and kind is SPACE_UNSURE else None,
         node=move.target.name,
         storage=name,
         needed=wanted,
@@ -137,4 +136,7 @@ def _whole(volume: Travel, storage: Storage, live: bool) -> bool:
     """
     if storage.type == "lvm":
         return True
+    if storage.type != "zfspool" and volume.disk.options.get("discard") == "on":
+        # QEMU then turns the zeroes that it mirrors into holes.
+        return False
     return volume.mirrored(live) and not (storage.type == "zfspool" and storage.sparse)

@@ -4,8 +4,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
+from typing import Any
 
 from ..model.disk import DiskKind
 from ..model.move import Mode, MoveFacts
@@ -40,7 +41,7 @@ LOCAL_PATH = Kind(
 TWICE = Kind(
     "storage-twice",
     Severity.WARN,
-    "move the disks to one of the IDs with move_disk, which copies no data in this case, and remove the other ID",
+    "move the disks to one of the IDs with move_disk (no copy if their options are equal), and remove the other ID",
 )
 
 
@@ -78,13 +79,31 @@ def on_target(move: MoveFacts) -> Iterator[Finding]:
 _DISABLED = "disabled, so it is not available on"
 
 
-def _not_on_target(move: MoveFacts, name: str, why: str) -> Finding:
-    remedy = f"add {move.target.name} to the storage's nodes, or map it: target_storage: {{{name}: other}}"
+def _in_snapshots(keys: Sequence[str]) -> dict[str, Any]:
+    """Return the evidence that only snapshots need a storage, so that the guest can start without it."""
+    names = [key.partition(" in snapshot ")[2] for key in keys]
+    return {"snapshots": sorted(set(names))} if names and all(names) else {}
+
+
+def _not_on_target(move: MoveFacts, name: str, why: str, keys: Sequence[str] = ()) -> Finding:
+    held, volumes = _in_snapshots(keys), [volume for volume in move.volumes if volume.disk.storage == name]
+    if name in move.storage_map.values() and not volumes:
+        other = "choose another target_storage"
+    elif held:
+        other = f"delete snapshot {', '.join(held['snapshots'])}"
+    elif keys and not volumes:
+        other = f"eject the image in {', '.join(keys)}"
+    elif volumes and not move.managed and all(volume.copied and not volume.replicated for volume in volumes):
+        other = f"map it: target_storage={name}:OTHER"
+    else:
+        # Shared storage, replicated disks and disks of HA guests are never mapped.
+        other = f"first move the disks to a storage that {move.target.name} has (move_disk with delete: true)"
     return NOT_ON_TARGET.found(
         f"storage {name} is {why} {move.target.name}",
-        remedy if why != _DISABLED else f"enable storage {name}",
+        f"add {move.target.name} to the storage's nodes, or {other}" if why != _DISABLED else f"enable storage {name}",
         node=move.target.name,
         storage=name,
+        **held,
     )
 
 
@@ -98,6 +117,7 @@ def _judged(move: MoveFacts) -> Iterator[Finding]:
                 f"storage {name} is not defined in the cluster{why}",
                 storage=name,
                 keys=use.keys,
+                **_in_snapshots(use.keys),
             )
             continue
         if name in sources:
@@ -116,18 +136,18 @@ def _uses(move: MoveFacts) -> tuple[dict[str, _Use], dict[str, _Use]]:
             use = uses.setdefault(name, _Use())
             use.contents.add(own)
             use.keys.append(volume.disk.key)
-            use.used = True
+            use.used |= volume.copied or volume.disk.attached
         targets[volume.to].copied |= volume.copied
     config = move.config
-    for disk in config.disks if config is not None else ():
+    for disk in config.all_disks if config is not None else ():
         storage = move.state.storage(disk.storage) if disk.storage else None
-        if disk.kind is DiskKind.CDROM and storage is not None:
+        if disk.kind is DiskKind.CDROM and disk.storage is not None:
             for uses in (sources, targets):
-                use = uses.setdefault(storage.id, _Use())
+                use = uses.setdefault(disk.storage, _Use())
                 use.contents.add("iso" if disk.volid.partition(":")[2].startswith("iso/") else own)
                 use.keys.append(disk.key)
                 # A medium on local storage blocks the move and is reported by another check.
-                use.used |= storage.shared
+                use.used |= storage is not None and storage.shared and not _in_snapshots([disk.key])
     # Proxmox VE checks all storages in the map, even if the guest has nothing to put there, and also for HA guests.
     for name in move.storage_map.values():
         targets.setdefault(name, _Use()).contents.add(own)
@@ -143,6 +163,15 @@ def _on_source(move: MoveFacts, storage: Storage, use: _Use) -> Iterator[Finding
             node=node,
             storage=storage.id,
         )
+    elif not storage.shared and use.used and (status := move.state.storage_on(storage.id, node)) and not status.active:
+        yield NOT_ON_SOURCE.found(
+            f"storage {storage.id} is not active on {node}, but {move.guest.label} has {use.listed} on it",
+            f"check on {node} why it is not active (pvesm status)",
+            # A node also reports that for a pool that is only slow to answer.
+            severity=Severity.WARN if move.guest.running else None,
+            node=node,
+            storage=storage.id,
+        )
     if move.guest.type == "lxc":
         yield from _content(move, storage, use)
 
@@ -150,7 +179,7 @@ def _on_source(move: MoveFacts, storage: Storage, use: _Use) -> Iterator[Finding
 def _for_target(move: MoveFacts, storage: Storage, use: _Use) -> Iterator[Finding]:
     target = move.target
     if not storage.on(target.name):
-        yield _not_on_target(move, storage.id, _DISABLED if storage.disabled else "not available on")
+        yield _not_on_target(move, storage.id, _DISABLED if storage.disabled else "not available on", use.keys)
         return
     yield from _content(move, storage, use)
     status = move.state.storage_on(storage.id, target.name)
@@ -202,20 +231,22 @@ def twice(scope: Scope) -> Iterator[Finding]:
 
 
 def volumes_are_there(move: MoveFacts) -> Iterator[Finding]:
-    """Check that local disks exist. They can only be missing for guests that the HA manager keeps stopped."""
-    state, guest = move.state, move.guest
+    """Check that local volumes exist on the node of the guest."""
+    state, guest, config = move.state, move.guest, move.config
+    absent = config.absent if config is not None and config.node == guest.node else ()
     resource = state.ha_resource(guest.sid)
-    if resource is None or resource.state not in ("stopped", "disabled"):
-        return
-    if not state.knows("storages.volumes", guest.node):
-        return
-    for volume in move.volumes:
+    # Snapshots of earlier releases only say which disks the guests have that the HA manager keeps stopped.
+    resting = resource is not None and resource.state in ("stopped", "disabled")
+    listed = resting and state.knows("storages.volumes", guest.node)
+    for volume in move.volumes if absent or listed else ():
         disk = volume.disk
         status = state.storage_on(disk.storage or "", guest.node)
-        looked = volume.copied and disk.attached and disk.kind is not DiskKind.CLOUDINIT
-        if looked and status is not None and status.active and not state.seen_on(guest.node, disk.volid):
+        looked = listed and volume.copied and disk.attached and disk.kind is not DiskKind.CLOUDINIT
+        unseen = looked and status is not None and status.active and not state.seen_on(guest.node, disk.volid)
+        if unseen or disk.volid in absent:
             yield VOLUME_MISSING.found(
                 f"{disk.key} of {guest.label} ({disk.volid}) does not exist on {guest.node}, the node of the guest",
+                None if disk.attached else f"take {disk.key} out of the guest's configuration file in /etc/pve",
                 guest=guest.vmid,
                 node=guest.node,
                 storage=disk.storage,
@@ -226,7 +257,7 @@ def volumes_are_there(move: MoveFacts) -> Iterator[Finding]:
 
 def local_disks(move: MoveFacts) -> Iterator[Finding]:
     """Report local disks of a running VM without ``with_local_disks``, and paths of the node, which cannot move."""
-    for disk in move.precondition.local_disks:
+    for disk in move.local_disks:
         drive = disk.drive or disk.volid
         if disk.cdrom or disk.cloudinit or disk.volid.startswith("/"):
             continue
@@ -254,6 +285,7 @@ def _paths(move: MoveFacts) -> Iterator[tuple[str, str]]:
             if disk.volid.startswith("/") and not disk.cdrom
         )
         return
-    for disk in config.disks:
+    # Bind mounts in snapshots do not count.
+    for disk in config.all_disks if config.type == "qemu" else config.disks:
         if disk.kind in (DiskKind.DEVICE, DiskKind.BIND) and not disk.shared:
             yield disk.key, disk.volid

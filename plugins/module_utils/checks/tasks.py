@@ -14,9 +14,6 @@ RUNNING = Kind("task-running", Severity.BLOCK, "wait until the task has finished
 POWER = Kind("guest-in-transition", Severity.WARN, "wait until the task has finished, then run the check again")
 BACKUP = Kind("backup-running", Severity.WARN, "wait until the backup has finished, or stop it")
 
-_BRIEF = frozenset(
-    {"config", "create_pass", "reboot", "reset", "resume", "shutdown", "start", "stop", "suspend", "unlock"}
-)
 _LABELS = {
     "vzdump": "a backup",
     "clone": "a clone",
@@ -44,7 +41,7 @@ def guest_tasks(move: MoveFacts) -> Iterator[Finding]:
         if task.node != guest.node or not (task.type.startswith(_OF_GUESTS) or task.type in _OTHERS):
             continue
         deed = task.type[2:] if task.type.startswith(_OF_GUESTS) and task.type != "vzdump" else task.type
-        kind = POWER if deed in _BRIEF else RUNNING
+        kind = RUNNING if deed in _LABELS else POWER
         yield kind.found(
             f"{_LABELS.get(deed, f'task {task.type}')} of {guest.label} is running on {task.node}",
             node=task.node,

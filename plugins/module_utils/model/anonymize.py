@@ -126,7 +126,8 @@ class _Names:
             return part
         new = self._named(kind, part)
         suffix = re.search(r"\.\w{2,5}$", part) if kind == "file" and new != part else None
-        return new + (suffix[0] if suffix else "")
+        owner = re.match(r"(?:vm|base|subvol|basevol)-\d+-", part) if new != part else None
+        return (owner[0] if owner else "") + new + (suffix[0] if suffix else "")
 
     def _upid(self, text: str) -> str:
         parts = text.split(":")

@@ -8,6 +8,7 @@ import enum
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from functools import cache
 
 from .codec import read
 from .names import Sentence, StorageName, VolumeId
@@ -16,7 +17,9 @@ from .propstring import properties, size, truth
 VM_KEYS = re.compile(r"^(?:(?:ide|sata|scsi|virtio|unused)\d+|efidisk0|tpmstate0|vmstate)$")
 CT_KEYS = re.compile(r"^(?:rootfs|(?:mp|unused)\d+)$")
 
-_CLOUDINIT = re.compile(r"(?:^|[:/])(?:vm-\d+-)?cloudinit(?:\.\w+)?$")
+_CLOUDINIT = re.compile(r"[:/](?:vm-\d+-)?cloudinit(?:\.(?:raw|qcow2?|qed|vmdk|cloop))?$")
+_OWNER = re.compile(r"[:/](?:(\d+)/|(?:vm|base|subvol|basevol)-(\d+)-)[^/]+$")
+"""On file storage the folder names the owner, elsewhere the volume."""
 _BASE = re.compile(r"(?:^|[:/])((?:base|basevol)-(\d+)-[^/]+)/")
 _VOLUME = re.compile(r"^([A-Za-z][\w.-]*):(.+)$")
 _SPLIT_OFF = "size format media backup replicate shared mp ro serial wwn model vendor product"
@@ -77,6 +80,18 @@ class Disk:
     def replicable(self) -> bool:
         """Whether replication jobs have to copy it (docs/proxmox-ve.md §6.4)."""
         return self.replicate and self.kind not in (DiskKind.CDROM, DiskKind.CLOUDINIT)
+
+
+@cache
+def owner_of(volid: str) -> int | None:
+    """Return the VMID that a volume belongs to by its name; None for media, paths and unknown kinds of names."""
+    match = _OWNER.search(volid) if not volid.startswith("/") else None
+    return int(match[1] or match[2]) if match else None
+
+
+def is_foreign(volid: str, vmid: int) -> bool:
+    """Return whether a volume belongs to another VMID, as those of Kubernetes storage drivers do."""
+    return owner_of(volid) not in (None, vmid)
 
 
 def vm_disk(key: str, value: str) -> Disk:

@@ -5,7 +5,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from .cluster import Guest
@@ -13,13 +13,23 @@ from .codec import read
 from .disk import Disk, DiskKind
 from .propstring import truth, whole
 from .replication import ReplicationJob
-from .storage import storage
+from .storage import Storage, storage
 
 MIB = 2**20
 FILES = frozenset({"dir", "nfs", "cifs", "btrfs", "cephfs", "glusterfs"})
 """Types that keep volumes as files, which take only what is written to them unless told otherwise."""
 SMALL = {DiskKind.CLOUDINIT: 4 * MIB, DiskKind.EFIDISK: 4 * MIB, DiskKind.TPMSTATE: 4 * MIB}
 """Sizes that Proxmox VE gives these whatever their configuration says; some storages round up to 4 MiB."""
+_LOCATED = FILES | {"zfspool", "lvm", "lvmthin", "rbd", "zfs"}
+"""Types whose definitions are known to say where the volumes are."""
+_NOT_LAYOUT = frozenset(
+    """
+    storage type digest content nodes disable shared bwlimit format prune-backups max-protected-backups maxfiles
+    path pool vgname thinpool server export share subdir volume fs-name monhost namespace portal is_mountpoint mkdir
+    create-base-path create-subdirs mountpoint options username domain smbversion krbd fuse saferemove
+    """.split()
+)
+"""Options that are part of :attr:`Storage.backing`, or do not change where and how a new volume is stored."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,6 +39,7 @@ class StoragePlace:
     :ivar formats: what volumes on it can be, empty when the release does not say. :ivar default: the format that it
         gives a volume whose own it cannot hold. :ivar nodes: where it is defined, None for everywhere.
     :ivar thin: volumes take only what is written to them. :ivar backing: see :attr:`Storage.backing`.
+    :ivar layout: the other options that apply when a volume is created, such as ``data-pool`` and ``blocksize``.
     """
 
     id: str
@@ -45,6 +56,13 @@ class StoragePlace:
     thin: bool = True
     krbd: bool = False
     backing: frozenset[str] = frozenset()
+    layout: Mapping[str, str] = field(default_factory=dict)
+
+    def same_as(self, other: StoragePlace) -> bool:
+        """Return whether a copy from one to the other would provably store the same data in the same way and place."""
+        return (
+            {self.type, other.type} <= _LOCATED and bool(self.backing & other.backing) and self.layout == other.layout
+        )
 
     def holds(self, form: str) -> bool:
         """Whether a volume can have this format there; block storage holds raw alone."""
@@ -86,7 +104,16 @@ def _place(row: Mapping[str, Any], definition: Mapping[str, Any]) -> StoragePlac
         nodes=defined.nodes,
         thin=_thin(kind, definition),
         krbd=truth(definition.get("krbd")),
-        backing=defined.backing if definition else frozenset(),
+        backing=_backing(defined, definition) if definition else frozenset(),
+        layout={key: str(value) for key, value in definition.items() if key not in _NOT_LAYOUT and str(value) != "0"},
+    )
+
+
+def _backing(defined: Storage, definition: Mapping[str, Any]) -> frozenset[str]:
+    """Return the backing with the real mount point of a server's storage, if that is not the default one."""
+    usual = f"/mnt/pve/{defined.id}"
+    return frozenset(
+        str(definition.get("path") or name).rstrip("/") if name == usual else name for name in defined.backing
     )
 
 
@@ -138,7 +165,7 @@ class DiskMove:
     :ivar format: what it will be. :ivar delete: the source goes away when it is copied.
     :ivar running: the guest runs while it is copied. :ivar machine: machine version of the running VM.
     :ivar snapshots: the guest's snapshots that hold this volume. :ivar jobs: the guest's replication jobs.
-    :ivar clones: volumes that are linked clones of it.
+    :ivar clones: volumes that are linked clones of it. :ivar aliases: other attached disks with the same volume.
     """
 
     guest: Guest
@@ -153,14 +180,13 @@ class DiskMove:
     snapshots: tuple[str, ...] = ()
     jobs: tuple[ReplicationJob, ...] = ()
     clones: tuple[str, ...] = ()
+    aliases: tuple[str, ...] = ()
 
     @property
     def renamed(self) -> bool:
         """Source and target are two IDs of one storage: the configuration changes, and nothing is copied."""
         source, kept = self.source, self.guest.type == "lxc" or self.format == self.disk.format
-        return (
-            kept and source is not None and source.id != self.target.id and bool(source.backing & self.target.backing)
-        )
+        return kept and source is not None and source.id != self.target.id and source.same_as(self.target)
 
     @property
     def size(self) -> int:

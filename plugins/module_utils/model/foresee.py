@@ -51,7 +51,7 @@ def foresee(state: ClusterState, guest: Guest) -> Precondition:
     return Precondition(
         running=guest.running,
         hindrances=hindrances,
-        local_disks=tuple(_local_disks(state, config)),
+        local_disks=tuple(local_disks(state, config)),
         local_resources=tuple(_local_resources(state, guest, config, mapped)),
         mapped=mapped,
         dependents=_dependents(state, guest),
@@ -90,25 +90,27 @@ def _local_resources(
     return found
 
 
-def _local_disks(state: ClusterState, config: GuestConfig) -> list[LocalDisk]:
+def local_disks(state: ClusterState, config: GuestConfig, *, flagged: bool = False) -> list[LocalDisk]:
+    """Return the local disks that the precondition lists.
+
+    :param flagged: instead those that it leaves out for ``shared=1``, which a migration honours only for paths.
+    """
     found = []
-    # Taken to hold every disk; a disk that was added afterwards is the exception.
-    held = (config.snapshot,) if config.snapshot is not None else ()
-    for disk in config.disks:
+    for number, disk in enumerate(config.all_disks):
         storage = state.storage(disk.storage) if disk.storage else None
-        if disk.empty or disk.shared or (storage is not None and storage.shared):
+        if disk.empty or disk.shared is not flagged or (storage is not None and storage.shared):
             continue
-        if disk.storage is not None and storage is None:
+        if storage is None and (flagged or disk.storage is not None):
             continue
         found.append(
             LocalDisk(
                 volid=disk.volid,
                 cdrom=disk.kind in (DiskKind.CDROM, DiskKind.CLOUDINIT),
-                attached=disk.kind not in (DiskKind.UNUSED, DiskKind.VMSTATE),
+                attached=number < len(config.disks) and disk.kind not in (DiskKind.UNUSED, DiskKind.VMSTATE),
                 cloudinit=disk.kind is DiskKind.CLOUDINIT,
                 tpmstate=disk.kind is DiskKind.TPMSTATE,
-                drive=disk.key,
-                snapshots=held if disk.kind not in (DiskKind.UNUSED, DiskKind.CDROM, DiskKind.CLOUDINIT) else (),
+                drive=disk.key.partition(" ")[0],
+                snapshots=config.snapshots_of(disk),
             )
         )
     return found

@@ -6,11 +6,11 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from .codec import read
-from .disk import CT_KEYS, VM_KEYS, Disk, ct_disk, vm_disk
+from .disk import CT_KEYS, VM_KEYS, Disk, DiskKind, ct_disk, is_foreign, vm_disk
 from .names import (
     Address,
     BridgeName,
@@ -24,6 +24,7 @@ from .names import (
     VolumeId,
 )
 from .propstring import natural, properties, truth, whole
+from .ties import container_ties, vm_ties
 
 MIB = 2**20
 _NET = re.compile(r"^net\d+$")
@@ -58,7 +59,7 @@ def device(key: str, value: str) -> Device | None:
     bound = True
     match kind:
         case "usb":
-            bound = props.get("host") != "spice"
+            bound = props.get("host", "").lower() != "spice"
         case "serial":
             bound = value.strip() != "socket"
         case "virtiofs":
@@ -101,6 +102,32 @@ class CpuType:
 
 
 @dataclass(frozen=True, slots=True)
+class SnapshotDisk:
+    """A volume, medium or path, and the snapshots that refer to it."""
+
+    disk: Disk
+    snapshots: tuple[SnapshotName, ...] = ()
+
+    @property
+    def detached(self) -> Disk:
+        """Return it for a guest that no longer has it. A disk is then copied like an unused one."""
+        disk = self.disk
+        unused = disk.storage is not None and disk.attached and disk.kind is not DiskKind.CLOUDINIT
+        key = f"{disk.key} in snapshot {', '.join(self.snapshots)}"
+        return replace(disk, key=key, kind=DiskKind.UNUSED if unused else disk.kind)
+
+
+def snapshot_disks(snapshots: Mapping[str, GuestConfig]) -> tuple[SnapshotDisk, ...]:
+    """Return what the configurations of snapshots refer to, each once."""
+    found: dict[str, SnapshotDisk] = {}
+    for name in sorted(snapshots):
+        for disk in (disk for disk in snapshots[name].disks if not disk.empty):
+            known = found.get(disk.volid, SnapshotDisk(disk))
+            found[disk.volid] = SnapshotDisk(known.disk if known.disk.replicate else disk, (*known.snapshots, name))
+    return tuple(found.values())
+
+
+@dataclass(frozen=True, slots=True)
 class GuestConfig:
     """A VM's or container's current configuration, without changes that wait for a restart.
 
@@ -110,6 +137,9 @@ class GuestConfig:
         snapshot that the present state descends from; None when there is none. :ivar confidential: ``amd-sev`` or
         ``intel-tdx``. :ivar kvm: False when QEMU emulates the processor. :ivar identified: it has a ``uid``, so
         Proxmox VE refuses to move it to nodes that are too old to keep it.
+    :ivar snapshot_disks: what its snapshots refer to; None if they were not read. :ivar absent: volumes that were
+        looked for on its node, and are not there. :ivar snippets: the files of ``cicustom`` by their role.
+    :ivar ties: see :mod:`ties`. :ivar controller: the machine that read this configuration seems to be this guest.
     """
 
     vmid: int
@@ -146,6 +176,30 @@ class GuestConfig:
     devices: tuple[Device, ...] = ()
     digest: str = ""
     identified: bool = False
+    snapshot_disks: tuple[SnapshotDisk, ...] | None = None
+    absent: tuple[VolumeId, ...] = ()
+    snippets: Mapping[str, VolumeId] = field(default_factory=dict)
+    ties: Mapping[str, Sentence] = field(default_factory=dict)
+    controller: bool = False
+
+    @property
+    def all_disks(self) -> tuple[Disk, ...]:
+        """Return its disks and those that only snapshots have: Proxmox VE moves and replicates all of them."""
+        if not self.snapshot_disks:
+            return self.disks
+        current = {disk.volid for disk in self.disks}
+        return (*self.disks, *(item.detached for item in self.snapshot_disks if item.disk.volid not in current))
+
+    def snapshots_of(self, disk: Disk) -> tuple[str, ...]:
+        """Return the snapshots that hold a disk. If they were not read, the latest counts for all attached disks."""
+        if self.snapshot_disks is None:
+            return (self.snapshot,) if self.snapshot and disk.attached and disk.kind is not DiskKind.CLOUDINIT else ()
+        return next((item.snapshots for item in self.snapshot_disks if item.disk.volid == disk.volid), ())
+
+    def replicates(self, disk: Disk) -> bool:
+        """Return whether replication jobs try to copy a disk: ``replicate=0`` only counts if all snapshots have it."""
+        held = (item.disk.replicable for item in self.snapshot_disks or () if item.disk.volid == disk.volid)
+        return (disk.replicable or any(held)) and not is_foreign(disk.volid, self.vmid)
 
     @property
     def bases(self) -> tuple[str, ...]:
@@ -193,6 +247,8 @@ def _vm(row: Mapping[str, Any], keys: Iterable[str]) -> dict[str, Any]:
         "agent": truth(properties(str(row.get("agent") or "0"), "enabled").get("enabled")),
         "confidential": next((key for key in ("amd-sev", "intel-tdx") if row.get(key)), None),
         "clipboard": properties(str(row.get("vga") or ""), "type").get("clipboard"),
+        "snippets": properties(str(row.get("cicustom") or ""), "user"),
+        "ties": vm_ties(row),
         "disks": tuple(vm_disk(key, str(row[key])) for key in keys if VM_KEYS.match(key)),
     }
 
@@ -204,5 +260,6 @@ def _container(row: Mapping[str, Any], keys: Iterable[str]) -> dict[str, Any]:
         "swap": whole(row, "swap", 512) * MIB,
         "cores": whole(row, "cores"),
         "arch": str(row.get("arch") or "amd64"),
+        "ties": container_ties(row),
         "disks": tuple(ct_disk(key, str(row[key])) for key in keys if CT_KEYS.match(key)),
     }

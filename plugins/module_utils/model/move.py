@@ -10,10 +10,11 @@ from dataclasses import dataclass, field
 from functools import cached_property
 
 from .cluster import Guest, Node
+from .foresee import local_disks
 from .guest_config import GuestConfig
 from .ha import HaStatus
 from .ha_config import HaRule
-from .precondition import Precondition
+from .precondition import LocalDisk, Precondition
 from .replication import ReplicationJob
 from .state import ClusterState
 from .thresholds import Thresholds
@@ -45,6 +46,7 @@ class MoveFacts:
         that needs a part asks whether the state knows it. :ivar arriving: vmids of guests that the same work brings to
         the target, this one not among them. :ivar leaving: vmids that it takes away from there first.
         :ivar along: an HA rule takes it along with another guest, so that the HA manager starts the move, by force.
+    :ivar bwlimit: KiB/s that were asked for; 0 for no limit.
     """
 
     guest: Guest
@@ -61,6 +63,15 @@ class MoveFacts:
     arriving: frozenset[int] = frozenset()
     leaving: frozenset[int] = frozenset()
     along: bool = False
+    bwlimit: float = 0.0
+
+    @property
+    def local_disks(self) -> tuple[LocalDisk, ...]:
+        """Return the volumes, media and paths of a VM that only its node has."""
+        config, listed = self.config, self.precondition.local_disks
+        if config is None or config.type != "qemu" or not any(disk.shared for disk in config.disks):
+            return listed
+        return (*listed, *local_disks(self.state, config, flagged=True))
 
     @property
     def live(self) -> bool:

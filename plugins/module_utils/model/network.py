@@ -44,7 +44,12 @@ class Interface:
 
     def carries(self, first: int, last: int) -> bool:
         """Whether a range of VLANs gets through; where the node does not say, it does."""
-        return not self.vids or last == 1 or any(low <= first and last <= high for low, high in self.vids)
+        # VLAN 1 is the untagged one.
+        uncovered = max(first, 2)
+        for low, high in sorted(self.vids):
+            if low <= uncovered <= high:
+                uncovered = high + 1
+        return not self.vids or uncovered > last
 
     @property
     def bridge(self) -> bool:

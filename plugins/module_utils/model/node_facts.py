@@ -17,6 +17,7 @@ from .version import Machine
 
 PACKAGES = frozenset(
     {
+        "libpve-common-perl",
         "libpve-guest-common-perl",
         "libpve-storage-perl",
         "proxmox-ve",

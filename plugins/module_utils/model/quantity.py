@@ -14,6 +14,7 @@ from .propstring import size
 _UNITS = {
     unit: length
     for length, units in (
+        (0.001, "ms"),
         (1, "s sec secs second seconds"),
         (60, "m min mins minute minutes"),
         (3600, "h hr hrs hour hours"),

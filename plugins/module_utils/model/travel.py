@@ -48,12 +48,12 @@ def travelling(
     jobs = [job for job in state.jobs_of(config.vmid) if job.target == target and not job.removing]
     synced = any(job.last_sync for job in jobs)
     found = []
-    for disk in config.disks:
+    for disk in config.all_disks:
         if disk.storage is None or disk.kind in (DiskKind.CDROM, DiskKind.BIND, DiskKind.DEVICE):
             continue
         storage = state.storage(disk.storage)
         local = storage is not None and not storage.shared
-        replicated = bool(jobs) and storage is not None and storage.type == "zfspool" and disk.replicable
+        replicated = bool(jobs) and storage is not None and storage.type == "zfspool" and config.replicates(disk)
         # Proxmox VE never maps shared storage in a move within the cluster, nor what a job sends.
         mapped = local and not replicated
         to = storage_map.get(disk.storage, storage_map.get("", disk.storage)) if mapped else disk.storage

@@ -68,6 +68,8 @@ CASES: dict[str, tuple[str, DiskMove, DiskMove]] = {
         move("scsi0: tank:vm-104-disk-0,size=32G", FULL, volume=STORED),
     ),
     "snapshots": ("disk-snapshots", move(delete=True, snapshots=("before",)), move(snapshots=("before",))),
+    "another owner": ("disk-foreign", move("scsi1: tank:vm-9999-pvc-5e6f,size=1G", delete=True), move(delete=True)),
+    "in use twice": ("disk-aliased", move(delete=True, aliases=("scsi1",)), move(aliases=("scsi1",))),
     "snapshots stay": ("disk-snapshots-stay", move(snapshots=("before",)), move()),
     "to shared storage": (
         "disk-leaves-replication",
@@ -158,7 +160,7 @@ def test_a_subvolume_takes_what_it_uses_even_where_volumes_are_thick() -> None:
     volume = StoredVolume("nfs:200/vm-200-disk-0.raw", 200, 8 * GIB, 2 * GIB)
     disk = ct_disk("rootfs", "nfs:200/vm-200-disk-0.raw,size=8G")
     assert list(judge_disks([DiskMove(CT, disk, thick, "", source=NFS, volume=volume)])) == []
-    as_vm = DiskMove(VM, vm_disk("scsi0", "nfs:200/vm-200-disk-0.raw,size=8G"), thick, "raw", volume=volume)
+    as_vm = DiskMove(VM, vm_disk("scsi0", "nfs:104/vm-104-disk-0.raw,size=8G"), thick, "raw", volume=volume)
     assert [finding.id for finding in judge_disks([as_vm])] == ["disk-space"]
 
 

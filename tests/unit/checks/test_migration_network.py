@@ -7,8 +7,6 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-import pytest
-
 from ansible_collections.pve.mobility.plugins.module_utils.checks.finding import Severity
 from ansible_collections.pve.mobility.plugins.module_utils.checks.scope import Scope
 from ansible_collections.pve.mobility.plugins.module_utils.model.ha_config import HaResource
@@ -123,10 +121,10 @@ def test_addresses_by_dhcp_are_not_in_the_configuration() -> None:
     assert found(to(wild), "network-no-address") == [Severity.WARN]
 
 
-@pytest.mark.parametrize(("resources", "severity"), [((), Severity.WARN), ((HaResource("vm:104"),), Severity.BLOCK)])
-def test_corosync_is_in_danger_where_ha_would_fence(resources: tuple[HaResource, ...], severity: Severity) -> None:
+def test_a_network_that_is_already_shared_with_corosync_blocks_no_move() -> None:
+    resources = (HaResource("vm:104"),)
     situation = cluster_on(GOOD[0], options=replace(PLAIN, migration_network="10.0.0.0/24"), ha_resources=resources)
-    assert found(situation, "network-corosync") == [severity]
+    assert found(situation, "network-corosync") == [Severity.WARN]
 
 
 def test_what_may_be_incomplete_proves_nothing() -> None:

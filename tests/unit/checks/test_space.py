@@ -78,10 +78,10 @@ def test_what_is_said() -> None:
     assert finding.evidence == {"needed": 32 * GIB, "free": 20 * GIB, "keys": ["scsi0"]}
 
 
-@pytest.mark.parametrize(("free", "severity"), [(10, Severity.BLOCK), (30, Severity.WARN)])
-def test_thin_guests_on_their_way_together_only_warn(free: int, severity: Severity) -> None:
+@pytest.mark.parametrize("free", [10, 30])
+def test_thin_guests_on_their_way_together_only_warn(free: int) -> None:
     found = [item for item in judge_move(together("tank", free)) if item.id == "space-unsure"]
-    assert [item.severity for item in found] == [severity]
+    assert [item.severity for item in found] == [Severity.WARN]
 
 
 def test_a_mapping_to_shared_storage_needs_room_there() -> None:

@@ -227,15 +227,17 @@ def test_options_that_make_no_sense(options: dict[str, Any], words: str) -> None
 
 
 def test_a_finding_blocks_unless_it_is_accepted() -> None:
+    session = cluster(**{"/nodes/pve1/qemu/100/config": CONFIG | {"scsi1": "tank:vm-9999-pvc-5e6f,size=1G"}})
+    with pytest.raises(Blocked, match=r"belongs to VMID 9999.*\(disk-foreign\)"):
+        decide(session, "scsi1", delete=True)
+    assert work(decide(session, "scsi1", delete=True, accept=frozenset({"disk-foreign"})))
+    assert [item.id for item in decide(session, "scsi1", delete=True, preflight="warn").findings] == ["disk-foreign"]
+
+
+def test_a_replicated_disk_moves_to_shared_storage_with_a_warning() -> None:
     job = {"id": "100-0", "guest": 100, "source": "pve1", "target": "pve2"}
-    session = cluster(**{"/nodes/pve1/replication": [job]})
-    with pytest.raises(Blocked) as error:
-        decide(session, "scsi1")
-    assert "scsi1 of 100 web is replicated (100-0)" in error.value.message
-    assert "(disk-leaves-replication)" in error.value.message
-    assert work(decide(session, "scsi1", accept=frozenset({"disk-leaves-replication"})))
-    warned = decide(session, "scsi1", preflight="warn")
-    assert [finding.id for finding in warned.findings] == ["disk-leaves-replication"]
+    (found,) = decide(cluster(**{"/nodes/pve1/replication": [job]}), "scsi1").findings
+    assert (found.id, found.severity.value) == ("disk-leaves-replication", "warn")
 
 
 def test_snapshots_keep_a_source_from_being_deleted() -> None:

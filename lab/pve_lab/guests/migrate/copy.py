@@ -112,6 +112,10 @@ class Copy:
             self.say(f"volume '{path}' already exists - importing with a different name")
             prefix = "subvol" if volume.format == "subvol" else "vm"
             new = storages.free_name(self.storage, target, volume.vmid or 0, volume.format, prefix)
+        if self.base is None and volume.parent is not None and volume.parent not in there.volumes:
+            # zfs send -R sends a clone as the difference from its origin.
+            self.say(f"cannot receive: local origin for clone {pool}/{new.rpartition('/')[2]}@{sent} does not exist")
+            raise Die(f"{self._command('zfs', wanted)} failed: exit code 1")
         if size > there.avail:
             self.say("cannot receive new filesystem stream: out of space")
             raise Die(f"{self._command('zfs', wanted)} failed: exit code 1")

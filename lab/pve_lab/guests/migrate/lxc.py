@@ -13,7 +13,7 @@ from pve_lab.guests.drives import drives, replace_volumes
 from pve_lab.guests.locks import check_lock
 from pve_lab.guests.migrate.copy import Copy
 from pve_lab.guests.migrate.options import Options
-from pve_lab.guests.migrate.scan import MIGRATABLE
+from pve_lab.guests.migrate.scan import MIGRATABLE, aliased
 from pve_lab.guests.migrate.transport import check_ssh, find_way
 from pve_lab.guests.migrate.worker import Migration
 from pve_lab.guests.power import boot_ct, halt_ct, start_ct
@@ -145,6 +145,8 @@ class LxcMigration(Migration):
                     self._test(drive.volid, name, found, references)
                 except ApiFault as fault:
                     errors.setdefault(drive.volid, fault.reason)
+        if complaint := aliased(self.cluster, found):
+            raise Die(complaint)
         for volid in sorted(references):
             where = {"config": "(in current VM config)", "snapshot": "(referenced by snapshot(s))"}[references[volid]]
             self.log(f"found local volume '{volid}' {where}")

@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 
 from pve_lab.errors import Die
@@ -71,6 +71,9 @@ class Scan:
                 self._test(found, others, use)
             except Die as fault:
                 errors[volid] = fault.reason
+        disks = [volid for volid in found if content_type(volid) == "images" and "-cloudinit" not in volid]
+        if complaint := aliased(self.cluster, disks):
+            raise Die(f"Problem found while scanning volumes - {complaint}")
         for volid in sorted(found):
             item = found[volid]
             kind = "generated" if item.reference == "generated" else "local"
@@ -147,6 +150,17 @@ class Scan:
             raise Die(f"{problem} - storage type '{kind}' not supported")
         if item.volume.parent is not None:
             raise Die(f"{problem} as it's a clone of '{item.volume.parent.rpartition('/')[2]}'")
+
+
+def aliased(cluster: Cluster, volids: Iterable[str]) -> str:
+    """The refusal of volume IDs that have the same path; empty if there are none."""
+    paths: dict[tuple[str, str], str] = {}
+    for volid in volids:
+        storage, _colon, name = volid.partition(":")
+        first = paths.setdefault((cluster.storages.backing_key(storage), name), volid)
+        if first != volid:
+            return f"detected not supported aliased volumes: '{first}', '{volid}'"
+    return ""
 
 
 def _reference(use: VolumeUse) -> str:

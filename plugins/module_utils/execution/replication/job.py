@@ -21,19 +21,20 @@ from ...api.errors import (
     PermissionDenied,
     Unsupported,
 )
-from ...api.read import cluster_time
+from ...api.read import cluster_time, replication_jobs
 from ...api.session import Session
 from ...checks.replication_jobs import obstacles
 from ...model.cluster import Guest, Resources
 from ...model.replication import ReplicationJob
 from ...model.schedule import same
+from ...model.state import ClusterState
 from ...planning.replication.replica_set import GuestPlan, JobChange, diff, listed, marked, plan, warnings
 from ...work.engine import drive, wait
 from ...work.report import SILENT, Report
 from ..datacenter.newest_node import newest_first
 from ..locate import find_guest, find_node, read_resources
 from ..rights import explained
-from .read import check_rights, check_schedule, job_row, read_disks, read_jobs
+from .read import check_rights, check_schedule, job_row, read_disks, read_jobs, with_gaps
 from .replicator import POLL, Replicator, awaited
 from .request import ReplicationRequest
 from .writes import Raced, write
@@ -147,7 +148,11 @@ def _decide(session: Session, request: ReplicationRequest) -> GuestPlan:
         check_schedule(session, schedule)
     if todo.changes or (request.sync_now and todo.kept):
         check_rights(session, [todo.guest])
-    _refuse_impossible(session, resources, todo)
+    if todo.created:
+        state = read_disks(session, resources, [todo])
+        _refuse_impossible(state, todo)
+        cloned = any(config.bases for config in state.guest_configs)
+        todo = with_gaps(state, todo, replication_jobs(session) if cloned else ())
     _refuse_unreachable(todo, request)
     return todo
 
@@ -187,10 +192,10 @@ def _target(session: Session, guest: Guest, target: str, jobs: Mapping[str, Repl
     )
 
 
-def _refuse_impossible(session: Session, resources: Resources, todo: GuestPlan) -> None:
+def _refuse_impossible(state: ClusterState, todo: GuestPlan) -> None:
     """:raises Unsupported: Proxmox VE refuses any job of the guest. :raises Blocked: a target lacks a storage."""
     targets = [job.target for job in todo.created]
-    found = obstacles(read_disks(session, resources, [todo]), todo.guest, targets) if targets else []
+    found = obstacles(state, todo.guest, targets)
     if found:
         raise (Blocked if found[0].node else Unsupported)(
             f"{todo.guest.label} cannot be replicated: {'; '.join(item.message for item in found)} ({found[0].id}):"

@@ -10,6 +10,7 @@ from collections.abc import Iterable
 
 from ...api.errors import ApiError
 from ...api.session import Session
+from ...api.tasks import explain_exit_code
 from ...model.replication import ReplicationJob
 from ...planning.failover.copies import Contents
 
@@ -23,9 +24,13 @@ _MOST = 500
 
 
 def cause(session: Session, job: ReplicationJob) -> str:
-    """Return why the last run failed: the last such line. The job's error is only the command and its exit code."""
-    found = [line for line in log_of(session, job) if _TROUBLE.search(line) and not line.startswith("end replication")]
-    return " ".join((found[-1] if found else job.error or "no reason given").split()).rstrip(".")
+    """Return why the last run failed. The job's error is often only the command and its exit code."""
+    lines = [line for line in log_of(session, job) if not line.startswith("end replication")]
+    error = job.error or "no reason given"
+    why = explain_exit_code(error, lines)
+    if why == error:
+        why = next((line for line in reversed(lines) if _TROUBLE.search(line)), error)
+    return " ".join(why.split()).rstrip(".")
 
 
 def log_of(session: Session, job: ReplicationJob, start: int = 0) -> list[str]:

@@ -31,7 +31,7 @@ from ..rights import Rights, read_rights, require
 from ..selector import Selector
 from ..snapshot.reader import Reader
 from .policy_request import PolicyRequest
-from .read import check_rights, check_schedule, read_disks
+from .read import check_rights, check_schedule, read_disks, with_gaps
 from .writes import Raced, write
 
 ROUNDS = 3
@@ -134,6 +134,8 @@ def _plan(session: Session, request: PolicyRequest) -> PolicyPlan:
             cannot += found
         seen = {job.id: job for job in state.replication_jobs}
         plans = plan_policy(resources.guests, rules, [job.with_state(seen.get(job.id)) for job in jobs], refused, nodes)
+        planned = [*jobs, *(job for item in plans for job in item.created)]
+        plans = [with_gaps(state, item, planned) for item in plans]
     return PolicyPlan(resources, rules=rules, plans=plans, cannot=cannot)
 
 

@@ -9,12 +9,15 @@ from __future__ import annotations
 
 import contextlib
 import itertools
+from collections.abc import Sequence
+from dataclasses import replace
 from typing import Any
 
 from ...api import read
 from ...api.errors import ApiError, Invalid, NodeUnreachable
 from ...api.read import ANALYZE
 from ...api.session import Session
+from ...checks.replication_jobs import gaps
 from ...model.cluster import Guest, Resources
 from ...model.release import NEWEST_KNOWN, parse_version
 from ...model.replication import ReplicationJob
@@ -94,6 +97,12 @@ def read_disks(session: Session, resources: Resources, plans: list[GuestPlan], *
     nodes = frozenset(name for item in plans for name in (item.guest.node, *item.targets))
     guests = Selector(vmids=frozenset(item.guest.vmid for item in plans))
     return collect(session, SnapshotParts(PARTS | frozenset(more), guests, nodes=nodes), resources)
+
+
+def with_gaps(state: ClusterState, plan: GuestPlan, jobs: Sequence[ReplicationJob]) -> GuestPlan:
+    """Return the plan with warnings about disks that its new jobs will not copy. :param jobs: of the cluster."""
+    found = [item for job in plan.created for item in gaps(state, plan.guest, job, jobs)]
+    return replace(plan, gaps=tuple(sorted({f"{item.message} ({item.id}); {item.remedy}." for item in found})))
 
 
 MOST = 100

@@ -86,9 +86,13 @@ class ClusterReading:
             # Others are given some keys only, and the rest would look like defaults.
             self._fields.pop("options", None)
 
+    @property
+    def sees_all_volumes(self) -> bool:
+        return self._rights is not None and self._rights.may("/storage", "Datastore.Allocate")
+
     def note_hidden_volumes(self) -> None:
         """Lists of volumes leave out what one may not touch."""
-        if self._rights is not None and not self._rights.may("/storage", "Datastore.Allocate"):
+        if self._rights is not None and not self.sees_all_volumes:
             self.reader.missing(
                 "storages.volumes",
                 "Some cloud-init drives, hook scripts and disks on local storage may be missing from the result."

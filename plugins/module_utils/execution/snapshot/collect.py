@@ -6,8 +6,8 @@ Requests, when everything but the history is asked for: at most 23 for the clust
 of them only where replicated guests are; 1 for each guest. Besides, once for each combination of QEMU packages its
 machine versions, and the processes of a node only where their machine version can matter: where QEMU is newer than on
 another node, or a guest has a VNC clipboard. A local storage with cloud-init drives, or with hook scripts, is 1 more
-for each node, and so is one with disks of guests that the HA manager keeps stopped, for their nodes. Nodes and guests
-alone are 1 request.
+for each node, and so is one with unused disks or disks of stopped or HA guests, for their nodes. A guest with snapshots
+costs 1 more, and 1 for each snapshot. Nodes and guests alone are 1 request.
 
 A guest that moves while it is being read is looked up again, once; one that vanishes is left out.
 """
@@ -102,6 +102,10 @@ def _read(reader: Reader, wanted: SnapshotParts, asked: tuple[Node, ...], guests
     volumes = VolumeReading(reader, configs=configs.found.values(), storages=cluster.storages, resting=cluster.resting)
     if volumes.wanted:
         cluster.note_hidden_volumes()
+    for guest in configs.guests() if cluster.sees_all_volumes else ():
+        if guest.vmid in configs.found:
+            # The list of guests may still show one as running that the HA manager has just failed to start.
+            volumes.verify(configs.found[guest.vmid], guest.running and not guest.managed)
     later += volumes.steps(nodes.storages)
     if "history" in parts:
         later += history.steps()
@@ -112,7 +116,7 @@ def _read(reader: Reader, wanted: SnapshotParts, asked: tuple[Node, ...], guests
         **nodes.fields(cluster),
         "cordons": cordons(cluster.records),
         "guests": configs.guests(),
-        "guest_configs": tuple(configs.found[vmid] for vmid in sorted(configs.found)),
+        "guest_configs": tuple(volumes.verified(configs.found[vmid]) for vmid in sorted(configs.found)),
         "history": history.found(),
         "volumes": volumes.found(),
     }

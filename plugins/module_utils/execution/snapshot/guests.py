@@ -1,16 +1,18 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The configurations of guests: one request each, two for one that moves at that moment."""
+"""The configurations of guests: one request each, and for a guest with snapshots their list and one for each."""
 
 from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Iterable
+from dataclasses import replace
 from functools import partial
 
 from ...api.errors import NotFound
 from ...model.cluster import Guest, Resources
-from ...model.guest_config import GuestConfig, guest_config
+from ...model.guest_config import GuestConfig, SnapshotDisk, guest_config, snapshot_disks
+from ..controller import is_controller
 from ..locate import read_resources
 from .reader import Reader
 
@@ -40,8 +42,25 @@ class GuestReading:
 
     def _read(self, guest: Guest) -> None:
         answer = self.reader.get("guest_configs", f"{guest.path}/config", {"current": 1})
-        if answer is not None:
-            self.found[guest.vmid] = guest_config(guest.vmid, guest.type, guest.node, answer)
+        if answer is None:
+            return
+        config = guest_config(guest.vmid, guest.type, guest.node, answer)
+        if config.snapshot is not None:
+            config = replace(config, snapshot_disks=self._read_snapshots(guest))
+        if is_controller(config.name, config.nics):
+            config = replace(config, controller=True)
+        self.found[guest.vmid] = config
+
+    def _read_snapshots(self, guest: Guest) -> tuple[SnapshotDisk, ...] | None:
+        """Return what the snapshots refer to; None if one of them cannot be read."""
+        part, configs = "guest_configs.snapshots", {}
+        rows = self.reader.get(part, f"{guest.path}/snapshot")
+        for name in (str(row["name"]) for row in rows or () if row["name"] != "current"):
+            answer = self.reader.get(part, f"{guest.path}/config", {"snapshot": name})
+            if answer is None:
+                return None
+            configs[name] = guest_config(guest.vmid, guest.type, guest.node, answer)
+        return snapshot_disks(configs) if rows is not None else None
 
     def _look_again(self, guest: Guest) -> None:
         now = self._where(guest)

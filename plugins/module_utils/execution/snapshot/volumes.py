@@ -3,18 +3,20 @@
 """Volumes on local storage whose presence decides whether a guest can move: which nodes have them?
 
 A cloud-init drive keeps its name when it is copied, so an existing volume with that name prevents the copy. A hook
-script must exist on the target. And the HA manager may have recovered a stopped guest to a node without its disks, and
-nobody notices. Nodes are only asked if guests have such volumes. The API only lists volumes that the user may see.
+script or cloud-init snippet must exist on the target. And a volume that no running guest has open may be gone: the HA
+manager recovers guests to nodes without their disks, and unused disks get deleted by hand. Nodes are only asked if
+guests have such volumes. The API only lists volumes that the user may see.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
+from dataclasses import replace
 from functools import partial
 
-from ...model.disk import DiskKind
+from ...model.disk import DiskKind, owner_of
 from ...model.guest_config import GuestConfig
-from ...model.storage import DISK_CONTENT, SeenVolume, Storage, StorageStatus
+from ...model.storage import DISK_CONTENT, SeenVolume, Storage, StorageStatus, takes_disks
 from .reader import Reader
 
 Place = tuple[str, str]
@@ -38,6 +40,8 @@ class VolumeReading:
         self._at_home: dict[str, dict[Place, set[str]]] = {}
         self._homes: dict[str, set[str]] = {}
         self._found: set[SeenVolume] = set()
+        self._idle: dict[str, dict[Place, set[str]]] = {}
+        self._absent: set[tuple[str, str]] = set()
         for config in configs:
             self._look_for(config, config.vmid in resting)
 
@@ -51,9 +55,23 @@ class VolumeReading:
                 self._homes.setdefault(disk.volid, set()).add(config.node)
             elif resting and disk.attached:
                 self._at_home.setdefault(config.node, {}).setdefault(place, set()).add(disk.volid)
-        script = config.hookscript or ""
-        if script.partition(":")[0] in self._local:
-            self._everywhere.setdefault((script.partition(":")[0], "snippets"), set()).add(script)
+        for script in (config.hookscript or "", *config.snippets.values()):
+            if script.partition(":")[0] in self._local:
+                self._everywhere.setdefault((script.partition(":")[0], "snippets"), set()).add(script)
+
+    def verify(self, config: GuestConfig, running: bool) -> None:
+        """Also check that the local volumes exist that are not in use. Only for users who see all volumes."""
+        for disk in config.all_disks:
+            idle = not (running and disk.attached) and disk.kind not in (DiskKind.CDROM, DiskKind.CLOUDINIT)
+            if idle and disk.storage in self._local and owner_of(disk.volid) == config.vmid:
+                place = (disk.storage or "", DISK_CONTENT[config.type])
+                self._idle.setdefault(config.node, {}).setdefault(place, set()).add(disk.volid)
+
+    def verified(self, config: GuestConfig) -> GuestConfig:
+        """Return the configuration with the volumes that :meth:`verify` did not find."""
+        disks = config.all_disks if self._absent else ()
+        absent = tuple(disk.volid for disk in disks if (config.node, disk.volid) in self._absent)
+        return replace(config, absent=absent) if absent else config
 
     @property
     def wanted(self) -> bool:
@@ -68,7 +86,7 @@ class VolumeReading:
             at_home = self._at_home.get(node, {})
             steps += [
                 partial(self._read, node, place, self._everywhere.get(place, set()) | at_home.get(place, set()))
-                for place in sorted({*self._everywhere, *at_home})
+                for place in sorted({*self._everywhere, *at_home, *self._idle.get(node, ())})
                 if place[0] in active and self._local[place[0]].on(node)
             ]
         return steps
@@ -80,5 +98,14 @@ class VolumeReading:
         path = f"/nodes/{node}/storage/{place[0]}/content"
         rows = self.reader.get("storages.volumes", path, {"content": place[1]})
         seen = {str(row.get("volid")) for row in rows or ()}
+        if rows is not None and place[1] in takes_disks(self._local[place[0]].content):
+            names = set(map(_name, seen))
+            idle = self._idle.get(node, {}).get(place, ())
+            self._absent.update([(node, volid) for volid in idle if _name(volid) not in names])
         # Where guests of two nodes name the same volume, each is in the way of the other.
         self._found |= {SeenVolume(node, volid) for volid in wanted & seen if self._homes.get(volid) != {node}}
+
+
+def _name(volid: str) -> str:
+    """Return the name without the base of a linked clone, which lists and configurations may spell differently."""
+    return volid.partition(":")[2].rpartition("/")[2]

@@ -36,6 +36,7 @@ def run(
     """
     decision = decide_disks(session, request)
     result = _result(decision)
+    report.findings(result["findings"])
     work = decision.work
     if work is not None:
         _check_rights(session, work)

@@ -28,6 +28,7 @@ from ...api.session import Session
 from ...checks.disks import judge_disks
 from ...checks.finding import Finding
 from ...checks.locks import remedy
+from ...checks.ties import stops_controller
 from ...model.cluster import Guest, Resources
 from ...model.disk import Disk, DiskKind
 from ...model.disk_move import DiskMove, StoragePlace, StoredVolume, places
@@ -36,6 +37,7 @@ from ...model.meant import meant
 from ...model.replication import ReplicationJob
 from ...model.storage import DISKS, same_backing, same_volume, storage, takes_disks
 from ..changes import refuse_blocking
+from ..controller import is_controller
 from ..locate import find_guest, read_resources
 from ..move.prepare import note_untouched
 from .in_progress import running_move, running_stop, take_up, was_stopped
@@ -124,6 +126,8 @@ def _decide(session: Session, request: DiskRequest, guest: Guest, reading: Stora
         refuse_blocking(what, decision.findings, request.accept, request.preflight)
     _same_volumes(session, work)
     _power(session, work, rows)
+    if work.phase == "stop" and is_controller(config.name, config.nics):
+        decision.findings.append(replace(stops_controller(guest.label), guest=guest.vmid))
     return decision
 
 
@@ -148,8 +152,13 @@ def _half_renamed(session: Session, config: GuestConfig, there: Sequence[Disk]) 
         and other.storage != disk.storage
         and other.volid.partition(":")[2] == disk.volid.partition(":")[2]
     ]
-    same = same_backing(read.storages(session), str(pairs[0][0].storage)) if pairs else ()
-    return [replace(disk, volid=other.volid, storage=other.storage) for disk, other in pairs if other.storage in same]
+    rows = session.get("/storage", fresh=60.0) if pairs else ()
+    known = places(rows, rows)
+    return [
+        replace(disk, volid=other.volid, storage=other.storage)
+        for disk, other in pairs
+        if disk.storage in known and other.storage in known and known[disk.storage].same_as(known[other.storage])
+    ]
 
 
 def _same_volumes(session: Session, work: DiskWork) -> None:
@@ -249,6 +258,14 @@ def _facts(
             ),
             jobs=jobs,
             clones=tuple(item.volid for item in stored if _is_clone(item, disk)),
+            aliases=tuple(
+                other.key
+                for other in config.disks
+                if other.attached
+                and other.key != disk.key
+                and other.storage in known
+                and same_volume(defined, disk.volid, other.volid)
+            ),
         )
         for disk in disks
     ]

@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable
 from dataclasses import dataclass
 
@@ -97,19 +98,25 @@ def _memory(guest: Guest, rate: float) -> int:
     return int(used * (1 + min(_AGAIN, _CHANGE * used / rate)))
 
 
+def rate_limit(facts: MoveFacts) -> float:
+    """Return the bytes a second that the option ``bwlimit`` allows a move. The HA manager ignores that option."""
+    return facts.bwlimit * 1024 if facts.bwlimit and not facts.managed else math.inf
+
+
 def estimate_move(facts: MoveFacts, rates: Rates) -> Estimate:
     """Estimate one move. Data that a replica has costs nothing; changes since then are unknown."""
     disks = sum(volume.full_copy for volume in facts.volumes)
-    sent = disks + (_memory(facts.guest, rates.rate) if facts.live else 0)
+    rate = min(rates.rate, rate_limit(facts))
+    sent = disks + (_memory(facts.guest, rate) if facts.live else 0)
     around = 2 * beside(facts.mode, any(volume.replica for volume in facts.volumes))
-    seconds = sent / rates.rate + around + (HA_OVERHEAD if facts.managed else 0.0)
+    seconds = sent / rate + around + (HA_OVERHEAD if facts.managed else 0.0)
     downtime: float | None = None
     if facts.mode is Mode.ONLINE:
         downtime = rates.downtime_ms
     elif facts.mode is Mode.RESTART:
-        downtime = 1000 * (disks / rates.rate + around)
+        downtime = 1000 * (disks / rate + around)
     return Estimate(
-        bytes=sent, seconds=seconds, downtime_ms=downtime, full_copy=disks > 0, rate=rates.rate, observed=rates.observed
+        bytes=sent, seconds=seconds, downtime_ms=downtime, full_copy=disks > 0, rate=rate, observed=rates.observed
     )
 
 

@@ -7,6 +7,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass, field
 
+from ...checks.cpu import VENDOR
 from ...checks.finding import Finding, Severity
 from ...checks.judge import judge_move, judge_scope
 from ...checks.scope import Scope
@@ -31,6 +32,11 @@ class Judged:
     @property
     def blocking(self) -> tuple[Finding, ...]:
         return self.options.blocking(self.findings)
+
+    @property
+    def risky(self) -> bool:
+        """Whether the guest may crash, so that any other target is better."""
+        return any(item.id == VENDOR.id for item in self.findings)
 
     @property
     def warnings(self) -> int:
@@ -81,6 +87,7 @@ class Movers:
             thresholds=self.options.thresholds,
             arriving=arriving,
             leaving=leaving,
+            bwlimit=self.options.bwlimit,
         )
 
     def judge(self, facts: MoveFacts) -> Judged:

@@ -8,6 +8,7 @@ what it waits for and the room on its target let it.
 
 from __future__ import annotations
 
+import math
 from collections import Counter, defaultdict, deque
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
@@ -27,6 +28,7 @@ class Job:
     """One move. ``lead`` and ``tail``: seconds before and after its bytes are sent.
 
     :ivar after: ids that must have ended. :ivar beside: id of a move that takes this one along: it begins no sooner.
+    :ivar limit: bytes a second that it may send at most.
     :ivar budgets: tags for which its guest counts as down, each with the number of such moves that may run at once.
     """
 
@@ -39,12 +41,13 @@ class Job:
     ha: bool = False
     after: tuple[int, ...] = ()
     beside: int | None = None
+    limit: float = math.inf
     need: ResourceNeed = field(default_factory=ResourceNeed)
     budgets: tuple[tuple[str, int], ...] = ()
 
     def alone(self, rate: float) -> float:
         """Return its seconds when nothing else is sent."""
-        return self.lead + self.tail + self.bytes / rate
+        return self.lead + self.tail + self.bytes / min(rate, self.limit)
 
 
 class Gate:
@@ -217,7 +220,7 @@ class _Schedule:
         into = Counter(item.job.target for item in copying)
         for item in copying:
             link = self.rates.link
-            item.rate = min(self.rates.rate, link / out[item.job.source], link / into[item.job.target])
+            item.rate = min(self.rates.rate, item.job.limit, link / out[item.job.source], link / into[item.job.target])
             item.until = self.now + max(0.0, item.left) / item.rate
 
     def _end(self, item: _Running) -> None:

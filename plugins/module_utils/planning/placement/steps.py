@@ -11,7 +11,7 @@ from itertools import chain
 from ...model.grouped import grouped
 from ...model.move import Mode, MoveFacts
 from .budgets import DisruptionBudget
-from .estimate import HA_OVERHEAD, Rates, beside, estimate_move
+from .estimate import HA_OVERHEAD, Rates, beside, estimate_move, rate_limit
 from .plan import How, Move, ParallelLimits
 from .schedule import Gate, Job, schedule
 from .targets import Placed
@@ -43,6 +43,7 @@ def job_of(facts: MoveFacts, size: int) -> Job:
         bytes=size,
         lead=each + ha * _HA_LEAD,
         tail=each + ha * (1 - _HA_LEAD),
+        limit=rate_limit(facts),
         ha=facts.managed,
     )
 

@@ -228,6 +228,7 @@ class Placing:
             return why
         best: list[tuple[int, list[Placed]]] = []
         rank = self._ranking(unit)
+        last_resort: list[tuple[int, list[Placed]]] = []
         grade: tuple[int, int] | None = None
         for node in nodes:
             if node.name == avoid:
@@ -237,11 +238,15 @@ class Placing:
             tried = self._try(unit, node, how, why)
             if tried is None:
                 continue
+            if any(item.judged.risky for item in tried):
+                last_resort = last_resort or [(0, tried)]
+                continue
             grade = rank(node)[:2]
             warnings = sum(item.judged.warnings for item in tried)
             best.append((warnings, tried))
             if not warnings or len(best) >= ENOUGH:
                 break
+        best = best or last_resort
         if not best:
             self._look_behind(unit, nodes, how, why)
             return why

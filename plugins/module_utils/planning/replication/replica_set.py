@@ -58,7 +58,7 @@ class GuestPlan:
     """The jobs of a guest by ID, as they are and as they should be.
 
     :ivar replicas: nodes that should have its data, including its own; empty if nothing is declared.
-    :ivar nodes: all nodes of the cluster.
+    :ivar nodes: all nodes of the cluster. :ivar gaps: warnings about disks that its new jobs will not copy.
     """
 
     guest: Guest
@@ -66,6 +66,7 @@ class GuestPlan:
     before: Mapping[str, ReplicationJob]
     after: Mapping[str, ReplicationJob]
     nodes: Mapping[str, Node]
+    gaps: tuple[str, ...] = ()
 
     @property
     def targets(self) -> tuple[str, ...]:
@@ -214,6 +215,7 @@ def warnings(plans: Iterable[GuestPlan]) -> list[str]:
     late: dict[str, list[str]] = {}
     for item in plans:
         guest = item.guest
+        found += item.gaps
         if item.replicas and guest.node not in item.replicas:
             found.append(
                 f"{guest.label} runs on {guest.node}, which is not one of its replicas ({', '.join(item.replicas)}):"

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from ...checks.disks import judge_disks
+from ...checks.disks import REPLICATION, judge_disks
 from ...checks.finding import Severity
 from ...model.cluster import Guest
 from ...model.disk import DiskKind
@@ -333,7 +333,9 @@ class _Placing:
         if guest.running and not self.options.allow_stop and any(move.renamed for move in moves):
             return "another ID of the same storage, which a guest can only switch to while it is off"
         for found in judge_disks(moves):
-            if found.severity is Severity.BLOCK and found.id not in self.options.accept:
+            # A target that nobody named must not cost a disk its replicas.
+            unasked = found.id == REPLICATION.id and not self.options.targets
+            if (found.severity is Severity.BLOCK or unasked) and found.id not in self.options.accept:
                 return f"{found.message} ({found.id})"
         need, free = sum(move.needs[0] for move in moves), self._free(target, guest.node)
         if need and need > free:
