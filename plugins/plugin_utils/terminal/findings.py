@@ -5,18 +5,19 @@
 from __future__ import annotations
 
 import textwrap
-from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import zip_longest
 from typing import Any
 
-from ...module_utils.model.quantity import duration
+from ...module_utils.model.grouped import grouped
+from ...module_utils.model.propstring import natural
+from ...module_utils.model.quantity import count, duration, few
 from ..reports import node_failures
 from .plan import move_lines
 from .progress import size
 
-ROWS = 40
-"""Findings that are shown; the rest is counted by id, and is in the result and the report."""
+ROWS = {"block": 10, "warn": 3, "info": 3}
+"""Findings of one kind that are shown in full. The others are named, and are in the result and the report."""
 
 _COLOUR = {"block": "red", "warn": "yellow", "info": None}
 
@@ -30,18 +31,28 @@ def lines(result: Mapping[str, Any], width: int) -> Iterator[tuple[str, str | No
     if not findings:
         return
     yield "", None
-    shown = findings[:ROWS]
-    subjects = [subject(row, result["names"]) for row in shown]
+    shown = list(_condensed(findings, result["names"]))
+    subjects = [row["subject"] for row in shown]
     first = min(max(map(len, subjects), default=0), 28)
     second = max(len(row["id"]) for row in shown)
     room = max(width - first - second - 14, 40)
     left = room * 3 // 5
     for row, name in zip(shown, subjects, strict=True):
         yield from _row(row, name, (6, first, second, left, room - left))
-    if len(findings) > ROWS:
-        rest = Counter(row["id"] for row in findings[ROWS:])
-        counted = ", ".join(f"{name} {count}" for name, count in rest.most_common())
-        yield f" … and {len(findings) - ROWS} more: {counted}", None
+
+
+def _condensed(findings: Sequence[Mapping[str, Any]], names: Mapping[str, str]) -> Iterator[dict[str, Any]]:
+    """Return the rows by kind. Guests with the same message share a row, and each remedy is given once."""
+    for rows in grouped(((row["severity"], row["id"], bool(row.get("accepted"))), row) for row in findings).values():
+        alike = list(grouped(((row["message"], row["remedy"]), row) for row in rows).values())
+        most, remedies = ROWS[rows[0]["severity"]], set()
+        for same in alike[:most]:
+            row = {**same[0], "subject": few([subject(item, names) for item in same])}
+            yield row | {"remedy": "as above"} if row["remedy"] in remedies else row
+            remedies.add(row["remedy"])
+        if rest := [subject(row, names) for same in alike[most:] for row in same]:
+            also = f"also found for {few(sorted(set(rest), key=natural), 10)}"
+            yield {**rows[0], "subject": f"{len(rest)} more", "message": also, "remedy": "a report lists each of them"}
 
 
 def subject(row: Mapping[str, Any], names: Mapping[str, str]) -> str:
@@ -60,9 +71,13 @@ def moving(result: Mapping[str, Any]) -> str:
 
 
 def counted(result: Mapping[str, Any]) -> str:
-    """``2 block, 3 warn``."""
+    """``2 blocking findings, 3 warnings``."""
     summary = result["summary"]
-    parts = [f"{summary[name]} {name}" for name in ("block", "warn") if summary[name]]
+    parts = [
+        count(summary[name], word)
+        for name, word in (("block", "blocking finding"), ("warn", "warning"))
+        if summary[name]
+    ]
     if summary["accepted"]:
         parts.append(f"{summary['accepted']} accepted")
     return ", ".join(parts) or "no problems found"
