@@ -44,26 +44,19 @@
           zfs_nodes: "{{ groups['pve_nodes'] | default([]) }}"
       register: variables
 
-    - name: Identify the nodes of the hosts
+    - name: Check ZFS on the nodes
       pve.mobility.node_identity:
+        zfs: true
       delegate_to: "{{ item }}"
       loop: "{{ variables.given.zfs_nodes }}"
       register: audit_hosts
       failed_when: false
 
-    - name: Check ZFS on the nodes
-      pve.mobility.zfs_info:
-      delegate_to: "{{ item.item }}"
-      loop: "{{ audit_hosts.results | selectattr('node', 'defined') }}"
-      loop_control:
-        label: "{{ item.node }}"
-      register: audit_zfs
-
     - name: Check the cluster
       pve.mobility.preflight:
         scope: cluster
         node_facts: >-
-          {{ dict(audit_zfs.results | map(attribute='item.node') | zip(audit_zfs.results))
+          {{ audit_hosts.results | selectattr('zfs', 'defined') | items2dict('node', 'zfs')
              | combine(dict(audit_unread | map(attribute='item') | zip(audit_unread))) }}
         accept: "{{ variables.given.accept }}"
         accept_note: "{{ variables.given.accept_note }}"

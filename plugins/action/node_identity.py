@@ -9,7 +9,9 @@ from typing import Any
 
 from ..module_utils.api.connection import from_options
 from ..module_utils.api.session import Session
+from ..module_utils.execution.zfs.over_shell import read_over_shell
 from ..plugin_utils.node_action import NodeAction
+from ..plugin_utils.node_host import host_of
 
 
 class ActionModule(NodeAction):
@@ -18,4 +20,6 @@ class ActionModule(NodeAction):
     def act(self) -> dict[str, Any]:
         with self._environment():
             options = self.options()
-            return {"changed": False, "node": self.on_node(Session(from_options(options)), options["node"])}
+            host = host_of(self)
+            result = {"changed": False, "node": host.prove(Session(from_options(options)), options["node"])}
+            return result | {"zfs": read_over_shell(host)} if options["zfs"] else result

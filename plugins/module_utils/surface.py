@@ -248,16 +248,23 @@ def bad_value(spec: Spec, options: Any) -> str:
 
 def masked(value: Any, secrets: Set[str]) -> Any:
     """Mask secrets in returned values. From ansible-core 2.22 on, Ansible only masks what it displays."""
-    if isinstance(value, str):
-        if value in secrets:
-            return "VALUE_SPECIFIED_IN_NO_LOG_PARAMETER"
-        # A secret is used without the line break that a file has at its end.
-        for secret in sorted(filter(None, map(str.strip, secrets)), key=len, reverse=True):
-            value = value.replace(secret, "********")
-        return value
-    if isinstance(value, Mapping):
-        return {key: masked(item, secrets) for key, item in value.items()}
-    return [masked(item, secrets) for item in value] if isinstance(value, list | tuple) else value
+    # A secret is used without the line break that a file has at its end.
+    longest_first = sorted(filter(None, map(str.strip, secrets)), key=len, reverse=True)
+
+    def mask(item: Any) -> Any:
+        if item is None or isinstance(item, int):
+            return item
+        if isinstance(item, str):
+            if item in secrets:
+                return "VALUE_SPECIFIED_IN_NO_LOG_PARAMETER"
+            for secret in longest_first:
+                item = item.replace(secret, "********")
+            return item
+        if isinstance(item, list | tuple):
+            return [mask(part) for part in item]
+        return {key: mask(part) for key, part in item.items()} if isinstance(item, Mapping) else item
+
+    return mask(value)
 
 
 class _Module(AnsibleModule):

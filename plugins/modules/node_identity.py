@@ -26,6 +26,10 @@ options:
   node:
     description: The node that the host must be. Defaults to any node of the cluster.
     type: str
+  zfs:
+    description: Whether to read ZFS on the node too. For many nodes, this is faster than M(pve.mobility.zfs_info).
+    type: bool
+    default: false
 seealso:
   - module: pve.mobility.cluster_info
 """
@@ -43,6 +47,11 @@ node:
   returned: success
   type: str
   sample: pve1
+zfs:
+  description: The result of M(pve.mobility.zfs_info) with its default options.
+  returned: success, with O(zfs)
+  type: dict
+  sample: {available: true, pools: [], datasets: [], snapshots: [], tools: []}
 failure:
   description: Details of the failure, for use in conditions.
   returned: failure

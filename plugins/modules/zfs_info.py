@@ -145,7 +145,7 @@ from pathlib import Path
 from ansible.module_utils.basic import AnsibleModule
 
 from ..module_utils.api.errors import MobilityError
-from ..module_utils.execution.zfs.read import read_guests, read_zfs
+from ..module_utils.execution.zfs.read import NO_ZFS, read_guests, read_zfs
 
 
 def main() -> None:
@@ -162,8 +162,7 @@ def main() -> None:
         guests = read_guests(Path("/"), module.params["guests_of"])
         command = module.get_bin_path("zfs")
         if not command:
-            nothing = dict.fromkeys(("pools", "datasets", "snapshots", "tools", "pve_zsync_jobs"), ())
-            module.exit_json(available=False, guests=guests, **nothing)
+            module.exit_json(guests=guests, **NO_ZFS)
         run = partial(module.run_command, path_prefix=str(Path(command).parent))
         result = read_zfs(run, Path("/"), module.params["pools"], module.params["snapshots"])
         module.exit_json(available=True, guests=guests, **result)

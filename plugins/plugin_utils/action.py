@@ -4,10 +4,12 @@
 
 from __future__ import annotations
 
+import gc
 import os
 import sys
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
+from functools import cache
 from importlib import import_module
 from pathlib import Path
 from types import ModuleType
@@ -48,6 +50,11 @@ _REPORTS = {
 }
 
 
+@cache
+def _documentation(name: str) -> Any:
+    return get_docstring(import_module(f"{MODULES}.{name}").__file__, fragment_loader)[0]
+
+
 def _spec(options: Mapping[str, Any]) -> dict[str, Any]:
     """Return documented options as Ansible checks them: there suboptions are called options."""
     return {
@@ -69,6 +76,8 @@ class Action(ActionBase):
 
     def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
         self._vars = task_vars or {}
+        # This process serves one task. Python would search a large snapshot for cycles again and again.
+        gc.set_threshold(50_000)
         super().run(tmp, task_vars)
         try:
             self.check_extra_vars()
@@ -123,8 +132,7 @@ class Action(ActionBase):
 
     def options(self) -> dict[str, Any]:
         """Return the arguments of the task by the documentation of its module, as a module reads them."""
-        documentation = get_docstring(import_module(f"{MODULES}.{self.name}").__file__, fragment_loader)[0]
-        spec = _spec(documentation["options"])
+        spec = _spec(_documentation(self.name)["options"])
         spec |= {name: row for name, row in CONNECTION_SPEC.items() if name in spec}
         if "api_host" in spec:
             self._task.args = self.connected(self._task.args)
@@ -221,10 +229,15 @@ class Action(ActionBase):
         """Whether a module would run on this machine, as this user, with this Python."""
         if self._task.async_val or self._connection.transport != "local" or self._connection.become:
             return False
+        return not self.python or _places(self.python) == _places(sys.executable)
+
+    @property
+    def python(self) -> str:
+        """The Python that is set for the host of the task; empty if Ansible would look for one."""
         hosts = self._vars.get("ansible_delegated_vars") or {}
         variables = hosts.get(self._task.delegate_to, self._vars)
         python = self._templar.template(C.config.get_config_value("INTERPRETER_PYTHON", variables=variables))
-        return not python or python.startswith("auto") or _places(python) == _places(sys.executable)
+        return "" if not python or python.startswith("auto") else str(python)
 
     @contextmanager
     def _environment(self) -> Iterator[None]:

@@ -19,22 +19,23 @@ def host_of(action: Action) -> Host:
 
     def send(script: str) -> Output:
         command = ["/bin/sh", "-c", script]
-        check, action._task.check_mode = action._task.check_mode, False
+        if action._connection.transport == "local" and (python := action.python):
+            # Hosts on this machine, such as the nodes of a lab, differ only by their Python.
+            command = [
+                *shlex.split(python),
+                "-ESc",
+                "import posix, sys; posix.execv(sys.argv[1], sys.argv[1:])",
+                *command,
+            ]
         try:
-            if action._connection.transport == "local":
-                # Hosts on this machine, such as the nodes of a lab, differ only by their Python.
-                result = action.ordinary("ansible.legacy.command", {"argv": command, "expand_argument_vars": False})
-            else:
-                # A module would fail while Python is being upgraded, or when the disk is full.
-                line = f"{action._compute_environment_string()} {shlex.join(command)}"
-                result = action._low_level_execute_command(line, encoding_errors="replace")
+            # A module would fail while Python is being upgraded, or when the disk is full.
+            line = f"{action._compute_environment_string()} {shlex.join(command)}"
+            result = action._low_level_execute_command(line, encoding_errors="replace")
         except AnsibleConnectionFailure as problem:
             why = str(problem).strip().splitlines()[-1].rpartition("via ssh: ")[2].rstrip(".")
             raise NodeUnreachable(
                 f"{name} cannot be reached by SSH ({why}): check its address, user and key in the inventory."
             ) from None
-        finally:
-            action._task.check_mode = check
-        return Output(result.get("rc", 1), str(result.get("stdout") or result.get("stderr") or result.get("msg", "")))
+        return Output(result["rc"], str(result["stdout"] or result["stderr"]))
 
     return ScriptHost(name, send)

@@ -4,12 +4,15 @@
 
 from __future__ import annotations
 
+import shlex
+import subprocess
 from collections.abc import Sequence
 from pathlib import Path
 
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Invalid
+from ansible_collections.pve.mobility.plugins.module_utils.execution.node.host import Output, ScriptHost
 from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs import output as zfs
 from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.other_tools import (
     bookmark_markers,
@@ -19,6 +22,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.other_t
     zrepl_markers,
     zsync_jobs,
 )
+from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.over_shell import read_over_shell
 from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.read import read_zfs
 from ansible_collections.pve.mobility.plugins.module_utils.model.zfs_owner import Owner
 
@@ -345,3 +349,18 @@ def test_the_status_of_a_busy_pool_of_current_openzfs() -> None:
     assert tank["scan"].endswith("101G resilvered, 22.24% done, 01:04:40 to go")
     assert tank["status"] is not None
     assert tank["status"].endswith("some features are unavailable.")
+
+
+@pytest.mark.parametrize("old", [False, True])
+def test_the_shell_gives_the_same_as_the_module(root, old):
+    commands = Commands(old)
+    expected = read_zfs(commands, root)
+    script = '#!/bin/sh\necho "a warning" >&2\ncase "${0##*/} $*" in\n'
+    for call in list(commands.calls):
+        code, text, _errors = commands(call)
+        script += f"{shlex.quote(' '.join(call))}) printf %s {shlex.quote(text)}; exit {code};;\n"
+    for name in ("zfs", "zpool"):
+        (root / name).write_text(script + "esac\n")
+        (root / name).chmod(0o755)
+    host = ScriptHost("pve1", lambda line: Output(*subprocess.getstatusoutput(f"PATH={root}:$PATH; {line}")))
+    assert read_over_shell(host, str(root)) == {"available": True, **expected}

@@ -108,10 +108,15 @@ def built(kind: type[T], value: Any, visit: Visitor = lambda _kind, name: name) 
     return result
 
 
+@cache
+def _parts(hint: Any) -> tuple[Any, tuple[Any, ...]]:
+    return get_origin(hint), get_args(hint)
+
+
 def _built(hint: Any, value: Any, place: str, visit: Visitor) -> Any:
     if type(value) is hint and hint in _SCALARS:
         return value
-    origin, arguments = get_origin(hint), get_args(hint)
+    origin, arguments = _parts(hint)
     if origin is Annotated:
         return visit(hint.__metadata__[0], _built(arguments[0], value, place, visit))
     if origin in (Union, types.UnionType):
@@ -139,7 +144,7 @@ def _object(kind: Any, value: Any, place: str, visit: Visitor) -> Any:
     if not isinstance(value, Mapping):
         raise _malformed(place, value, "a mapping")
     known = hints(kind)
-    for item in fields(kind):
+    for item in fields(kind) if known.keys() - value.keys() else ():
         required = item.default is MISSING and item.default_factory is MISSING
         if required and item.name not in value:
             raise Malformed(f"{place}.{item.name} is missing".lstrip("."))

@@ -7,6 +7,7 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -30,6 +31,9 @@ from .other_tools import (
 
 Run = Callable[[Sequence[str]], tuple[int, str, str]]
 """Runs a command: exit code, output, errors."""
+Files = Callable[[Sequence[str], str], dict[str, str]]
+"""Takes patterns below the root, and the first character of the lines that matter, if any. Returns texts by path."""
+NO_ZFS = {"available": False, **dict.fromkeys(("pools", "datasets", "snapshots", "tools", "pve_zsync_jobs"), ())}
 
 _AT_A_TIME = 200
 """Maximum number of snapshots in one command."""
@@ -40,27 +44,29 @@ _KEPT = re.compile(
 )
 
 
-def read_zfs(run: Run, root: Path, pools: Sequence[str] = (), listed: str = "foreign") -> dict[str, Any]:
+def read_zfs(run: Run, root: Path | Files, pools: Sequence[str] = (), listed: str = "foreign") -> dict[str, Any]:
     """Return the result of ``zfs_info``.
 
-    :param pools: only these; all for none. :param root: where ``etc`` and ``var`` are.
+    :param pools: only these; all for none. :param root: where ``etc`` and ``var`` are, or how to read them.
     :param listed: snapshots to list: ``foreign``, ``all`` or ``none``.
     :raises Invalid: a command of ZFS fails, or a pool does not exist.
     """
     listing = _ask(run, ["zpool", "list", "-H", "-o", ",".join(zfs_output.POOL_COLUMNS)], pools)
-    markers = set(_files(root))
+    files = partial(_local_files, root) if isinstance(root, Path) else root
+    texts = files([*FILES, ZSYNC_CRON, ZSYNC_STATE], "")
+    markers = set(_markers(texts))
     result = {
         "pools": zfs_output.pools(listing, run(["zpool", "status", *pools])[1]),
         "datasets": [],
         "snapshots": [],
-        "pve_zsync_jobs": zsync_jobs(_text(root / ZSYNC_CRON), _text(root / ZSYNC_STATE)),
+        "pve_zsync_jobs": zsync_jobs(texts.get(ZSYNC_CRON, ""), texts.get(ZSYNC_STATE, "")),
     }
     if result["pools"]:
         names = ",".join(PROPERTIES)
         show = ["zfs", "get", "-H", "-r", "-s", "local,received", "-o", "name,property,value", names, *pools]
         markers |= {*property_markers(run(show)[1])}
         markers |= {*bookmark_markers(run(["zfs", "list", "-H", "-r", "-t", "bookmark", "-o", "name", *pools])[1])}
-        snapshots = _snapshots(run, root, pools)
+        snapshots = _snapshots(run, files, pools)
         counts: dict[str, Counter[str]] = {}
         for item in snapshots:
             counts.setdefault(item["dataset"], Counter())[item["owner"]] += 1
@@ -97,11 +103,14 @@ def _datasets(run: Run, pools: Sequence[str]) -> list[zfs_output.Row]:
     return zfs_output.datasets(_ask(run, [*command, ",".join(zfs_output.DATASET_COLUMNS)], pools))
 
 
-def _snapshots(run: Run, root: Path, pools: Sequence[str]) -> list[zfs_output.Row]:
+def _snapshots(run: Run, files: Files, pools: Sequence[str]) -> list[zfs_output.Row]:
     columns = ",".join(zfs_output.SNAPSHOT_COLUMNS)
     listing = _ask(run, ["zfs", "list", "-H", "-r", "-t", "snapshot", "-s", "creation", "-o", columns], pools)
     # Those of all nodes, because replicas belong to guests that are elsewhere.
-    in_configs = {vmid: config_snapshots(text) for vmid, _type, text in _guest_files(root, "*")}
+    configs = files([f"etc/pve/nodes/*/{folder}/*.conf" for folder in ("qemu-server", "lxc")], "[")
+    in_configs = {
+        int(stem): config_snapshots(text) for path, text in configs.items() if (stem := Path(path).stem).isdecimal()
+    }
     found = zfs_output.snapshots(listing, in_configs)
     held = {f"{item['dataset']}@{item['name']}": item for item in found if item["held"]}
     for start in range(0, len(held), _AT_A_TIME):
@@ -112,16 +121,19 @@ def _snapshots(run: Run, root: Path, pools: Sequence[str]) -> list[zfs_output.Ro
     return found
 
 
-def _files(root: Path) -> Iterator[Marker]:
+def _local_files(root: Path, patterns: Sequence[str], _start: str) -> dict[str, str]:
+    return {str(path.relative_to(root)): _text(path) for pattern in patterns for path in root.glob(pattern)}
+
+
+def _markers(texts: Mapping[str, str]) -> Iterator[Marker]:
     for pattern, tool in FILES.items():
-        for path in root.glob(pattern):
-            yield Marker(tool, "file", f"/{path.relative_to(root)}")
-    yield from sanoid_markers(_text(root / "etc/sanoid/sanoid.conf"))
-    yield from zrepl_markers(_text(root / "etc/zrepl/zrepl.yml"))
+        yield from (Marker(tool, "file", f"/{path}") for path in texts if Path(path).match(pattern))
+    yield from sanoid_markers(texts.get("etc/sanoid/sanoid.conf", ""))
+    yield from zrepl_markers(texts.get("etc/zrepl/zrepl.yml", ""))
 
 
 def _guest_files(root: Path, node: str) -> Iterator[tuple[int, str, str]]:
-    """Return ID, type and configuration file of each guest of a node, or of all nodes (``*``)."""
+    """Return ID, type and configuration file of each guest of a node."""
     for folder, kind in (("qemu-server", "qemu"), ("lxc", "lxc")):
         for path in sorted(root.glob(f"etc/pve/nodes/{node}/{folder}/*.conf")):
             if path.stem.isdecimal():
