@@ -187,6 +187,7 @@ _NODE_ACTIONS: dict[str, Callable[[Cluster, Node], None]] = {
     "halt": _halt,
     "cut": _cut,
     "reconnect": _reconnect,
+    "corosync-stop": lambda cluster, node: cluster.leave(node),
     "proxy-stop": daemons.proxy_stop,
     "proxy-start": daemons.proxy_start,
     "proxy-restart": daemons.proxy_restart,

@@ -10,6 +10,7 @@ from pve_lab.control import shell_command
 from pve_lab.errors import Exit
 from pve_lab.pve.cluster import Cluster
 from pve_lab.pve.node import Node
+from pve_lab.recovery_shell import ETC, move_shared
 
 _BOOT_FILES = {"vmlinuz": 15 * 10**6, "initrd.img": 75 * 10**6}
 
@@ -51,8 +52,11 @@ def printf(_cluster: Cluster, _node: Node, words: list[str]) -> str:
 
 
 @shell_command("cp")
-def cp(_cluster: Cluster, node: Node, words: list[str]) -> None:
+def cp(cluster: Cluster, node: Node, words: list[str]) -> None:
     source, target = _operands(words)
+    if source.startswith(ETC):
+        move_shared(cluster, node, source, target, copy=True)
+        return
     files_of(node, target)[target] = _read(node, source)
 
 

@@ -17,6 +17,7 @@ from pve_lab.pve.cluster import Cluster
 from pve_lab.pve.node import Node
 from pve_lab.pve.releases import parts
 from pve_lab.pve.sources import NEW, OLD, places
+from pve_lab.recovery_shell import ETC, edit_shared, move_shared
 
 _COLOURS = {"PASS": "\x1b[32m", "NOTICE": "\x1b[1m", "WARN": "\x1b[33m", "FAIL": "\x1b[1;31m"}
 _COUNTED = {"PASSED:  ": "PASS", "SKIPPED: ": "SKIP", "WARNINGS:": "WARN", "FAILURES:": "FAIL"}
@@ -107,8 +108,11 @@ def _others(cluster: Cluster, node: Node) -> Iterator[Line]:
 
 
 @shell_command("sed")
-def sed(_cluster: Cluster, node: Node, words: list[str]) -> None:
+def sed(cluster: Cluster, node: Node, words: list[str]) -> None:
     """``sed -i[SUFFIX] -E -e s/…/…/g… FILE…``; the character after the s may be another."""
+    if words[-1].startswith(ETC):
+        edit_shared(cluster, node, words)
+        return
     flags = [word for word in words if word.startswith("-")]
     scripts = [after for word, after in pairwise(words) if word == "-e"]
     paths = [word for word in words if word not in {*flags, *scripts}]
@@ -126,9 +130,12 @@ def sed(_cluster: Cluster, node: Node, words: list[str]) -> None:
 
 
 @shell_command("mv")
-def mv(_cluster: Cluster, node: Node, words: list[str]) -> None:
+def mv(cluster: Cluster, node: Node, words: list[str]) -> None:
     """``mv FILE FILE``."""
     source, target = words
+    if source.startswith(ETC):
+        move_shared(cluster, node, source, target)
+        return
     files_of(node, target)[target] = _read(node, source)
     del files_of(node, source)[source]
 

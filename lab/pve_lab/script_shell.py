@@ -57,7 +57,7 @@ def _commands(script: str) -> Iterator[tuple[str, list[str]]]:
 
 
 def _script(cluster: Cluster, node: Node, script: str) -> Generator[list[str], None, tuple[int, str]]:
-    """Run a script with ``;``, ``&&``, ``||``, ``>``, ``>>`` and ``$?``. Yield each command before it runs."""
+    """Run a script with ``;``, ``&&``, ``||``, ``|``, ``>``, ``>>`` and ``$?``. Yield each command before it runs."""
     status, output = 0, ""
     for operator, typed in _commands(script):
         if operator == ("&&" if status else "||"):
@@ -69,6 +69,10 @@ def _script(cluster: Cluster, node: Node, script: str) -> Generator[list[str], N
         words = words[:-2] if arrow else words
         yield words
         try:
+            if "|" in words:
+                # Programs of the lab get their input as a last argument.
+                sent = execute(cluster, node, words[: words.index("|")], connected=False)
+                words = [*words[words.index("|") + 1 :], "" if sent["exit"] else sent["output"]]
             done = execute(cluster, node, words, connected=False)
         except BadOrder:
             done = {"exit": 127, "output": f"sh: 1: {words[0]}: not found\n"}

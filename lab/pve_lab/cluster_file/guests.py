@@ -343,7 +343,7 @@ class GuestReader:
         has_process = {"machine", "qemu", "started", "qmpstatus"}
         value = spec.take("running", not template)
         details = Map(spec.at("running"), value if isinstance(value, dict) else {})
-        if not (isinstance(value, dict) or as_bool(spec.at("running"), value)) or not node.powered:
+        if not (isinstance(value, dict) or as_bool(spec.at("running"), value)):
             return None
         if template:
             fail(spec.at("running"), "a template cannot run")

@@ -6,6 +6,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from pve_lab.pve import last_seen
 from pve_lab.pve.cluster import Cluster
 
 
@@ -26,7 +27,10 @@ def start_daemons(cluster: Cluster, states: Mapping[str, str] | None = None) -> 
         node.member = node.linked = False
         if state == "offline":
             node.powered = False
+        last_seen.note(cluster, node)
+        if not node.powered:
             node.running.clear()
+    cluster.on_change.append(lambda node: last_seen.note(cluster, node))
     cluster.ha = HaStack(cluster)
     cluster.statd.start()
     cluster.ha.start()

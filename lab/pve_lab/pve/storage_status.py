@@ -83,6 +83,9 @@ def content_rows(cluster: Cluster, section: Section, node: str) -> Iterator[dict
     reader = cluster.nodes[node]
     for name in sorted(backing.volumes):
         volume = backing.volumes[name]
+        if section.type == "zfspool" and volume.vmid is None:
+            # Its name is not that of a guest's disk (pve-storage ZFSPoolPlugin.pm:zfs_parse_zvol_list).
+            continue
         kind = content_of(cluster, volume)
         if not cluster.storages.holds(section.id, kind, reader, name):
             continue

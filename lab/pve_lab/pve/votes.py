@@ -47,7 +47,10 @@ def total(cluster: Cluster, node: Node) -> int:
 
 def expected(cluster: Cluster, node: Node) -> int:
     lowered = _setting(cluster, "expected").get(node.name)
-    return lowered or sum(of(cluster, member) for member in cluster.nodes.values()) + of_qdevice(cluster)
+    if lowered:
+        # The votes of a QDevice stay expected, whether it gives them or not.
+        return int(max(lowered, sum(of(cluster, member) for member in cluster.partition(node)) + of_qdevice(cluster)))
+    return sum(of(cluster, member) for member in cluster.nodes.values()) + of_qdevice(cluster)
 
 
 def quorate(cluster: Cluster, node: Node) -> bool:

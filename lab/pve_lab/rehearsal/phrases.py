@@ -64,6 +64,13 @@ def _fails(record: Record, words: dict[str, str]) -> None:
     _after(record, words, lambda: record.cluster.power_off(node) if node.powered else None)
 
 
+def _is_dead(record: Record, words: dict[str, str]) -> None:
+    """The others have noticed before the command starts."""
+    node = _node(record.cluster, words)
+    record.cluster.power_off(node)
+    record.cluster.leave(node)
+
+
 def _fails_during_restart(record: Record, words: dict[str, str]) -> None:
     _node(record.cluster, words).boot_seconds = NEVER
 
@@ -105,6 +112,7 @@ PHRASES = (
     Phrase("link of NODE at RATE", _slow_link),
     Phrase("migration of GUEST fails", _migration_fails),
     Phrase("upgrade of NODE fails", _upgrade_fails),
+    Phrase("node NODE is dead", _is_dead),
 )
 
 
@@ -134,5 +142,6 @@ def draw(cluster: Cluster, seed: int, seconds: float) -> str:
         "TIME": lambda: f"{dice.randint(1, max(1, round(seconds / 60)))} min",
         "RATE": lambda: dice.choice(["10 Mbit/s", "100 Mbit/s"]),
     }
-    phrases = [phrase.text for phrase in PHRASES if guests or "GUEST" not in phrase.text]
+    # Only what happens while the command runs.
+    phrases = [phrase.text for phrase in PHRASES[:-1] if guests or "GUEST" not in phrase.text]
     return re.sub(r"\b[A-Z]{4,}\b", lambda place: words[place[0]](), dice.choice(phrases))

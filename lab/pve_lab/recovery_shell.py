@@ -1,0 +1,137 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What is typed on a node when another one has died: looking for it, and taking its guests."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from itertools import pairwise
+
+from pve_lab.control import shell_command
+from pve_lab.errors import Die, Exit
+from pve_lab.pve.cluster import Cluster
+from pve_lab.pve.last_seen import between, written
+from pve_lab.pve.node import Node
+from pve_lab.pve.pmxcfs import Pmxcfs
+from pve_lab.pve.storage import Backing
+from pve_lab.pve.storage_place import adopt_dataset
+
+ETC = "/etc/pve/"
+_EDIT = re.compile(r"/(?P<drop>[^/]+)/d|1,/(?P<end>[^/]+)/s/(?P<old>[^/]+)/(?P<new>[^/]*)/")
+
+
+@shell_command("ping")
+def ping(cluster: Cluster, _node: Node, words: list[str]) -> str:
+    hosts = (*cluster.nodes.values(), *cluster.others.values())
+    if not any(host.up and words[-1] in (host.name, host.address, *host.links) for host in hosts):
+        raise Exit(1, "1 packets transmitted, 0 received, 100% packet loss, time 0ms\n")
+    return "1 packets transmitted, 1 received, 0% packet loss, time 0ms\n"
+
+
+@shell_command("pgrep -af")
+def pgrep(cluster: Cluster, node: Node, words: list[str]) -> str:
+    programs = {"qemu": "/usr/bin/kvm -id", "lxc": "/usr/bin/lxc-start -F -n"}
+    lines = [f"{process.pid} {programs[process.type]} {vmid}\n" for vmid, process in node.running.items()]
+    lines += [f"{task.pid} task {task.upid}\n" for task in cluster.tasks.running(node.name)]
+    found = "".join(line for line in lines if re.search(words[0], line))
+    if not found:
+        raise Exit(1, "")
+    return found
+
+
+@shell_command("qm stop")
+def qm_stop(_cluster: Cluster, node: Node, words: list[str]) -> None:
+    if "--migratedfrom" not in words:
+        raise Die("400 only 'qm stop <vmid> --skiplock --migratedfrom <node>' is known here")
+    node.running.pop(int(words[0]), None)
+
+
+# ---------------------------------------------------------------- /etc/pve
+
+
+def _text(cluster: Cluster, program: str, path: str) -> str:
+    text = cluster.fs.read(path.removeprefix(ETC))
+    if text is None:
+        raise Exit(1, f"{program}: {path}: No such file or directory\n")
+    return text
+
+
+@shell_command("realpath -e")
+def realpath(cluster: Cluster, _node: Node, words: list[str]) -> str:
+    _text(cluster, "realpath", words[0])
+    return f"{words[0]}\n"
+
+
+def move_shared(cluster: Cluster, node: Node, source: str, target: str, *, copy: bool = False) -> None:
+    """``mv`` or ``cp``. Nothing checks that a guest's node is off, but no guest can have two files."""
+    what = "cp: cannot create regular file" if copy else f"mv: cannot move '{source}' to"
+    text = _text(cluster, what[:2], source)
+    target += source.rpartition("/")[2] if target.endswith("/") else ""
+    if not cluster.quorate(node) or not target.startswith(ETC):
+        raise Exit(1, f"{what} '{target}': Permission denied\n")
+    trial = Pmxcfs()
+    trial.write(target.removeprefix(ETC), "")
+    for entry in filter(None, map(cluster.guest, trial.vmlist)):
+        if ETC + entry.path not in (target, None if copy else source):
+            raise Exit(1, f"{what} '{target}': File exists\n")
+    if not copy:
+        cluster.fs.delete(source.removeprefix(ETC))
+    cluster.fs.write(target.removeprefix(ETC), text)
+
+
+def edit_shared(cluster: Cluster, node: Node, words: list[str]) -> None:
+    """``sed -i -E`` with the scripts ``-e /OLD/d`` and ``-e 1,/END/s/OLD/NEW/``."""
+    lines = _text(cluster, "sed", words[-1]).splitlines(keepends=True)
+    for script in (_EDIT.fullmatch(after) for word, after in pairwise(words) if word == "-e"):
+        if script is None:
+            raise Die("In /etc/pve, the lab's sed only knows -e /OLD/d and -e 1,/END/s/OLD/NEW/")
+        if script["drop"]:
+            lines = [line for line in lines if not re.search(script["drop"], line)]
+            continue
+        end = next((n for n, line in enumerate(lines[1:], 2) if re.search(script["end"], line)), len(lines))
+        lines[:end] = [re.sub(script["old"], script["new"], line, count=1) for line in lines[:end]]
+    cluster.write(node, words[-1].removeprefix(ETC), "".join(lines))
+
+
+# ---------------------------------------------------------------- ZFS
+
+
+def _place(cluster: Cluster, node: Node, dataset: str) -> Backing:
+    place = adopt_dataset(cluster, node, dataset)
+    if place is None or not place.online:
+        raise Exit(1, f"cannot open '{dataset}': dataset does not exist\n")
+    return place
+
+
+@shell_command("zfs get -Hp -d 2 -o name,property,value")
+def zfs_get_numbers(cluster: Cluster, node: Node, words: list[str]) -> str:
+    rows = _numbers(cluster, node, words[1])
+    return "".join(f"{name}\t{key}\t{row.get(key, '-')}\n" for name, row in rows for key in words[0].split(","))
+
+
+def _numbers(cluster: Cluster, node: Node, parent: str) -> Iterator[tuple[str, dict[str, int]]]:
+    """Only snapshots have a ``guid`` and a ``createtxg`` of their own."""
+    place = _place(cluster, node, parent)
+    common = {"guid": 1, "createtxg": 1, "available": place.avail}
+    yield parent, common | {"used": place.used, "written": 0}
+    for volume in place.volumes.values():
+        name, before = f"{parent}/{volume.name}", 0.0
+        used = volume.used if place.thin else volume.size
+        yield name, common | {"used": used, "written": written(cluster, node, volume)}
+        for number, snapshot in enumerate(volume.snapshots, 2):
+            size, before = between(volume, before, snapshot.created), snapshot.created
+            yield f"{name}@{snapshot.name}", {"guid": snapshot.guid, "createtxg": number, "used": 0, "written": size}
+
+
+@shell_command("zfs rollback -r")
+def zfs_rollback(cluster: Cluster, node: Node, words: list[str]) -> None:
+    dataset, _at, name = words[0].partition("@")
+    place = _place(cluster, node, dataset.rpartition("/")[0])
+    volume = place.volumes.get(dataset.rpartition("/")[2])
+    if volume is None or not volume.has_snapshot(name):
+        raise Exit(1, f"cannot open '{words[0]}': dataset does not exist\n")
+    kept = [snapshot.name for snapshot in volume.snapshots].index(name) + 1
+    if any(map(place.clones, volume.snapshots[kept:])):
+        raise Exit(1, f"cannot rollback to '{words[0]}': clones of previous snapshots exist\n")
+    volume.snapshots, volume.dirty = volume.snapshots[:kept], 0
