@@ -4,11 +4,15 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
 from .names import NodeName
+
+QUORUMTOOL = ("corosync-quorumtool", "-s")
+_MEMBER = re.compile(r"^ *(\d+) +(\d+) +(\S+)", re.M)
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,3 +76,20 @@ def votes(names: Iterable[str], rows: Iterable[Mapping[str, Any]] | None, qdevic
         lms = qdevice.get("Algorithm") == "LMS"
         device = QDevice(len(nodes) - 1 if lms else 1, qdevice.get("State") == "Connected", "lms" if lms else "ffsplit")
     return Votes(dict(sorted(nodes.items())), device, known=rows is not None and qdevice is not None)
+
+
+def spare_by_corosync(output: str, absent_ids: Collection[int], device: QDevice | None) -> int | None:
+    """Return the votes to spare by the output of :data:`QUORUMTOOL`; None if it is something else.
+
+    Unlike the API, corosync knows ``two_node``, a QDevice without a daemon, and each node's connection to it.
+    """
+    needed = re.search(r"^Quorum: +(\d+)", output, re.M)
+    rows = {int(nodeid): (int(number), flags) for nodeid, number, flags in _MEMBER.findall(output)}
+    if needed is None or not rows:
+        return None
+    of_device = rows.pop(0, (0, ""))[0]
+    remaining = [row for nodeid, row in rows.items() if nodeid not in absent_ids]
+    granted = bool(remaining) and all(flags.startswith("A,V") for _number, flags in remaining)
+    # The flags outlast a lost connection for some seconds.
+    granted = granted and (device is None or device.connected)
+    return sum(number for number, _flags in remaining) + of_device * granted - int(needed[1])

@@ -13,18 +13,12 @@ from dataclasses import dataclass
 
 from ...api.errors import ApiError, NotFound, TaskFailed
 from ...planning.failover.drill import mark
-from ...work.engine import OUTAGE
 from ...work.steps import ClusterSteps, Steps
-from ..node.shell import Shell
+from ..node.shell import Shell, between_nodes
 from .boot import POLL
 
 PATIENCE = 120.0
 """Seconds for which removing is tried again. After a stop, a guest may be locked for 30."""
-_SSH = (
-    "ssh -o BatchMode=yes -o HostKeyAlias={0} -o UserKnownHostsFile=/etc/pve/nodes/{0}/ssh_known_hosts"
-    " -o GlobalKnownHostsFile=none root@{1} {2}"
-)
-"""How nodes run commands on each other (pve-cluster SSHInfo.pm)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,9 +39,7 @@ class Site(ClusterSteps):
     def run_on(self, node: str, command: str) -> None:
         """Run a command as root on a node. :raises MobilityError: it fails."""
         if node != self.here:
-            rows = self.session.get("/cluster/status", fresh=OUTAGE)
-            address = next(row["ip"] for row in rows if row["type"] == "node" and row["name"] == node)
-            command = _SSH.format(node, address, shlex.quote(command))
+            command = shlex.join(between_nodes(self.session, node, command))
         self.shell(self.session, self.here, command)
 
     def remove(self, path: str) -> Steps:

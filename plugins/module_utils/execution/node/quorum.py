@@ -9,10 +9,11 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Any
 
-from ...api.errors import ApiError
+from ...api.errors import ApiError, MobilityError
 from ...api.session import Session
 from ...model.quantity import joined
-from ...model.votes import Votes, votes
+from ...model.votes import QUORUMTOOL, Votes, spare_by_corosync, votes
+from .host import Host, usable
 
 QDEVICE = "/cluster/config/qdevice"
 
@@ -31,10 +32,12 @@ def read_votes(session: Session, nodes: Collection[str]) -> Votes:
     return votes(nodes, _answer(session, "/cluster/config/nodes"), _answer(session, QDEVICE))
 
 
-def quorum_losses(session: Session, nodes: Mapping[str, bool], without: Collection[str] = ()) -> list[QuorumLoss]:
+def quorum_losses(
+    session: Session, nodes: Mapping[str, bool], without: Collection[str] = (), host: Host | None = None
+) -> list[QuorumLoss]:
     """Return what happens to the quorum without these nodes, or without any one node; nothing if it is kept.
 
-    :param nodes: all nodes, and whether they are online.
+    :param nodes: all nodes, and whether they are online. :param host: any node; on its shell, corosync decides.
     """
     if len(nodes) < 2:
         return []
@@ -42,16 +45,18 @@ def quorum_losses(session: Session, nodes: Mapping[str, bool], without: Collecti
     offline = {name for name, online in nodes.items() if not online}
     heaviest = max(sorted(nodes.keys() - offline), key=lambda name: counted.nodes.get(name, 0), default="")
     absent = offline.union(without or [heaviest])
+    spare = _ask_corosync(session, usable(host, session), absent, counted)
     if counted.qdevice is not None:
         alone = replace(counted, qdevice=replace(counted.qdevice, connected=False))
-        if alone.spare(absent) < 0 <= counted.spare(absent) and not _connected_everywhere(session):
-            counted = alone
-    if counted.spare(absent) >= 0:
+        if alone.spare(absent) < 0 <= counted.spare(absent):
+            counted = counted if (_connected_everywhere(session) if spare is None else spare >= 0) else alone
+    if (counted.spare(absent) if spare is None else spare) >= 0:
         return []
+    tally = counted.tally(absent) if counted.spare(absent) < 0 else "corosync expects more votes: see pvecm status"
     equal = len(set(counted.nodes.values())) == 1
     who = joined(sorted(without)) if without else "one more node" if equal else heaviest
     remedy = _remedy(counted, offline.difference(without), without)
-    found = [QuorumLoss("quorum", f"without {who} the cluster would lose its quorum ({counted.tally(absent)})", remedy)]
+    found = [QuorumLoss("quorum", f"without {who} the cluster would lose its quorum ({tally})", remedy)]
     if without and _has_watchdogs(session, nodes.keys() - offline - set(without)):
         text = f"without {who} the other nodes have no quorum, and HA would reset them with all their guests"
         found.append(QuorumLoss("fencing", text, f"{remedy}, or disarm HA during the work"))
@@ -61,6 +66,16 @@ def quorum_losses(session: Session, nodes: Mapping[str, bool], without: Collecti
 def _answer(session: Session, path: str) -> Any:
     with suppress(ApiError):
         return session.get(path)
+    return None
+
+
+def _ask_corosync(session: Session, host: Host | None, absent: Collection[str], counted: Votes) -> int | None:
+    if host is not None:
+        with suppress(MobilityError):
+            rows = [row for row in session.get("/cluster/status") if row["type"] == "node" and row["name"] in absent]
+            return spare_by_corosync(
+                host.run(QUORUMTOOL)[0].text, {int(row["nodeid"]) for row in rows}, counted.qdevice
+            )
     return None
 
 

@@ -184,7 +184,7 @@ def _look(session: Session, wanted: ReadyRequest, host: Host | None) -> ClusterS
         raise Invalid(f"The cluster has no node {name}; its nodes are: {', '.join(sorted(nodes))}.")
     online = [name for name, up in nodes.items() if up]
     if "quorum" in wanted.checks or "fencing" in wanted.checks:
-        seen.problems += _quorum(session, wanted, bool(cluster.get("quorate", 1)), nodes)
+        seen.problems += _quorum(session, wanted, bool(cluster.get("quorate", 1)), nodes, host)
     if "nodes" in wanted.checks or wanted.node is not None:
         seen.problems += _nodes(session, wanted, nodes, set(online))
     local = next((str(row["name"]) for row in rows if row.get("local")), next(iter(nodes), ""))
@@ -201,11 +201,13 @@ def _look(session: Session, wanted: ReadyRequest, host: Host | None) -> ClusterS
     return seen
 
 
-def _quorum(session: Session, wanted: ReadyRequest, quorate: bool, nodes: Mapping[str, bool]) -> Iterator[Problem]:
+def _quorum(
+    session: Session, wanted: ReadyRequest, quorate: bool, nodes: Mapping[str, bool], host: Host | None
+) -> Iterator[Problem]:
     if not quorate and "quorum" in wanted.checks:
         yield Problem("quorum", "the cluster has no quorum", "bring back a majority of the votes")
     elif wanted.node is None:
-        losses = [loss for loss in quorum_losses(session, nodes, wanted.without) if loss.check in wanted.checks]
+        losses = [loss for loss in quorum_losses(session, nodes, wanted.without, host) if loss.check in wanted.checks]
         yield from (Problem(loss.check, loss.message, loss.remedy) for loss in losses[:1])
 
 

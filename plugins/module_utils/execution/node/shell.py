@@ -26,3 +26,12 @@ def instead(refusal: ApiError, session: Session, shell: Shell | None, command: s
     except MobilityError as problem:
         refusal.message += f" The shell of a node cannot be used instead: {problem.message}"
         raise refusal from None
+
+
+def between_nodes(session: Session, node: str, line: str) -> list[str]:
+    """Return the command by which one node runs a line on another, and checks its key (pve-cluster SSHInfo.pm)."""
+    rows = session.insist(lambda: session.get("/cluster/status", fresh=300.0))
+    address = next((row.get("ip") for row in rows if row["type"] == "node" and row["name"] == node), None) or node
+    keys = f"HostKeyAlias={node} UserKnownHostsFile=/etc/pve/nodes/{node}/ssh_known_hosts GlobalKnownHostsFile=none"
+    options = f"BatchMode=yes ConnectTimeout=10 ServerAliveInterval=15 LogLevel=ERROR {keys}".split()
+    return ["ssh", *(word for option in options for word in ("-o", option)), f"root@{address}", line]
