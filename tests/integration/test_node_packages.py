@@ -10,7 +10,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
     Blocked,
     Conflict,
     Invalid,
-    NodeUnreachable,
+    Lost,
     TaskFailed,
     TimedOut,
 )
@@ -89,9 +89,11 @@ def test_an_installation_outlasts_the_timeout_and_the_connection():
     with pytest.raises(TimedOut, match="continues"):
         packages(lab, "installed", timeout=5)
     lab.engine.sleep(5).callbacks.append(lambda _event: lab.cluster.cut_off(node))
-    with pytest.raises(NodeUnreachable, match="Run this again to attach"):
+    with pytest.raises(Lost, match="Run this again to attach"):
         packages(lab, "installed")
     assert node.version == "9.2.11"
+    lab.engine.sleep(60).callbacks.append(lambda _event: lab.cluster.reconnect(node))
+    assert packages(lab, "installed")["changed"]
 
 
 def test_nothing_is_installed_on_another_host_or_under_a_bad_name():

@@ -32,11 +32,12 @@ class PackageChange:
 
 @dataclass(frozen=True, slots=True)
 class InstalledPackages:
-    """:ivar unfinished: packages that are half unpacked or not configured."""
+    """:ivar unfinished: packages that are half unpacked or not configured. :ivar half_unpacked: the former."""
 
     versions: Mapping[str, str]
     held: tuple[str, ...]
     unfinished: tuple[str, ...]
+    half_unpacked: tuple[str, ...]
 
     @classmethod
     def parse(cls, text: str) -> InstalledPackages:
@@ -46,6 +47,7 @@ class InstalledPackages:
             {name: version for _status, name, version in rows},
             tuple(name for status, name, _version in rows if status[0] == "h"),
             tuple(name for status, name, _version in rows if status[1:] != "i "),
+            half_unpacked=tuple(name for status, name, _version in rows if status[:2] == "iH" or status[2] == "R"),
         )
 
     @property

@@ -10,9 +10,9 @@ from __future__ import annotations
 
 import re
 import shlex
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
-from ...api.errors import NodeUnreachable, TaskFailed, TimedOut
+from ...api.errors import Lost, NodeUnreachable, TaskFailed, TimedOut
 from ...work.engine import drive
 from ...work.report import Report, Row
 from ..node.host import Output
@@ -22,7 +22,8 @@ from .space import DF, free_bytes
 FOLDER = "/var/log/pve-mobility"
 POLL = 10.0
 PROGRESS_EVERY = 60.0
-_DAEMON = ("start-stop-daemon", "--pidfile", "/run/pve-mobility-install.pid", "--name", "sh")
+_PID_FILE = "/run/pve-mobility-install.pid"
+_DAEMON = ("start-stop-daemon", "--pidfile", _PID_FILE)
 _KEEP = ("--force-confdef", "--force-confold")
 _ATTEMPT = "=== pve.mobility: installing"
 _SCRIPT = (
@@ -31,8 +32,9 @@ _SCRIPT = (
     # After an interruption, apt refuses to work until dpkg has run, and dpkg fails until apt has unpacked the rest.
     f" ; dpkg {' '.join(_KEEP)} --configure -a >> {{log}} 2>&1 || echo '{{attempt}} the rest' >> {{log}}"
     f" ; apt-get -q -y -o DPkg::Lock::Timeout={LOCK_TIMEOUT} -o Dpkg::Use-Pty=0"
-    f" {' '.join(f'-o Dpkg::Options::={option}' for option in _KEEP)} --fix-broken dist-upgrade >> {{log}} 2>&1"
-    " ; echo $? > {status}"
+    f" {' '.join(f'-o Dpkg::Options::={option}' for option in _KEEP)} --fix-broken dist-upgrade"
+    " {reinstall} >> {log} 2>&1"
+    f" ; echo $? > {{status}} ; rm -rf {_PID_FILE}"
 )
 
 
@@ -60,21 +62,13 @@ class InstallJob:
             "sh", "-c", f"mkdir -p {FOLDER} && {shlex.join(LIST_PACKAGES)} > {path}.new && mv {path}.new {path}"
         )
 
-    def start(self) -> None:
+    def start(self, half_unpacked: Sequence[str]) -> None:
         """Start an attempt, unless one is running."""
-        script = _SCRIPT.format(log=self.log, status=self._status, attempt=_ATTEMPT)
-        self._host.read(
-            *_DAEMON,
-            "--start",
-            "--oknodo",
-            "--background",
-            "--make-pidfile",
-            "--startas",
-            "/bin/sh",
-            "--",
-            "-c",
-            script,
-        )
+        # apt takes a new package that is half unpacked for installed.
+        reinstall = shlex.join(["--reinstall", *half_unpacked]) if half_unpacked else ""
+        script = _SCRIPT.format(reinstall=reinstall, log=self.log, status=self._status, attempt=_ATTEMPT)
+        options = ("--start", "--oknodo", "--background", "--make-pidfile", "--startas", "/bin/sh")
+        self._host.read(*_DAEMON, *options, "--", "-c", script)
 
     def poll(self) -> None:
         alive, status, last = self._host.run(
@@ -103,9 +97,7 @@ class InstallJob:
                     f"The installation on {node} has not finished in time, and continues. {attach}", log=self.log
                 )
         except NodeUnreachable as error:
-            raise NodeUnreachable(
-                f"{error.message} The installation may still be running. {attach}", log=self.log
-            ) from None
+            raise Lost(f"{error.message} The installation may still be running. {attach}", log=self.log) from None
         self.forget()
         if self.status == 0:
             return

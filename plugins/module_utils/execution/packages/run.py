@@ -50,7 +50,10 @@ def run(
             raise Invalid(f"{name} must consist of up to 100 letters, digits, dots, hyphens and underscores.")
     node = NodePackages(session, host, request, report=report)
     try:
-        return node.run(check)
+        if request.state != "installed" or check:
+            return node.run(check)
+        # An installation that is running already may be restarting SSH or the network just now.
+        return wait(lambda: node.run(check), session.clock, None, POLL, request.node) or {}
     except MobilityError as error:
         error.details["notes"] = node.notes = [*node.notes, *error.details.get("notes", ())]
         raise
@@ -204,7 +207,7 @@ class NodePackages:
             require_space(apt, pending)
         if installed.version.startswith("8.") and not pending.version.startswith("8."):
             major.preempt_enterprise_source(apt)
-        self.job.start()
+        self.job.start(installed.half_unpacked)
         self.changed = True
         if waits:
             self.job.finish(self.until)
