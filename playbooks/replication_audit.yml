@@ -41,10 +41,13 @@
     audit_bad: >-
       {{ audit_copies.jobs | selectattr('state', 'in', audit_fail_on) | selectattr('enabled')
          + audit_copies.offsite | selectattr('state', 'in', audit_fail_on) }}
+    audit_servers: "{{ audit_copies.offsite_unread if audit_fail_on else [] }}"
     audit_labels: "{{ audit_bad | map(attribute='label') | unique }}"
     audit_problem: >-
-      Problems with {{ audit_bad | length }} of {{ (audit_copies.jobs + audit_copies.offsite) | length }} copies:
+      {% if audit_bad %}Problems with {{ audit_bad | length }} of {{ (audit_copies.jobs + audit_copies.offsite) | length }} copies:
       {{ audit_labels[:10] | join(', ') }}{{ ' and ' ~ (audit_labels | length - 10) ~ ' more' if audit_labels | length > 10 }}.
+      {% endif %}{% if audit_servers %}The offsite copies on {{ audit_servers | join(', ') }} cannot be read:
+      check SSH and zpool status there.{% endif %}
   tasks:
     - name: Read the variables
       pve.mobility.variables:
@@ -118,11 +121,11 @@
     - name: Send a notification about problems
       ansible.builtin.import_tasks: tasks/notify.yml
       vars:
-        notify_text: "{{ audit_problem }}"
-      when: audit_bad | length > 0
+        notify_text: "{{ audit_problem | trim }}"
+      when: (audit_bad + audit_servers) | length > 0
 
     - name: Make sure that there are no problems
       ansible.builtin.assert:
-        that: audit_bad | length == 0
-        fail_msg: "{{ audit_problem }} The reasons are shown above."
+        that: (audit_bad + audit_servers) | length == 0
+        fail_msg: "{{ audit_problem | trim }}{{ ' The reasons are shown above.' if audit_bad }}"
         quiet: true

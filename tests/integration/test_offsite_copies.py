@@ -119,3 +119,10 @@ def test_a_node_of_a_cluster_keeps_copies_too(site: Site) -> None:
     again = site.copies("--check", "--diff", **there)
     assert again.code == 0, again.text
     assert "Authorize the SSH key" not in again, "it may already"
+
+
+def test_the_audit_fails_when_the_server_is_dead(site):
+    site.lab.control("POST", "/node", {"node": "backup1", "action": "power-off"})
+    audit = play("pve.mobility.replication_audit", site.lab, inventory=site.inventory)
+    assert audit.code != 0
+    assert "The offsite copies on backup1 cannot be read" in audit

@@ -72,9 +72,19 @@ def _tools(scope: Scope, node: str, facts: ZfsFacts) -> Iterator[Finding]:
         )
 
 
+def _is_offsite(scope: Scope, guest: Guest, node: str, snapshot: ForeignSnapshot) -> bool:
+    """Whether offsite copies of the guest need it, or replication has brought it from the original."""
+    if snapshot.owner != Owner.PVE_ZSYNC.value:
+        return False
+    job = snapshot.name.removeprefix("rep_").rsplit("_", 2)[0]
+    if node != guest.node:
+        return (snapshot.dataset, job) not in scope.zfs[node].zsync_jobs
+    return any((str(guest.vmid), job) in facts.zsync_jobs for facts in scope.zfs.values())
+
+
 def _guest(scope: Scope, guest: Guest, node: str, snapshots: list[ForeignSnapshot]) -> Iterator[Finding]:
     replica = any(job.target == node and job.removing is None for job in scope.state.jobs_of(guest.vmid))
-    foreign = [item for item in snapshots if item.owner in _FOREIGN]
+    foreign = [item for item in snapshots if item.owner in _FOREIGN and not _is_offsite(scope, guest, node, item)]
     if foreign and (replica or node == guest.node):
         kind = REPLICA_SNAPSHOTS if replica else SOURCE_SNAPSHOTS
         owners = sorted({item.owner for item in foreign})

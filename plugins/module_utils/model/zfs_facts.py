@@ -24,11 +24,15 @@ class ForeignSnapshot:
 
 @dataclass(frozen=True, slots=True)
 class ZfsFacts:
-    """One node's pools (name to health), foreign snapshots and the tools that create or delete some."""
+    """One node's pools (name to health), foreign snapshots and the tools that create or delete some.
+
+    :ivar zsync_jobs: source (a guest or a dataset) and name of each job of pve-zsync.
+    """
 
     pools: Mapping[str, str]
     snapshots: tuple[ForeignSnapshot, ...] = ()
     tools: tuple[str, ...] = ()
+    zsync_jobs: frozenset[tuple[str, str]] = frozenset()
 
 
 def zfs_facts(result: Mapping[str, Any]) -> ZfsFacts:
@@ -40,4 +44,5 @@ def zfs_facts(result: Mapping[str, Any]) -> ZfsFacts:
             read(ForeignSnapshot, row, vmid=owners.get(str(row["dataset"]))) for row in result.get("snapshots") or ()
         ),
         tuple(sorted({str(row["tool"]) for row in result.get("tools") or () if row.get("tool")})),
+        zsync_jobs=frozenset((str(row["source"]), str(row["name"])) for row in result.get("pve_zsync_jobs") or ()),
     )
