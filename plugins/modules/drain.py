@@ -20,9 +20,11 @@ description:
     maintenance mode and listed in RV(maintenance).
   - Each move is checked again just before it starts. If it fails, the next best target is tried. A guest that cannot be
     moved does not stop the others; O(policy.pinned) decides what happens to it.
-  - The progress is kept in a journal on the machine where the module runs. After an interruption, run the same task
-    again. It resumes the same plan, waits for moves in progress, and moves no guest twice. A second run at the same
-    time stops with an error, even on another machine.
+  - The drain is recorded in the cluster, so any controller can resume it or bring the guests back. After an
+    interruption, run the same task again. It waits for moves in progress, and moves no guest twice. A second run at
+    the same time fails, and reports who is at work.
+  - While the node is being emptied, no run of this collection sends guests to it. Guests that were already on their way
+    are waited for, and moved on.
 notes:
   - "Privileges: those of M(pve.mobility.migrate) for each guest, those of M(pve.mobility.cluster_info) to plan, and
     C(Sys.Audit) on the node to see other users' moves. With O(policy.pinned=stop) also C(VM.PowerMgmt) on the guests to
@@ -33,6 +35,7 @@ extends_documentation_fragment:
   - pve.mobility.options.judging
   - pve.mobility.options.moving
   - pve.mobility.options.report
+  - pve.mobility.record
 options:
   node:
     description: The node to empty. Required unless O(step) is given.
@@ -43,8 +46,10 @@ options:
       - V(restored) starts the guests that were shut down because of O(policy.pinned=stop).
       - V(returned) also moves back the guests that the last drain of the node has moved. Guests that cannot return are
         listed in RV(left).
+      - V(abandoned) gives the drain up. It starts the guests that were shut down, lists those that are away in
+        RV(left), and removes the record, even a damaged one.
     type: str
-    choices: [drained, restored, returned]
+    choices: [drained, restored, returned, abandoned]
     default: drained
   policy:
     description: How to empty the node.
@@ -83,6 +88,24 @@ options:
         description: Whether to move stopped guests too.
         type: bool
         default: true
+  exclude:
+    description:
+      - Guests that are neither moved nor shut down, such as V(111), V(100-105), V(web*) or V(tags=gpu). A drain lists
+        them in RV(left), and RV(empty) is V(false) while one of them runs on the node.
+    type: list
+    elements: str
+  max_down:
+    description:
+      - "Disruption budgets. For each tag, how many of its guests may be down at once, such as V({dns: 1})."
+      - Containers are down while they move. Guests that are shut down, or already down, count too. A budget that
+        cannot be kept is a problem of the plan, and nothing is moved.
+    type: dict
+  maintenance:
+    description:
+      - Record that M(pve.mobility.node_maintenance) turns on HA maintenance mode next, so that the role C(drain_node)
+        ends it when the node is restored. This module does not change the mode.
+    type: bool
+    default: false
   plan:
     description:
       - A saved plan, such as RV(plan) of this module in check mode or RV(pve.mobility.preflight#module:plan), as data
@@ -97,8 +120,8 @@ options:
     default: 3m
   journal:
     description:
-      - Journal file on the machine where the module runs. Defaults to a file per cluster and node in
-        C(~/.local/state/pve.mobility).
+      - File for the plan and the timings, on the machine where the module runs. Defaults to a file per cluster and node
+        in C(~/.local/state/pve.mobility). A record that is not kept in the cluster is kept beside it.
     type: path
   timeout:
     description: Maximum time for the whole run in seconds; V(0) means no limit. Moves in progress then continue.
@@ -208,7 +231,7 @@ stopped:
   sample: []
 started:
   description: Guests that were started again.
-  returned: with O(state=restored) and O(state=returned)
+  returned: unless O(state=drained)
   type: list
   elements: dict
   sample: []
@@ -250,14 +273,15 @@ failure:
 
 from typing import Any
 
-from ..module_utils.execution.drain.drain import bring_back
 from ..module_utils.execution.drain.drain import run as drain
 from ..module_utils.execution.drain.request import from_options
+from ..module_utils.execution.drain.restore import abandon, bring_back, restore
 from ..module_utils.surface import THRESHOLDS, Call, main, spec
+from ..module_utils.work.record import RECORD_OPTIONS
 
 SPEC = spec(
     node={"type": "str"},
-    state={"type": "str", "choices": ["drained", "restored", "returned"], "default": "drained"},
+    state={"type": "str", "choices": ["drained", "restored", "returned", "abandoned"], "default": "drained"},
     policy={
         "type": "dict",
         "default": {},
@@ -271,6 +295,9 @@ SPEC = spec(
             "stopped": {"type": "bool", "default": True},
         },
     },
+    exclude={"type": "list", "elements": "str"},
+    max_down={"type": "dict"},
+    maintenance={"type": "bool", "default": False},
     plan={"type": "raw"},
     step={"type": "int"},
     bwlimit={"type": "str"},
@@ -286,16 +313,17 @@ SPEC = spec(
     with_local_disks={"type": "bool", "default": True},
     journal={"type": "path"},
     timeout={"type": "str", "default": "0"},
+    **RECORD_OPTIONS,
 )
 
 
 def work(call: Call) -> dict[str, Any]:
     params = call.params
     request = from_options({**params, **(params["policy"] or {})})
-    if params["state"] == "returned":
-        return bring_back(call.session, request, call.report, check=call.check)
-    restore = params["state"] == "restored"
-    return drain(call.session, request, call.report, check=call.check, restore=restore)
+    if params["state"] == "drained":
+        return drain(call.session, request, call.report, check=call.check)
+    settle = {"restored": restore, "returned": bring_back, "abandoned": abandon}[params["state"]]
+    return settle(call.session, request, call.report, check=call.check)
 
 
 if __name__ == "__main__":

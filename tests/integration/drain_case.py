@@ -9,8 +9,9 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.drain import bring_back, run
+from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.drain import run
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.request import from_options
+from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.restore import abandon, bring_back, restore
 from tests.conformance.client import Lab
 from tests.integration.inprocess import LabSession, reading
 
@@ -59,8 +60,9 @@ def session(
 
 def drain(lab: Lab, journal: Path, using: LabSession | None = None, **options: Any) -> dict[str, Any]:
     """A run of the module's work; options of the module, ``check``, ``restore``, ``report`` and ``back``."""
-    work = bring_back if options.pop("back", False) else run
-    how = {key: options.pop(key) for key in ("check", "restore", "report") if key in options}
+    ways = {"back": bring_back, "restore": restore, "abandon": abandon}
+    work = next((way for name, way in ways.items() if options.pop(name, False)), run)
+    how = {key: options.pop(key) for key in ("check", "lease", "report") if key in options}
     used = using or session(lab)
     request = from_options({"node": "pve1", "journal": str(journal), **options})
     with reading(used):

@@ -361,19 +361,10 @@ def test_other_options_are_refused_until_the_work_is_finished(lab: Lab, journal:
 def test_a_drain_resumes_with_another_target_storage(journal: Path) -> None:
     lab = start(storages={**CLUSTER["storages"], "fast": {**CLUSTER["storages"]["tank"], "pool": "fast"}})
     with pytest.raises(Killed):
-        drain(lab, journal, session(lab, after=killed_at(60)), parallel=1)
+        drain(lab, journal, session(lab, after=killed_at(80)), parallel=1)
     assert where(lab)[102] == "pve1"
     assert drain(lab, journal, target_storage={"tank": "fast"})["resumed"] is True
     assert lab.get(f"/nodes/{where(lab)[102]}/qemu/102/config")["scsi0"].startswith("fast:")
-
-
-def test_a_journal_that_does_not_say_the_targets_is_resumed(lab: Lab, journal: Path) -> None:
-    with pytest.raises(Killed):
-        drain(lab, journal, session(lab, after=killed_at(95)))
-    text = journal.read_text()
-    journal.write_text(text.replace(',"to":"all nodes"', ""))
-    assert journal.read_text() != text
-    assert drain(lab, journal, to=["pve2"])["resumed"] is True
 
 
 def test_a_torn_last_line_of_the_journal_is_no_obstacle(lab: Lab, journal: Path) -> None:
@@ -388,17 +379,19 @@ def test_a_torn_last_line_of_the_journal_is_no_obstacle(lab: Lab, journal: Path)
         drain(lab, journal)
 
 
-def test_a_second_run_with_the_same_journal_stops(lab: Lab, journal: Path) -> None:
+@pytest.mark.parametrize("place", ["cluster", "file"])
+def test_a_second_run_is_told_who_is_at_work(lab: Lab, journal: Path, place: str) -> None:
     second = session(lab)
-    result, error = together(lab, lambda: drain(lab, journal), lambda: drain(lab, journal, second), apart=10.0)
+    result, error = together(
+        lab, lambda: drain(lab, journal, record=place), lambda: drain(lab, journal, second), apart=10.0
+    )
     assert result["empty"] is True
-    assert isinstance(error, Conflict) and "Another run is using the journal" in error.message
-    assert second.sent == 0
+    assert isinstance(error, Conflict) and "is at work, since 2026-11-23 06:00 UTC, at the step" in error.message
 
 
-def test_a_second_run_on_another_machine_stops(lab: Lab, journal: Path, tmp_path: Path) -> None:
-    elsewhere = tmp_path / "elsewhere.jsonl"
-    runs = (lambda: drain(lab, journal, parallel=1), lambda: drain(lab, elsewhere))
+def test_a_second_run_stops_even_if_it_cannot_see_the_record(lab: Lab, journal: Path, tmp_path: Path) -> None:
+    elsewhere = tmp_path / "elsewhere" / "drain.jsonl"
+    runs = (lambda: drain(lab, journal, parallel=1, record="file"), lambda: drain(lab, elsewhere))
     result, error = together(lab, *runs, apart=10.0)
     assert result["empty"] is True
     assert isinstance(error, Conflict) and "Another run or user is also moving guests away from pve1" in error.message
@@ -423,7 +416,7 @@ def test_guests_return_where_they_were(lab: Lab, journal: Path) -> None:
     result = drain(lab, journal, back=True)
     assert (result["changed"], result["left"], set(states(result).values())) == (True, [], {"moved"})
     assert where(lab) == before
-    drain(lab, journal.with_name("other.jsonl"))
+    lab.wait_task(lab.post("/nodes/pve1/qemu/105/migrate", {"target": "pve2", "online": 1}))
     assert drain(lab, journal, back=True)["changed"] is False, "they were moved on purpose since"
 
 

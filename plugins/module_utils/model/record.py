@@ -68,10 +68,11 @@ class RecordFlag:
 
 @dataclass(frozen=True, slots=True)
 class RecordedGuest:
-    """A guest and the node that it was on."""
+    """A guest and the node that it was on. ``home``: where earlier work took it from, if that is not undone yet."""
 
     vmid: int
     node: str
+    home: str = ""
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.ha_rounds import HaRounds
-from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.turns import Turns
+from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.move_queue import MoveQueue
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.moving import Moving
 from ansible_collections.pve.mobility.plugins.module_utils.model.ha import ha_status
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.plan import ParallelLimits
@@ -63,9 +63,9 @@ def test_a_cluster_that_does_not_answer_just_now_stops_no_drain() -> None:
         def cluster_time(self, node: str) -> None:
             return None
 
-    turns = Turns(Any, Any, Silent(), ParallelLimits(), rounds=status(master=997, pve1=994), begins={7: 513.0})  # type: ignore[arg-type]
+    queue = MoveQueue(Any, Any, Silent(), ParallelLimits(), rounds=status(master=997, pve1=994), begins={7: 513.0})  # type: ignore[arg-type]
     moving = Moving(100, "qemu", "web", "pve1", "pve2", "online", True, ha=True)
     moving.task = "UPID:pve1:00000BB1:0003C646:000003F2:qmigrate:100:root@pam:"
-    turns.started(SimpleNamespace(move=SimpleNamespace(id=7)), moving, 512.0)  # type: ignore[arg-type]
-    assert turns.begins == {}, "it has begun"
-    assert turns.rounds == status(master=997, pve1=994), "and what was known is known"
+    queue.started(SimpleNamespace(move=SimpleNamespace(id=7)), moving, 512.0)  # type: ignore[arg-type]
+    assert queue.begins == {}, "it has begun"
+    assert queue.rounds == status(master=997, pve1=994), "and what was known is known"

@@ -2,13 +2,12 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The journal of a drain: a line of JSON before and after each action, written to disk before it counts.
 
-A run that finds a journal without an end resumes its plan. A lock beside it keeps other runs away.
+It holds the plan and the timings, so that the same controller resumes the same plan. Debts are in the record of work.
 """
 
 from __future__ import annotations
 
 import contextlib
-import fcntl
 import json
 import os
 from collections.abc import Iterator
@@ -16,10 +15,12 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from ...api.errors import Conflict, Invalid
+from ...api.errors import Invalid
 from ...compat.drain_journal import current_events
+from ...work.owner import NotOwner
 
 VERSION = 2
+ADVICE = "Set journal to another file, or give that drain up with state=abandoned."
 
 
 @dataclass(slots=True)
@@ -53,7 +54,10 @@ class Journal:
         row = {"event": event, **values}
         with _writable(self.path):
             self.path.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
-            with open(self.path, "ab", opener=private) as file:
+            with open(self.path, "a+b", opener=private) as file:
+                file.seek(max(0, self.whole - 1))
+                if file.read().rfind(b"\n") != (0 if self.whole else -1):
+                    raise NotOwner(f"Another run has taken over the journal {self.path}. This run starts nothing more.")
                 # What a crash has left of a line is none of it.
                 file.truncate(self.whole)
                 line = json.dumps(row, ensure_ascii=False, separators=(",", ":")) + "\n"
@@ -82,13 +86,11 @@ def _read(path: Path) -> tuple[list[dict[str, Any]], int]:
         try:
             events.append(json.loads(line))
         except (ValueError, RecursionError):
-            raise Invalid(
-                f"Line {number} of the journal {path} is not valid JSON. Remove the journal, or choose another file."
-            ) from None
+            raise Invalid(f"Line {number} of the journal {path} is not valid JSON. {ADVICE}") from None
     with contextlib.suppress(KeyError, TypeError):
         if not events or (events[0]["event"] == "begin" and events[0]["version"] in range(1, VERSION + 1)):
             return current_events(events), whole
-    raise Invalid(f"{path} is not a journal of this version of pve.mobility. Remove it, or choose another file.")
+    raise Invalid(f"{path} is not a journal of this version of pve.mobility. {ADVICE}")
 
 
 @contextlib.contextmanager
@@ -97,23 +99,3 @@ def _writable(path: Path) -> Iterator[None]:
         yield
     except OSError as problem:
         raise Invalid(f"The journal {path} cannot be written ({problem.strerror}). Choose another file.") from None
-
-
-@contextlib.contextmanager
-def locked(path: Path) -> Iterator[None]:
-    """Keep other runs on this machine away from the journal; the system unlocks it however this run ends.
-
-    :raises Conflict: another run is using it.
-    """
-    with _writable(path):
-        path.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
-        file = os.fdopen(private(f"{path}.lock", os.O_WRONLY | os.O_CREAT), "w")
-    with file:
-        with _writable(path):
-            try:
-                fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            except BlockingIOError:
-                raise Conflict(
-                    f"Another run is using the journal {path}. Wait until it has finished. Nothing was changed."
-                ) from None
-        yield

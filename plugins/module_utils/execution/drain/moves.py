@@ -3,7 +3,7 @@
 """Carrying out the moves of a step: several at a time, each judged again just before it begins, the next best target
 when one fails.
 
-Requests: 1 for all that begin within five seconds, 5 for each move that begins, 1 or 2 for each look at one that runs.
+Requests: 1 for all that begin within five seconds, 6 for each move that begins, 1 or 2 for each look at one that runs.
 """
 
 from __future__ import annotations
@@ -32,9 +32,13 @@ from ...model.condition import Condition, guest_status
 from ...model.grouped import grouped
 from ...model.ha import MOVING as HA_MOVING
 from ...model.move import Mode
+from ...model.quantity import and_more
 from ...model.replication import ReplicationJob
+from ...planning.placement.budgets import budgets_of
 from ...planning.placement.plan import ParallelLimits
-from ...work.engine import Group
+from ...work.engine import Group, WaitNotice
+from ...work.owner import NotOwner
+from ...work.record import Lease
 from ...work.report import Row
 from ..move import outcome, sync
 from ..move.follow import POLL, Follower
@@ -42,11 +46,13 @@ from ..move.moving import Moving
 from ..move.prepare import MoveDecision, decide
 from ..move.request import MoveRequest
 from ..move.start import start
-from .book import ALONG, DONE, FAILED, MOVING, SYNCING, WAITING, Book, BookedMove, cause
-from .foreign import Foreign
-from .turns import Turns
-from .view import View
+from ..node.cordon import FRESH_S
+from .move_queue import MoveQueue
+from .other_runs import OtherRuns
+from .state import ALONG, DONE, FAILED, MOVING, SYNCING, WAITING, DrainState, MoveState, cause
+from .view import ClusterView
 
+UNCHANGED = " Nothing was changed."
 REST = 10.0
 """Seconds after which a move that could not begin just now is tried again."""
 PATIENCE = 900.0
@@ -65,20 +71,22 @@ class StepMoves:
     """The moves of one step of a plan; see :class:`Work`."""
 
     session: Session
-    book: Book
-    view: View
-    foreign: Foreign
+    lease: Lease
+    state: DrainState
+    view: ClusterView
+    other_runs: OtherRuns
     limits: ParallelLimits
     request: MoveRequest
     order: tuple[int, ...] = ()
     group: Group[int, Follower] = field(init=False)
-    turns: Turns = field(init=False)
+    queue: MoveQueue = field(init=False)
     _news: list[Row] = field(default_factory=list)
     _sync_looks: dict[int, float] = field(default_factory=dict)
     _led_since: dict[int, float] = field(default_factory=dict)
+    _notices: dict[int, WaitNotice] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
-        self.turns = Turns(self.session, book=self.book, view=self.view, limits=self.limits, order=self.order)
+        self.queue = MoveQueue(self.session, state=self.state, view=self.view, limits=self.limits, order=self.order)
         self.group = Group(self.session.clock)
 
     @property
@@ -88,7 +96,7 @@ class StepMoves:
 
     def resume(self) -> None:
         """Follow what was in progress when an earlier run ended."""
-        for entry in self.book.entries.values():
+        for entry in self.state.entries.values():
             if entry.stage == "moving" and entry.handle is not None:
                 moving = Moving.from_dict(entry.handle)
                 if moving.asked_at > self.session.clock.monotonic():
@@ -98,7 +106,7 @@ class StepMoves:
 
     @property
     def over(self) -> bool:
-        return not self.book.open
+        return not self.state.open
 
     def pause(self) -> float:
         return self.group.pause(POLL)
@@ -113,28 +121,33 @@ class StepMoves:
 
         :raises Conflict: somebody else is at work.
         """
-        self._look_around()
+        self._watch_other_runs()
         for number, follower, error in self.group.poll():
-            self._ended(self.book.entries[number], follower, error)
+            self._ended(self.state.entries[number], follower, error)
         self._note_tasks()
-        self._look_at_copies()
-        self._look_along()
-        if not self.foreign.waits:
+        self._poll_replication()
+        self._poll_partners()
+        if not self.other_runs.waits:
             self._bring_up_to_date()
             self._fill()
 
     # ------------------------------------------------------------ looking
 
-    def _look_around(self) -> None:
-        asked = frozenset(entry.move.guest for entry in self.book.entries.values() if entry.asked and entry.open)
-        self.foreign.look(self.book.own_tasks, next(iter(self.book.own_tasks), ""), asked, self.view.guests)
+    def _watch_other_runs(self) -> None:
+        asked = frozenset(entry.move.guest for entry in self.state.entries.values() if entry.asked and entry.open)
+        try:
+            self.other_runs.look(self.state.own_tasks, next(iter(self.state.own_tasks), ""), asked, self.view.guests)
+        except Conflict:
+            # A takeover is the better explanation.
+            self.lease.check()
+            raise
 
-    def _ended(self, entry: BookedMove, follower: Follower, error: MobilityError | None) -> None:
+    def _ended(self, entry: MoveState, follower: Follower, error: MobilityError | None) -> None:
         if isinstance(error, Passing):
             # Nobody has answered for minutes. Once somebody does, the move is found again, or what it came to.
-            self._rest(entry, "nobody answers")
+            self._postpone(entry, "nobody answers")
         elif error is not None:
-            self._missed(entry, error)
+            self._handle_failure(entry, error)
         else:
             row = outcome.moved(follower)
             row.pop("changed")
@@ -143,25 +156,25 @@ class StepMoves:
     def _note_tasks(self) -> None:
         """Tasks that the HA manager has started for what it was asked."""
         for number, follower in self.followers.items():
-            entry, moving = self.book.entries[number], follower.moving
-            if moving.task is not None and moving.task not in self.book.own_tasks:
-                self.book.change(entry, handle=moving.as_dict())
-                self.turns.started(entry, moving, self.session.clock.monotonic())
+            entry, moving = self.state.entries[number], follower.moving
+            if moving.task is not None and moving.task not in self.state.own_tasks:
+                self.state.change(entry, handle=moving.as_dict())
+                self.queue.started(entry, moving, self.session.clock.monotonic())
 
-    def _arrived(self, entry: BookedMove, row: Mapping[str, Any]) -> None:
+    def _arrived(self, entry: MoveState, row: Mapping[str, Any]) -> None:
         self.view.forget()
         row = {**entry.base(), **row, "attempts": len(entry.failed) + 1}
-        self.book.change(entry, stage=DONE, row=row, handle=None, target=row["target"])
+        self.state.change(entry, stage=DONE, row=row, handle=None, target=row["target"])
         self._news.append({**row, "state": "there" if row["state"] == "there" else "done"})
 
-    def _found_elsewhere(self, entry: BookedMove, guest: Guest | None, row: Mapping[str, Any]) -> None:
+    def _found_elsewhere(self, entry: MoveState, guest: Guest | None, row: Mapping[str, Any]) -> None:
         """Handle a guest that has left its node, but not by a move that was seen to succeed."""
         if guest is not None and guest.condition is Condition.STRANDED:
             found = stranded(guest)
             return self._give_up(entry, f"{found.message}; {found.remedy}")
         self._arrived(entry, {**row, "warnings": list(entry.failed.values())[-1:]})
 
-    def _missed(self, entry: BookedMove, error: MobilityError, targets: tuple[str, ...] = ()) -> None:
+    def _handle_failure(self, entry: MoveState, error: MobilityError, targets: tuple[str, ...] = ()) -> None:
         """Handle a move that failed. Another target may work."""
         self.view.forget()
         # Read before anything is noted: when nobody answers, this is done once more.
@@ -169,7 +182,7 @@ class StepMoves:
         wrong = targets or (entry.target or entry.move.target,)
         # The HA manager starts its guests itself.
         ran = entry.handle is not None and entry.handle["was_running"] and not entry.handle["ha"]
-        self.book.change(
+        self.state.change(
             entry,
             stage=WAITING,
             handle=None,
@@ -182,30 +195,33 @@ class StepMoves:
         # Nobody has started it again, or it has left its node and the one that it is on does not answer.
         status, node = error.details.get("status"), error.details.get("node")
         lost = (ran and status == "stopped") or (status == "unknown" and node != entry.move.source)
-        if lost or not self.turns.targets(entry):
+        if lost or not self.queue.targets(entry):
             self._give_up(entry, error.message)
 
-    def _give_up(self, entry: BookedMove, why: str) -> None:
+    def _give_up(self, entry: MoveState, why: str) -> None:
         row = {**entry.base(), "state": "failed", "msg": why, "tried": dict(entry.failed)}
-        self.book.change(entry, stage=FAILED, row=row, handle=None)
+        self.state.change(entry, stage=FAILED, row=row, handle=None)
         self._news.append(row)
 
-    def _rest(self, entry: BookedMove, why: str) -> None:
+    def _postpone(self, entry: MoveState, why: str) -> None:
         """Postpone a move that cannot start now, for a reason that may pass."""
         now = self.session.clock.monotonic()
         entry.stage, entry.why = WAITING, why
         entry.not_before = now + REST
         if entry.resting_since is None:
             entry.resting_since = now
+            self._notices[entry.move.id] = WaitNotice(self.session.clock, now)
         elif now - entry.resting_since > PATIENCE:
             self._give_up(entry, why)
+        else:
+            self._notices[entry.move.id].waiting_for(f"{entry.move.label}: {why.removesuffix(UNCHANGED)}")
 
     # ------------------------------------------------------------ guests that others move
 
-    def _look_along(self) -> None:
+    def _poll_partners(self) -> None:
         """Guests that the HA manager takes along with another one."""
         now = self.session.clock.monotonic()
-        for entry in self.book.entries.values():
+        for entry in self.state.entries.values():
             if entry.stage != ALONG:
                 continue
             guest = self.view.guest(entry.move.guest)
@@ -214,7 +230,7 @@ class StepMoves:
                 row = {"state": "moved", "target": target, "ha": True, "along": entry.move.along}
                 self._found_elsewhere(entry, guest, row)
                 continue
-            leader = self.book.of_guest(entry.move.along) if entry.move.along is not None else None
+            leader = self.state.of_guest(entry.move.along) if entry.move.along is not None else None
             if leader is not None and leader.open:
                 continue
             if now - self._led_since.setdefault(entry.move.id, now) > COMES_ALONG:
@@ -227,14 +243,14 @@ class StepMoves:
         """Let replication run for the next guests while others move."""
         if self.request.sync_first is False:
             return
-        places = AHEAD - sum(entry.stage == SYNCING for entry in self.book.entries.values())
-        for entry in self.book.waiting[: AHEAD * 2]:
+        places = AHEAD - sum(entry.stage == SYNCING for entry in self.state.entries.values())
+        for entry in self.state.waiting[: AHEAD * 2]:
             if places <= 0:
                 return
             if entry.move.sync and not entry.synced and not entry.failed and self._copy(entry):
                 places -= 1
 
-    def _copy(self, entry: BookedMove) -> bool:
+    def _copy(self, entry: MoveState) -> bool:
         """Ask for a run of the job to the target; whether there is one to wait for."""
         entry.synced = True
         guest = self.view.guest(entry.move.guest)
@@ -246,17 +262,18 @@ class StepMoves:
             job = sync.job_to_sync(self.request, guest, entry.move.target, jobs, now)
             if job is None:
                 return False
+            self.lease.check(FRESH_S)
             sync.ask(self.session, job)
         except ApiError as error:
             entry.why = error.message
             return False
-        self.book.change(entry, stage=SYNCING, job=plain(job), synced=True)
+        self.state.change(entry, stage=SYNCING, job=plain(job), synced=True)
         self._sync_looks[entry.move.id] = self.session.clock.monotonic() + SYNC_TIME
         return True
 
-    def _look_at_copies(self) -> None:
+    def _poll_replication(self) -> None:
         now = self.session.clock.monotonic()
-        for entry in self.book.entries.values():
+        for entry in self.state.entries.values():
             if entry.stage != SYNCING or entry.not_before > now:
                 continue
             entry.not_before = now + sync.POLL
@@ -267,22 +284,22 @@ class StepMoves:
                 continue
             except (TaskFailed, ApiError) as error:
                 # The move itself copies what is missing, or says why it cannot.
-                self.book.change(entry, stage=WAITING, why=error.message)
+                self.state.change(entry, stage=WAITING, why=error.message)
                 continue
             target = self.view.seen().node(entry.move.target)
             if done or now >= deadline or (target is not None and target.status == "offline"):
-                self.book.change(entry, stage=WAITING)
+                self.state.change(entry, stage=WAITING)
 
     # ------------------------------------------------------------ beginning
 
     def _fill(self) -> None:
         tried: set[int] = set()
-        while (chosen := self.turns.next(self.followers, tried, self.session.clock.monotonic())) is not None:
+        while (chosen := self.queue.next(self.followers, tried, self.session.clock.monotonic())) is not None:
             entry, targets = chosen
             tried.add(entry.move.id)
             self._begin(entry, targets)
 
-    def _begin(self, entry: BookedMove, targets: tuple[str, ...]) -> None:
+    def _begin(self, entry: MoveState, targets: tuple[str, ...]) -> None:
         guest = self.view.guest(entry.move.guest)
         if guest is None:
             return self._arrived(entry, {"state": "gone", "node": None})
@@ -291,18 +308,40 @@ class StepMoves:
             state = "moved" if entry.asked or guest.node in entry.failed else "there"
             restarts = state == "moved" and entry.move.mode is Mode.RESTART
             if restarts and guest_status(read.current(self.session, guest)) == "stopped":
-                return self._rest(entry, f"{guest.label} has not been started on {guest.node}")
+                return self._postpone(entry, f"{guest.label} has not been started on {guest.node}")
             return self._found_elsewhere(entry, guest, {"state": state, "node": guest.node, "target": guest.node})
+        if not self._within_budgets(entry, guest):
+            return None
         try:
             decision = self._decide(guest, targets)
         except Blocked as refusal:
-            return self._missed(entry, refusal, targets)
+            return self._handle_failure(entry, _shortened(refusal, guest, targets), targets)
         except (Locked, Conflict, Passing, NotFound) as error:
             self.view.forget()
-            return self._rest(entry, error.message)
+            return self._postpone(entry, error.message)
         except MobilityError as error:
-            return self._missed(entry, error, targets[:1])
-        self._go(entry, decision)
+            return self._handle_failure(entry, error, targets[:1])
+        self._start(entry, decision)
+
+    def _within_budgets(self, entry: MoveState, guest: Guest) -> bool:
+        """Return whether the move keeps the disruption budgets now. Otherwise it is postponed."""
+        if not self.view.policy.max_down or not _calm(guest):
+            return True
+        guests, entries = self.view.guests(), self.state.entries.values()
+        containers = {item.vmid for item in guests if item.type == "lxc"}
+        partners = {item.move.guest for item in entries if item.stage == ALONG and item.move.along == guest.vmid}
+        stopping = containers & (partners | ({guest.vmid} if guest.running else set()))
+        ours = {item.move.guest for item in entries if item.open and item.asked} - {guest.vmid}
+        ours |= {item.move.guest for item in entries if item.stage == ALONG and item.move.along in ours}
+        moving = containers & (ours | {item.vmid for item in guests if not _calm(item)})
+        for budget in budgets_of(guests, self.view.policy.max_down):
+            if why := budget.excess(stopping, moving):
+                if budget.members.keys() & {item.moving.vmid for item in self.followers.values()}:
+                    # It waits for its turn, however long the queue is.
+                    entry.resting_since = None
+                self._postpone(entry, why)
+                return False
+        return True
 
     def _decide(self, guest: Guest, targets: tuple[str, ...]) -> MoveDecision:
         around = self.view.around(self._arriving())
@@ -320,7 +359,7 @@ class StepMoves:
         found = grouped((item.moving.target, item.moving.vmid) for item in self.followers.values())
         return {name: frozenset(vmids) for name, vmids in found.items()}
 
-    def _go(self, entry: BookedMove, decision: MoveDecision) -> None:
+    def _start(self, entry: MoveState, decision: MoveDecision) -> None:
         moving = decision.moving
         if moving is None:
             state = "moved" if entry.asked else "there"
@@ -334,34 +373,46 @@ class StepMoves:
         if decision.facts is not None:
             if any(job.running for job in decision.facts.replication):
                 # Both would take the same lock.
-                return self._rest(entry, "its replication runs")
+                return self._postpone(entry, "its replication runs")
             if decision.facts.ha is not None:
                 moving.since = decision.facts.ha.timestamp
-            self.book.change(entry, target=moving.target, asked=True)
+            self.lease.check(FRESH_S)
+            self.state.change(entry, target=moving.target, asked=True)
             try:
                 start(self.session, self.request, moving, decision.known)
+            except NotOwner:
+                raise
             except (Locked, Passing) as error:
-                return self._rest(entry, error.message)
+                return self._postpone(entry, error.message)
             except MobilityError as error:
-                return self._missed(entry, error, (moving.target,))
+                return self._handle_failure(entry, error, (moving.target,))
         else:
             moving.asked_at = self.session.clock.monotonic()
         entry.resting_since = None
         follower = Follower(self.session, moving, log_every=LOG_EVERY)
         self.group.add(entry.move.id, follower)
         if decision.start:
-            self.turns.asked(entry, moving, self.session.clock.monotonic())
-        self.book.change(entry, stage=MOVING, handle=moving.as_dict(), asked=True, target=moving.target)
+            self.queue.asked(entry, moving, self.session.clock.monotonic())
+        self.state.change(entry, stage=MOVING, handle=moving.as_dict(), asked=True, target=moving.target)
 
-    def failed_in_time(self, timeout: float) -> TimedOut:
+    def timeout_error(self, timeout: float) -> TimedOut:
         """Return the error for work that did not end in time."""
-        left = sum(entry.open for entry in self.book.entries.values()) - len(self.followers)
-        where = self.book.node or "the guests"
+        left = sum(entry.open for entry in self.state.entries.values()) - len(self.followers)
+        where = self.state.node or "the guests"
         return TimedOut(
             f"The work on {where} did not end within {timeout:g} s; {len(self.followers)} moves in progress continue,"
             f" and {left} did not start. Run this again to resume.",
-            journal=str(self.book.journal.path),
+            journal=str(self.state.journal.path),
         )
+
+
+def _shortened(refusal: Blocked, guest: Guest, targets: tuple[str, ...]) -> Blocked:
+    """Return the refusal with its first cause only. In a large cluster, there is one for each of many targets."""
+    causes = [item for item in refusal.details.get("findings", ()) if f"({item['id']})" in refusal.message]
+    if len(targets) < 3 or not causes:
+        return Blocked(refusal.message.removesuffix(UNCHANGED), **refusal.details)
+    why = "{message} ({id}); {remedy}".format_map(causes[0])
+    return Blocked(f"{guest.label} cannot move to {targets[0]}{and_more(len(targets) - 1)}: {why}.", **refusal.details)
 
 
 def _calm(guest: Guest) -> bool:

@@ -12,7 +12,8 @@ from typing import Any
 from ...api.errors import Invalid
 from ...checks.judge import kinds
 from ...inputs.files import read_document
-from ...planning.placement.plan import ParallelLimits, Plan, plan_from
+from ...planning.placement.budgets import parse_max_down
+from ...planning.placement.plan import ParallelLimits, Plan, Step, plan_from
 from ...planning.placement.policy import Pinned, Policy
 from ..accepting import check_minimum, judging, names, requested
 from ..move.request import MoveRequest
@@ -23,7 +24,8 @@ class DrainRequest:
     """Units as in the module's documentation. ``move``: what every single move is asked for with.
 
     :ivar step: of the plan, None for the one that works on ``node``. :ivar order: vmids that are
-        moved first. :ivar timeout: seconds, 0 for none.
+        moved first. :ivar timeout: seconds, 0 for none. :ivar exclude: guests as the user typed them.
+    :ivar nodes: that a step without a node of its own empties together. :ivar record: where to keep the record.
     """
 
     node: str
@@ -35,6 +37,38 @@ class DrainRequest:
     order: tuple[int, ...] = ()
     stop_timeout: int = 180
     timeout: float = 0.0
+    nodes: tuple[str, ...] = ()
+    exclude: tuple[str, ...] = ()
+    maintenance: bool = False
+    record: str | None = None
+    take_over: bool = False
+
+    def step_of(self, plan: Plan) -> Step:
+        """:raises Invalid: the plan has no such step."""
+        for step in plan.steps:
+            if self.step == step.number or (self.step is None and step.node == self.node):
+                return step
+        wanted = f"step {self.step}" if self.step is not None else f"step for {self.node}"
+        nodes = ", ".join(step.node for step in plan.steps if step.node) or "none"
+        raise Invalid(f"The plan has no {wanted}. Its nodes are: {nodes}.")
+
+    @property
+    def emptied(self) -> tuple[str, ...]:
+        """The nodes to empty; none if guests go home."""
+        node = self.step_of(self.plan).node if self.plan is not None else self.node
+        return self.nodes or ((node,) if node else ())
+
+    @property
+    def binding_options(self) -> dict[str, str]:
+        """The options with which an interrupted drain has to be resumed."""
+        policy = self.policy
+        return {
+            "pinned": policy.pinned.value,
+            "to": ",".join(sorted(policy.to or ())) or "all nodes",
+            "stopped": str(policy.stopped).lower(),
+            "exclude": ",".join(map(str, sorted(policy.exclude))) or "none",
+            "max_down": ",".join(f"{tag}={limit}" for tag, limit in sorted(policy.max_down.items())) or "none",
+        }
 
 
 def from_options(options: Mapping[str, Any]) -> DrainRequest:
@@ -57,6 +91,10 @@ def from_options(options: Mapping[str, Any]) -> DrainRequest:
         raise Invalid(f"{node} is the node to drain, so it cannot be a target (to).")
     judge = judging(options, kinds())
     given = {name: value for name, value in options.items() if value is not None}
+    plan, pinned = read_plan(options.get("plan")), given.get("pinned", "fail")
+    if plan is not None and pinned == "fail" and plan.pinned in ("stop", "skip"):
+        # The default must not overrule what the plan was made with.
+        pinned = plan.pinned
     usual = ParallelLimits()
     policy = Policy(
         judge=judge,
@@ -65,9 +103,10 @@ def from_options(options: Mapping[str, Any]) -> DrainRequest:
             target=given.get("parallel_target", usual.target),
             cluster=given.get("parallel_cluster", usual.cluster),
         ),
-        pinned=Pinned(given.get("pinned", "fail")),
+        pinned=Pinned(pinned),
         stopped=given.get("stopped", True),
         to=to or None,
+        max_down=parse_max_down(options.get("max_down")),
     )
     return requested(
         DrainRequest,
@@ -75,8 +114,10 @@ def from_options(options: Mapping[str, Any]) -> DrainRequest:
         node=node,
         policy=policy,
         move=requested(MoveRequest, options, guest="", targets=(), storage_map=judge.storage_map, accept=judge.accept),
-        plan=read_plan(options.get("plan")),
+        plan=plan,
         journal=Path(given["journal"]) if "journal" in given else None,
+        nodes=(),
+        exclude=tuple(map(str, given.get("exclude", ()))),
         order=tuple(given.get("order", ())),
     )
 

@@ -10,14 +10,15 @@ from typing import Any
 
 from ...api.errors import MobilityError, TaskFailed
 from ...planning.placement.plan import Fate, Move, Plan, Step
+from ...planning.placement.targets import EXCLUDED
 from ...work.report import Row
-from .book import DONE, FAILED, MAINTENANCE, SYNCING, Book, cause
 from .moves import StepMoves
-from .stop import Stops
-from .view import View
+from .state import DONE, FAILED, MAINTENANCE, SYNCING, DrainState, cause
+from .stop import Shutdowns
+from .view import ClusterView
 
 
-def foretold(plan: Plan, step: Step, journal: Path) -> dict[str, Any]:
+def check_mode_result(plan: Plan, step: Step, journal: Path) -> dict[str, Any]:
     """Return what is known before anything is done: also the result of check mode."""
     moves = plan.moves_of(step)
     stays = [stay for stay in plan.stays if stay.step == step.number]
@@ -51,70 +52,71 @@ def _diff(moves: Iterable[Move]) -> dict[str, dict[str, str]]:
     return {"before": {move.label: move.source for move in moves}, "after": {move.label: move.target for move in moves}}
 
 
-def shown(book: Book) -> dict[str, Any]:
+def summarize_plan(state: DrainState) -> dict[str, Any]:
     """Return the plan of started work, to show it."""
-    plan = book.plan.as_dict() if book.plan is not None else {}
-    return {"plan": plan, "step": book.step, "diff": _diff([entry.move for entry in book.entries.values()])}
+    plan = state.plan.as_dict() if state.plan is not None else {}
+    return {"plan": plan, "step": state.step, "diff": _diff([entry.move for entry in state.entries.values()])}
 
 
-def finished(book: Book, view: View, stops: Stops, seconds: float) -> dict[str, Any]:
+def final_result(state: DrainState, view: ClusterView, shutdowns: Shutdowns, seconds: float) -> dict[str, Any]:
     """After the last move: what is on the node now is what counts."""
-    rows = [entry.row or {**entry.base(), "state": entry.stage} for entry in book.entries.values()]
+    rows = [entry.row or {**entry.base(), "state": entry.stage} for entry in state.entries.values()]
     moved = [row for row in rows if row["state"] == "moved"]
     failed = [row for row in rows if row["state"] == "failed"]
-    left = _left(book, view, stops)
+    left = _left(state, view, shutdowns)
     moving = any(row["moving"] for row in left)
     running = [row["vmid"] for row in left if row["status"] != "stopped"]
     result: dict[str, Any] = {
-        "node": book.node,
-        "journal": str(book.journal.path),
-        "resumed": any(event.get("event") == "resume" for event in book.journal.events),
+        "node": state.node,
+        "journal": str(state.journal.path),
         "empty": not running and not moving and not failed,
         "running": running,
         "moves": rows,
         "left": left,
-        "stopped": book.off,
-        "misses": misses(book),
-        "maintenance": [entry.move.guest for entry in book.entries.values() if entry.stage == MAINTENANCE],
+        "stopped": state.off,
+        "misses": misses(state),
+        "maintenance": [entry.move.guest for entry in state.entries.values() if entry.stage == MAINTENANCE],
         "warnings": [text for row in rows for text in row.get("warnings", ())]
         + [
             f"A failed move of {entry.move.label} left {', '.join(entry.leftovers)} behind."
-            for entry in book.entries.values()
+            for entry in state.entries.values()
             if entry.leftovers
         ],
         "duration_s": round(seconds, 1),
         "summary": {
             "guests": len(rows),
             "moved": len(moved),
-            "failed": len(failed) + len(stops.failed),
+            "failed": len(failed) + len(shutdowns.failed),
             "bytes": sum(row.get("bytes") or 0 for row in moved),
             "seconds": round(seconds, 1),
         },
     }
-    result["changed"] = bool(moved or book.off)
+    result["changed"] = bool(moved or state.off)
     return result
 
 
-def _left(book: Book, view: View, stops: Stops) -> list[dict[str, Any]]:
+def _left(state: DrainState, view: ClusterView, shutdowns: Shutdowns) -> list[dict[str, Any]]:
     """Guests that are still on the node, and why."""
-    if not book.node:
+    if not state.node:
         return []
-    stays = {stay.guest: stay for stay in book.stays}
+    stays = {stay.guest: stay for stay in state.stays}
     # The list of resources lags by ten seconds.
-    off = {vmid for vmid, row in book.stopped.items() if row["state"] == "stopped"}
+    off = {vmid for vmid, row in state.stopped.items() if row["state"] == "stopped"}
     found = []
     for guest in view.guests():
-        if guest.node != book.node:
+        if guest.node not in state.nodes:
             continue
-        entry, stay = book.of_guest(guest.vmid), stays.get(guest.vmid)
+        entry, stay = state.of_guest(guest.vmid), stays.get(guest.vmid)
         why, remedy = "it appeared on the node during the run", "run this again"
         fate = "holds"
-        if guest.vmid in stops.failed:
-            why, remedy = stops.failed[guest.vmid], "shut it down by hand"
+        if guest.vmid in shutdowns.failed:
+            why, remedy = shutdowns.failed[guest.vmid], "shut it down by hand"
         elif entry is not None and entry.stage == MAINTENANCE:
             why, remedy = "an HA rule prefers this node", "it leaves when the node enters maintenance mode"
         elif entry is not None and entry.stage == "failed":
             why, remedy = str(entry.row.get("msg", entry.why)), "fix the cause and run this again"
+        elif guest.vmid in view.policy.exclude:
+            why, remedy, fate = EXCLUDED, "", Fate.STAYS.value
         elif stay is not None:
             why, remedy, fate = stay.why, stay.remedy, stay.fate.value
         found.append(
@@ -131,13 +133,13 @@ def _left(book: Book, view: View, stops: Stops) -> list[dict[str, Any]]:
     return found
 
 
-def failure(book: Book, result: Mapping[str, Any]) -> MobilityError | None:
+def failure(state: DrainState, result: Mapping[str, Any]) -> MobilityError | None:
     """Return the error for work that is not complete, with everything that was done."""
     failed = [row for row in result["moves"] if row["state"] == "failed"]
     held = [row for row in result["left"] if row["vmid"] not in {item["vmid"] for item in failed}]
     held = [row for row in held if row["fate"] == "holds" and row["status"] != "stopped"]
-    pinned = str(book.options.get("pinned", "fail"))
-    if pinned == "skip" or not book.node:
+    pinned = str(state.options.get("pinned", "fail"))
+    if pinned == "skip" or not state.node:
         held = []
     held = [row for row in held if row["vmid"] not in result["maintenance"]]
     if not failed and not held:
@@ -145,7 +147,7 @@ def failure(book: Book, result: Mapping[str, Any]) -> MobilityError | None:
     first = failed[0]["msg"] if failed else f"{held[0]['vmid']} {held[0]['name']}: {held[0]['why']}"
     count = len(failed) + len(held)
     more = f" (and {count - 1} more {'guest' if count == 2 else 'guests'})" if count > 1 else ""
-    what = f"{book.node} is not empty" if result["left"] else "Some guests were not moved"
+    what = f"{state.node} is not empty" if result["left"] else "Some guests were not moved"
     moved = result["summary"]["moved"]
     return TaskFailed(
         f"{what}: {first.rstrip('.')}{more}. {moved} {'guest was' if moved == 1 else 'guests were'} moved. Fix the"
@@ -157,32 +159,32 @@ def failure(book: Book, result: Mapping[str, Any]) -> MobilityError | None:
 # ---------------------------------------------------------------- while it runs
 
 
-def total(book: Book, work: StepMoves, seconds: float) -> Row:
+def total(state: DrainState, work: StepMoves, seconds: float) -> Row:
     """Return the progress of the whole drain."""
-    entries = list(book.entries.values())
+    entries = list(state.entries.values())
     ended = [entry for entry in entries if entry.stage in (DONE, FAILED)]
     bytes_ = sum(entry.move.bytes for entry in entries)
     sent = sum(entry.move.bytes for entry in ended)
     sent += sum(
-        min(follower.progress.carried, book.entries[number].move.bytes) for number, follower in work.followers.items()
+        min(follower.progress.carried, state.entries[number].move.bytes) for number, follower in work.followers.items()
     )
     return {
         "vmid": 0,
-        "name": book.node,
+        "name": state.node,
         "state": "total",
         "guests": len(entries),
         "done": sum(entry.stage == DONE for entry in entries),
         "failed": sum(entry.stage == FAILED for entry in entries),
         "moving": len(work.followers),
         "syncing": sum(entry.stage == SYNCING for entry in entries),
-        "held_by": sorted(work.foreign.holding),
+        "held_by": sorted(work.other_runs.holding),
         "bytes": bytes_,
         "sent": sent,
-        "eta_s": _left_seconds(book, sent, bytes_, seconds),
+        "eta_s": _left_seconds(state, sent, bytes_, seconds),
     }
 
 
-def misses(book: Book) -> list[dict[str, Any]]:
+def misses(state: DrainState) -> list[dict[str, Any]]:
     """Moves that did not work, whose guests go elsewhere or have yet to."""
     return [
         {
@@ -192,16 +194,16 @@ def misses(book: Book) -> list[dict[str, Any]]:
             "target": target,
             "why": cause(why),
         }
-        for entry in book.entries.values()
+        for entry in state.entries.values()
         for target, why in entry.failed.items()
     ]
 
 
-def _left_seconds(book: Book, sent: int, total: int, seconds: float) -> float | None:
+def _left_seconds(state: DrainState, sent: int, total: int, seconds: float) -> float | None:
     """Return the seconds left: by what was sent so far, or by the plan while that is too little."""
     if not total:
         return None
     if sent > total / 20 and seconds > 20:
         return round(seconds * (total - sent) / sent)
-    step = book.current_step
+    step = state.current_step
     return round(max(0.0, step.seconds - seconds)) if step is not None else None

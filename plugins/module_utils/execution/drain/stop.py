@@ -2,43 +2,55 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Shutting down guests that cannot leave a node, and starting them again when the node is back.
 
-All at a time: each takes as long as its operating system does. The journal keeps what has to be started again.
+All at a time: each takes as long as its operating system does. The record keeps what has to be started again.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from ...api.errors import ApiError, MaybeSent, MobilityError, Passing, TaskFailed
+from ...api import tasks
+from ...api.errors import ApiError, MaybeSent, MobilityError, Passing, PermissionDenied, TaskFailed
 from ...api.session import Session
 from ...model.cluster import Guest
 from ...model.condition import Condition, guest_status
+from ...model.quantity import are, few
+from ...model.record import RecordedGuest
+from ...planning.placement.budgets import budgets_of
 from ...planning.placement.plan import Fate
 from ...work.engine import wait
-from ...work.report import label_of
+from ...work.owner import NotOwner
+from ...work.record import Lease
+from ...work.report import Report
 from ..locate import read_resources
-from .book import Book
-from .view import View
+from ..rights import read_rights, require
+from .arrivals import LIST_LAG_S
+from .record import open_moves, union
+from .state import DrainState
+from .view import ClusterView
 
 POLL = 3.0
 SLACK = 60.0
 """Seconds beyond a guest's own time; the HA manager acts every 10 s."""
 START = 240.0
+STOP_TASKS = ("qmshutdown", "qmstop", "vzshutdown", "vzstop")
 
 
 @dataclass(slots=True)
-class Stops:
+class Shutdowns:
     """:ivar waiting: vmid → clock by which it must have stopped. :ivar failed: vmid → why it has not."""
 
     session: Session
-    book: Book
-    view: View
+    lease: Lease
+    state: DrainState
+    view: ClusterView
     timeout: int = 180
     waiting: dict[int, float] = field(default_factory=dict)
     failed: dict[int, str] = field(default_factory=dict)
     _begun: bool = False
+    _budget_until: float | None = None
 
     @property
     def over(self) -> bool:
@@ -50,67 +62,164 @@ class Stops:
         self._look()
 
     def _begin(self) -> None:
-        limit = self.session.clock.monotonic() + self.timeout + SLACK
-        for stay in self.book.stays:
+        now, guests = self.session.clock.monotonic(), self._due()
+        if why := next(filter(None, self._budget_excess(guests)), ""):
+            # A container that has just moved may still be listed as stopped.
+            self._budget_until = self._budget_until or now + LIST_LAG_S
+            if now < self._budget_until:
+                return
+            self.failed |= {guest.vmid: why for guest in guests}
+            guests = []
+        if guests:
+            debts = (RecordedGuest(guest.vmid, guest.node) for guest in guests)
+            self.lease.save(stopped=union(self.lease.record.stopped, debts))
+        for guest in guests:
+            self._shut_down(guest)
+        self._begun = True
+
+    def _due(self) -> list[Guest]:
+        """Return the guests to shut down. One that somebody else has stopped is not ours to start again."""
+        found = []
+        for stay in self.state.stays:
             guest = self.view.guest(stay.guest)
             if stay.fate is not Fate.STOP or guest is None or guest.node != stay.node or guest.vmid in self.waiting:
                 continue
-            known = self.book.stopped.get(guest.vmid, {}).get("state")
-            if not guest.running and known != "stopping":
-                # Somebody else has stopped it: starting it again is not ours to do.
-                continue
-            row = {"vmid": guest.vmid, "name": guest.name, "type": guest.type, "node": guest.node, "ha": guest.managed}
-            self.book.note("stopping", row={**row, "state": "stopping"})
-            try:
-                power(self.session, guest, guest.managed, on=False, timeout=self.timeout)
-            except Passing:
-                raise
-            except MobilityError as error:
+            if guest.running or self.state.stopped.get(guest.vmid, {}).get("state") == "stopping":
+                found.append(guest)
+        return found
+
+    def _budget_excess(self, guests: list[Guest]) -> list[str]:
+        budgets = budgets_of(self.view.guests(), self.view.policy.max_down) if guests else ()
+        return [budget.excess(guest.vmid for guest in guests) for budget in budgets]
+
+    def _shut_down(self, guest: Guest) -> None:
+        self.lease.check()
+        self.state.note("stopping", row=guest_row(guest, "stopping"))
+        try:
+            power(self.session, guest, guest.managed, on=False, timeout=self.timeout)
+        except Passing:
+            raise
+        except MobilityError as error:
+            if status_of(self.session, guest_row(guest, "")) != "stopped":
                 self.failed[guest.vmid] = error.message
-                continue
-            self.waiting[guest.vmid] = limit
-        self._begun = True
+                return
+        self.waiting[guest.vmid] = self.session.clock.monotonic() + self.timeout + SLACK
+        try:
+            self.lease.check()
+        except NotOwner:
+            # This run was paused just before its request. If the debt was settled meanwhile, nobody else knows of it.
+            if all(item.vmid != guest.vmid for record in self.lease.records.all() for item in record.stopped):
+                _start(self.session, [guest], None)
+            raise
 
     def _look(self) -> None:
         now = self.session.clock.monotonic()
         for vmid, limit in list(self.waiting.items()):
-            row = self.book.stopped[vmid]
+            row = self.state.stopped[vmid]
             status = status_of(self.session, row)
             if status == "stopped":
                 del self.waiting[vmid]
-                self.book.note("stopped", row={**row, "state": "stopped"})
+                self.state.note("stopped", row={**row, "state": "stopped"})
             elif now >= limit:
                 del self.waiting[vmid]
                 self.failed[vmid] = f"it did not shut down within {self.timeout} s"
 
 
-def start_again(session: Session, book: Book) -> list[dict[str, Any]]:
-    """Start what a drain has stopped. Rows of the guests.
+def guest_row(guest: Guest, state: str) -> dict[str, Any]:
+    return {
+        "vmid": guest.vmid,
+        "name": guest.name,
+        "type": guest.type,
+        "node": guest.node,
+        "ha": guest.managed,
+        "state": state,
+    }
 
-    :raises TaskFailed: some do not run.
+
+def start_stopped(session: Session, lease: Lease, nodes: Collection[str] | None = None) -> list[dict[str, Any]]:
+    """Start the guests that the record lists as shut down, wherever they are now, and return their rows.
+
+    :param nodes: only those that were shut down there. :raises TaskFailed: some do not run; they stay in the record.
     """
-    now = {guest.vmid: guest.node for guest in read_resources(session).guests}
-    rows = [{**row, "node": now.get(row["vmid"], row["node"])} for row in book.off]
-    for row in rows:
-        guest = Guest(row["vmid"], type=row["type"], node=row["node"], name=row["name"])
-        if row["ha"] or status_of(session, row) != "running":
-            power(session, guest, row["ha"], on=True)
-    waiting = {row["vmid"]: row for row in rows}
+    due = {item.vmid for item in lease.record.stopped if nodes is None or item.node in nodes}
+    if not due:
+        return []
+    guests = [guest for guest in session.insist(lambda: read_resources(session)).guests if guest.vmid in due]
+    failed = _start(session, guests, lease)
+    if len(guests) < len(due):
+        # The others were deleted, unless this user may not see them.
+        require(read_rights(session), ["drain"], "to find the guests that were shut down")
+    lease.save(stopped=tuple(item for item in lease.record.stopped if item.vmid not in due or item.vmid in failed))
+    _require_started(guests, failed)
+    return [guest_row(guest, "started") for guest in guests]
+
+
+def restart_containers(session: Session, lease: Lease, report: Report) -> None:
+    """Start containers that a move of an interrupted run has left off. :raises TaskFailed: some do not run."""
+    vmids = open_moves(lease.record).restarts
+    guests = [
+        guest
+        for guest in (read_resources(session).guests if vmids else ())
+        if guest.vmid in vmids
+        and not guest.lock
+        and status_of(session, guest_row(guest, "")) == "stopped"
+        # A user who has shut it down meanwhile means it.
+        and not any(row["type"] in STOP_TASKS for row in tasks.of_guest(session, guest.node, guest.vmid)[:1])
+    ]
+    _require_started(guests, _start(session, guests, lease))
+    for guest in guests:
+        report.say(f"  {guest.label}  is running again; an interrupted move had left it off")
+
+
+def _start(session: Session, guests: Iterable[Guest], lease: Lease | None) -> dict[int, str]:
+    """Start guests and wait until they run. Return by ID why some do not."""
+    waiting = {guest.vmid: guest for guest in guests}
+    asked: set[int] = set()
+    failed: dict[int, str] = {}
+
+    def ask(guest: Guest) -> None:
+        rows = tasks.of_guest(session, guest.node, guest.vmid)
+        if any(row["type"] in STOP_TASKS and tasks.listed_status(row).running for row in rows):
+            # It still runs, but not for long.
+            return
+        if guest.managed or status_of(session, guest_row(guest, "")) != "running":
+            if lease is not None:
+                lease.check()
+            power(session, guest, guest.managed, on=True)
+        asked.add(guest.vmid)
 
     def look() -> bool:
-        for vmid, row in list(waiting.items()):
-            if status_of(session, row) == "running":
+        if lease is not None:
+            lease.keep_alive()
+        for vmid, guest in list(waiting.items()):
+            try:
+                if vmid not in asked:
+                    ask(guest)
+            except PermissionDenied:
+                raise
+            except ApiError as error:
+                failed[vmid] = error.message
+            if vmid in asked and status_of(session, guest_row(guest, "")) == "running":
                 del waiting[vmid]
-                book.note("started", vmid=vmid)
         return not waiting
 
-    if not wait(look, session.clock, session.clock.monotonic() + START, POLL):
-        names = ", ".join(label_of(row) for row in waiting.values())
+    wait(
+        look,
+        session.clock,
+        session.clock.monotonic() + START,
+        POLL,
+        lambda: f"{few([guest.label for guest in waiting.values()])} to start",
+    )
+    return {vmid: failed.get(vmid, "See its latest task.") for vmid in waiting}
+
+
+def _require_started(guests: Iterable[Guest], failed: Mapping[int, str]) -> None:
+    if names := [guest.label for guest in guests if guest.vmid in failed]:
         raise TaskFailed(
-            f"{names} was stopped earlier and did not start again within {START:.0f} s. See its latest task.",
-            guests=sorted(waiting),
+            f"{', '.join(names)} {are(names, 'was', 'were')} stopped earlier and did not start again within"
+            f" {START:.0f} s. {failed[min(failed)]}",
+            guests=sorted(failed),
         )
-    return [{**row, "state": "started"} for row in rows]
 
 
 def power(session: Session, guest: Guest, managed: bool, *, on: bool, timeout: int = 180) -> None:

@@ -9,13 +9,16 @@ from dataclasses import dataclass, field, replace
 
 from ...api.read import cluster_time
 from ...api.session import Session
-from ...model.cluster import Guest, Resources
+from ...model.cluster import Guest, Node, Resources
 from ...model.options import ClusterOptions
+from ...model.record import cordons, summaries, with_cordons
 from ...model.state import ClusterState
 from ...planning.placement.policy import Policy
+from ...work.record import Records
 from ..locate import read_resources
 from ..move.prepare import Around
 from ..move.request import MoveRequest
+from ..node.cordon import FRESH_S
 from ..selector import Selector
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
 
@@ -28,12 +31,16 @@ SHARE = 10
 
 
 @dataclass(slots=True)
-class View:
-    """:ivar nodes: whose guests are moved; snapshots made on the way read the configurations of these only."""
+class ClusterView:
+    """:ivar nodes: whose guests are moved; snapshots made on the way read the configurations of these only.
+    :ivar planned_at: Unix time of the plan. Nodes that others have emptied since then take no guests.
+    """
 
     session: Session
     policy: Policy
+    records: Records
     nodes: tuple[str, ...] = ()
+    planned_at: int = 0
     _seen: Resources | None = None
     _seen_at: float = 0.0
     _by_vmid: dict[int, Guest] = field(default_factory=dict)
@@ -76,10 +83,16 @@ class View:
         """Return those of the newest snapshot, however old: they seldom change."""
         return (self._state or self.state()).options
 
+    def current_nodes(self) -> tuple[Node, ...]:
+        """Return the nodes with their cordons as they are now."""
+        records = self.records.all(FRESH_S)
+        emptied = [work for work in summaries(records) if work.emptied and work.updated > self.planned_at > 0]
+        return with_cordons(self.seen().nodes, {work.subject: work.kind for work in emptied} | cordons(records))
+
     def around(self, arriving: Mapping[str, frozenset[int]]) -> Around:
         """For :func:`decide`. What moves and what fills up is as fresh as the list of resources."""
         seen = self.seen()
-        state = replace(self.state(), nodes=seen.nodes, guests=seen.guests)
+        state = replace(self.state(), nodes=self.current_nodes(), guests=seen.guests)
         return Around(state, seen=seen, arriving=arriving, judge=self.policy.judge)
 
     def request(self, base: MoveRequest, guest: Guest, targets: tuple[str, ...]) -> MoveRequest:

@@ -25,9 +25,9 @@ from ...planning.placement.estimate import beside
 from ...planning.placement.plan import ParallelLimits
 from ..move.follow import Follower
 from ..move.moving import Moving
-from .book import Book, BookedMove
 from .ha_rounds import EARLY, HaRounds
-from .view import View
+from .state import DrainState, MoveState
+from .view import ClusterView
 
 HA_WORKERS = 4
 """Moves of a node that the HA manager carries out at once, where no option says how many."""
@@ -45,14 +45,14 @@ QUEUE = 6
 With fewer its workers would look after guests that stay instead, one by one, before they begin the next move.
 """
 
-Chosen = tuple[BookedMove, tuple[str, ...]]
+Chosen = tuple[MoveState, tuple[str, ...]]
 """A move, and the targets that have a place for it, best first."""
 Way = tuple[str, str, bool]
 """Source and target of a move, and whether the HA manager carries it out."""
 
 
 @dataclass(frozen=True, slots=True)
-class Places:
+class MoveSlots:
     """Limits for simultaneous moves: from a node, to a node, and in the cluster.
 
     The HA manager begins a move 6 to 15 s after it was asked, and ``workers`` of a node at once, whatever waits behind
@@ -85,26 +85,26 @@ class Places:
 
 
 @dataclass(slots=True)
-class Turns:
+class MoveQueue:
     """:ivar begins: by number of the move, when the HA manager is expected to begin what it was asked for.
     :ivar read_at: clock when its rounds were read.
     """
 
     session: Session
-    book: Book
-    view: View
+    state: DrainState
+    view: ClusterView
     limits: ParallelLimits
     order: tuple[int, ...] = ()
     rounds: HaRounds = field(default_factory=HaRounds)
     begins: dict[int, float] = field(default_factory=dict)
     read_at: float | None = None
 
-    def asked(self, entry: BookedMove, moving: Moving, now: float) -> None:
+    def asked(self, entry: MoveState, moving: Moving, now: float) -> None:
         """Note that a move was requested."""
         if moving.ha:
             self.begins[entry.move.id] = self.rounds.begins(moving.source, now)
 
-    def started(self, entry: BookedMove, moving: Moving, now: float) -> None:
+    def started(self, entry: MoveState, moving: Moving, now: float) -> None:
         """Its task is known now."""
         foreseen = self.begins.pop(entry.move.id, None)
         if foreseen is None or moving.task is None:
@@ -118,12 +118,12 @@ class Turns:
             # It had not to wait for another one, so a round was when it began.
             self.rounds.began(moving.source, at)
 
-    def targets(self, entry: BookedMove) -> tuple[str, ...]:
+    def targets(self, entry: MoveState) -> tuple[str, ...]:
         """Return the remaining targets, best first: planned ones, then any with room if the node must be emptied."""
         move = entry.move
         wanted = [move.target, *move.others]
         left = [name for name in wanted if name not in entry.failed]
-        if not left and self.book.node:
+        if not left and self.state.node:
             left = [name for name in self.view.by_room(move.source) if name not in entry.failed]
         return tuple(left)
 
@@ -145,7 +145,7 @@ class Turns:
                 return entry, free
         return None
 
-    def _in_order(self, going: Mapping[int, Follower]) -> list[BookedMove]:
+    def _in_order(self, going: Mapping[int, Follower]) -> list[MoveState]:
         """Sort by the order that the user has given, then by the plan.
 
         Moves to replicas copy little, and the HA manager takes its time. Where little is left to copy, others come
@@ -155,21 +155,21 @@ class Turns:
         left = Counter[str]()
         for number, follower in going.items():
             if follower.moving.task is not None and not follower.landed:
-                move = self.book.entries[number].move
+                move = self.state.entries[number].move
                 left[move.source] += max(0, move.bytes - follower.progress.carried)
-        enough = BUSY * self.book.plan.rate if self.book.plan is not None else 0.0
+        enough = BUSY * self.state.plan.rate if self.state.plan is not None else 0.0
 
-        def place(entry: BookedMove) -> tuple[int, bool]:
+        def place(entry: MoveState) -> tuple[int, bool]:
             move = entry.move
             return rank.get(move.guest, len(rank)), left[move.source] < enough and (move.replica or move.ha)
 
-        return sorted(self.book.waiting, key=place)
+        return sorted(self.state.waiting, key=place)
 
-    def _after_others(self, entry: BookedMove) -> bool:
-        others = (self.book.entries.get(number) for number in entry.move.after)
+    def _after_others(self, entry: MoveState) -> bool:
+        others = (self.state.entries.get(number) for number in entry.move.after)
         return not any(other is not None and other.open for other in others)
 
-    def _free(self, entry: BookedMove, places: Places | None) -> tuple[str, ...]:
+    def _free(self, entry: MoveState, places: MoveSlots | None) -> tuple[str, ...]:
         """Targets that have a place now, best first; none unless the best one has."""
         if places is None:
             return ()
@@ -178,8 +178,8 @@ class Turns:
         return free if free and free[0] == wanted[0] else ()
 
     def _places(
-        self, all_going: Mapping[int, Follower], waiting: Iterable[BookedMove], now: float
-    ) -> Callable[[BookedMove], Places | None]:
+        self, all_going: Mapping[int, Follower], waiting: Iterable[MoveState], now: float
+    ) -> Callable[[MoveState], MoveSlots | None]:
         """Return the slots that a move would use when it starts; None if it may not be requested yet.
 
         Moves that only the HA manager has to notice copy nothing any more. Those that are over when the HA manager
@@ -196,7 +196,7 @@ class Turns:
         short = self._taken(item for number, item in going.items() if number not in pending)
         managed = self._for_the_manager(going, waiting, now)
 
-        def places(entry: BookedMove) -> Places | None:
+        def places(entry: MoveState) -> MoveSlots | None:
             if entry.move.ha:
                 return managed.get(entry.move.source)
             return short if entry.move.seconds <= meanwhile else plain
@@ -204,8 +204,8 @@ class Turns:
         return places
 
     def _for_the_manager(
-        self, going: Mapping[int, Follower], waiting: Iterable[BookedMove], now: float
-    ) -> dict[str, Places]:
+        self, going: Mapping[int, Follower], waiting: Iterable[MoveState], now: float
+    ) -> dict[str, MoveSlots]:
         """Return, by source, the slots that will be in use when the HA manager starts what is requested now.
 
         What has not started yet may start at any time.
@@ -226,15 +226,15 @@ class Turns:
             found[source] = self._taken(left, first)
         return found
 
-    def _taken(self, going: Iterable[Follower], more: Iterable[Way] = ()) -> Places:
+    def _taken(self, going: Iterable[Follower], more: Iterable[Way] = ()) -> MoveSlots:
         options = self.view.options()
         workers = options.max_workers if options is not None else HA_WORKERS
         moves = ((item.moving.source, item.moving.target, item.moving.ha) for item in going)
-        return Places(self.limits, max(1, workers), [*moves, *more])
+        return MoveSlots(self.limits, max(1, workers), [*moves, *more])
 
     def _ends_within(self, seconds: float, number: int, follower: Follower) -> bool:
         """Whether a move will be over by then: what it sends now is the last of its data."""
-        move, progress = self.book.entries[number].move, follower.progress
+        move, progress = self.state.entries[number].move, follower.progress
         last = Phase.MEMORY if move.mode is Mode.ONLINE else Phase.DISKS
         left = {Phase.FINISHING: 0.0, last: progress.eta}.get(progress.phase)
         ago = self.session.clock.monotonic() - follower.read_at
@@ -249,6 +249,6 @@ class Turns:
         except ApiError:
             # It is asked at any time then.
             return
-        time = self.view.cluster_time(status.master or self.book.node)
+        time = self.view.cluster_time(status.master or self.state.node)
         if time is not None:
             self.rounds.saw(status, time, now)

@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Detects other runs that empty the same node by the tasks of the cluster, whatever machine they run on.
+"""Detects, by their tasks, users and runs without a record in the cluster that empty the same node.
 
 A dead run starts no new moves, and a live one does. So moves that were already running are waited for;
 when others begin meanwhile, whoever came second gives way.
@@ -31,7 +31,7 @@ REQUESTS = "hamigrate"
 
 
 @dataclass(slots=True)
-class Foreign:
+class OtherRuns:
     """Watches the tasks of ``sources``.
 
     :ivar holding: UPIDs of moves of others that were there first; nothing begins before they have ended.
@@ -51,11 +51,6 @@ class Foreign:
     def waits(self) -> bool:
         """Nothing may begin yet."""
         return bool(self.holding) or self.session.clock.monotonic() < self.quiet_at
-
-    def watch(self, sources: tuple[str, ...]) -> None:
-        """Watch these nodes. What has moved away from new ones before is not the doing of others at work now."""
-        if sources != self.sources:
-            self.sources, self.looked_at = sources, None
 
     def look(
         self, own: Iterable[str], first: str, ours: frozenset[int], guests: Callable[[], Collection[Guest]]

@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import uuid
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
@@ -11,14 +12,14 @@ from typing import Any
 from ...api.errors import Invalid
 from ...model.codec import built, plain
 from ...planning.placement.plan import How, Move, Plan, Stay, Step, plan_from
-from .journal import VERSION, Journal
+from .journal import ADVICE, VERSION, Journal
 
 OPEN = WAITING, SYNCING, MOVING, ALONG = "waiting", "syncing", "moving", "along"
 MAINTENANCE, DONE, FAILED = "maintenance", "done", "failed"
 
 
 @dataclass(slots=True)
-class BookedMove:
+class MoveState:
     """A planned move and its state.
 
     :ivar target: where it was asked to go last. :ivar asked: this work has asked for it, or was just about to.
@@ -67,51 +68,59 @@ _START = {How.ALONG: ALONG, How.MAINTENANCE: MAINTENANCE, How.FAILBACK: MAINTENA
 
 
 @dataclass(slots=True)
-class Book:
-    """:ivar node: that is emptied; empty when guests are brought home. :ivar stopped: vmid → row of guests that were
-    shut down, and have to be started again. :ivar judged: those that are to be shut down still cannot move.
+class DrainState:
+    """:ivar nodes: that are emptied; none when guests are brought home.
+    :ivar id: links it to the record of work; empty in journals of releases without a record.
+    :ivar stopped: vmid → row of guests that were shut down.
+    :ivar judged: those that are to be shut down still cannot move.
     :ivar earlier: as ``away``, by runs that did not empty the node.
-    :ivar own_tasks: UPIDs of the moves, the first one first. :ivar ended: the outcome, once there is one."""
+    :ivar own_tasks: UPIDs of the moves, the first one first."""
 
     journal: Journal
     plan: Plan | None = None
     step: int = 1
-    node: str = ""
+    nodes: tuple[str, ...] = ()
+    id: str = ""
     options: dict[str, Any] = field(default_factory=dict)
-    entries: dict[int, BookedMove] = field(default_factory=dict)
+    entries: dict[int, MoveState] = field(default_factory=dict)
     stays: list[Stay] = field(default_factory=list)
     stopped: dict[int, dict[str, Any]] = field(default_factory=dict)
     earlier: dict[int, tuple[str, str]] = field(default_factory=dict)
     rounds: int = 1
     judged: bool = False
     own_tasks: dict[str, None] = field(default_factory=dict)
-    ended: dict[str, Any] | None = None
 
     @classmethod
-    def read(cls, journal: Journal) -> Book:
+    def read(cls, journal: Journal) -> DrainState:
         """:raises Invalid: the journal cannot be understood."""
-        book = cls(journal)
+        state = cls(journal)
         try:
             for row in journal.events:
-                book._apply(row)
+                state._apply(row)
         except (Invalid, AttributeError, KeyError, TypeError, ValueError) as problem:
-            raise Invalid(f"The journal {journal.path} is not valid ({problem}). Remove it.") from None
-        return book
+            raise Invalid(f"The journal {journal.path} is not valid ({problem}). {ADVICE}") from None
+        return state
 
-    def begin(self, plan: Plan, step: int, node: str, options: Mapping[str, Any]) -> None:
-        self.note("begin", version=VERSION, plan=plan.as_dict(), step=step, node=node, options=dict(options))
+    def begin(self, plan: Plan, step: int, nodes: Iterable[str], options: Mapping[str, Any]) -> None:
+        about = {"id": uuid.uuid4().hex[:16], "step": step, "node": ", ".join(nodes), "options": dict(options)}
+        self.note("begin", version=VERSION, plan=plan.as_dict(), **about)
+
+    @property
+    def node(self) -> str:
+        """The nodes that are emptied, as text."""
+        return ", ".join(self.nodes)
 
     def note(self, event: str, **values: Any) -> None:
         """Write an event to the disk first, then apply it here."""
         self.journal.note(event, **values)
         self._apply(self.journal.events[-1])
 
-    def change(self, entry: BookedMove, **now: Any) -> None:
+    def change(self, entry: MoveState, **now: Any) -> None:
         """Note new values of some fields, and set them."""
         self.note("change", move=entry.move.id, now=now)
 
     @property
-    def waiting(self) -> list[BookedMove]:
+    def waiting(self) -> list[MoveState]:
         """Moves that may begin, in the order of the plan."""
         return [entry for entry in self.entries.values() if entry.stage == WAITING]
 
@@ -138,7 +147,7 @@ class Book:
         over = [entry for entry in self.entries.values() if entry.stage in (DONE, FAILED)]
         return self.earlier | {entry.move.guest: (entry.move.source, entry.target) for entry in over}
 
-    def of_guest(self, vmid: int) -> BookedMove | None:
+    def of_guest(self, vmid: int) -> MoveState | None:
         """Its latest entry."""
         return next((entry for entry in reversed(self.entries.values()) if entry.move.guest == vmid), None)
 
@@ -160,12 +169,13 @@ class Book:
                 self.stopped[int(row["vmid"])] = {**self.stopped[int(row["vmid"])], "state": "started"}
             case "away":
                 self.earlier = {int(vmid): (home, now) for vmid, (home, now) in row["guests"].items()}
-            case "end":
-                self.ended = dict(row["outcome"])
+            case "recorded":
+                self.id = str(row["id"])
 
     def _begin(self, row: Mapping[str, Any]) -> None:
         self.plan = plan_from(row["plan"])
-        self.step, self.node, self.options = int(row["step"]), str(row["node"]), dict(row["options"])
+        self.step, self.id, self.options = int(row["step"]), str(row.get("id", "")), dict(row["options"])
+        self.nodes = tuple(str(row["node"]).replace(",", " ").split())
         if (step := self.current_step) is not None:
             self._take(self.plan.moves_of(step))
         self.stays = [stay for stay in self.plan.stays if stay.step == self.step]
@@ -181,7 +191,7 @@ class Book:
 
     def _take(self, moves: Iterable[Move]) -> None:
         for move in moves:
-            self.entries[move.id] = BookedMove(move, _START.get(move.how, WAITING))
+            self.entries[move.id] = MoveState(move, _START.get(move.how, WAITING))
 
     def _change(self, row: Mapping[str, Any]) -> None:
         entry = self.entries[row["move"]]

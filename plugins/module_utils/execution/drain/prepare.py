@@ -1,0 +1,137 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Plans a drain, or checks a given plan, and refuses what must not start. Writes nothing."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+from ...api.errors import Blocked, Invalid
+from ...api.session import Session
+from ...inputs.guests import select_guests
+from ...model.quantity import few
+from ...model.record import cordons, with_cordons
+from ...model.state import ClusterState
+from ...planning.drain import plan_drain
+from ...planning.placement.budgets import budget_problems
+from ...planning.placement.plan import Fate, Move, Plan, Step, StepKind
+from ...planning.placement.versions import one_way
+from ...work.report import Report
+from ..locate import read_resources
+from ..rights import Rights, read_rights, require
+from ..selector import Selector
+from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
+from .record import DrainRecord, require_same_cluster
+from .request import DrainRequest
+from .result import check_mode_result
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PreparedDrain:
+    """``has_work``: a guest is to be moved or shut down."""
+
+    snapshot: ClusterState
+    plan: Plan
+    step: Step
+    has_work: bool
+    warnings: list[str]
+
+
+def resolve_exclusions(session: Session, request: DrainRequest) -> DrainRequest:
+    """Return the request with the IDs of the excluded guests. :raises Invalid: one is unknown, or would not stay."""
+    if not request.exclude:
+        return request
+    excluded = select_guests(list(request.exclude), read_resources(session).guests, "exclude")
+    managed = [guest.label for guest in excluded if guest.node == request.node and guest.managed and guest.running]
+    if managed and request.maintenance:
+        raise Invalid(f"In maintenance mode, the HA manager would move {few(managed)}. Omit exclude or maintenance.")
+    return replace(request, policy=replace(request.policy, exclude=frozenset(guest.vmid for guest in excluded)))
+
+
+def prepare(work: DrainRecord, request: DrainRequest, report: Report) -> PreparedDrain:
+    """:raises Blocked: the plan cannot be carried out. :raises PermissionDenied: the user lacks a privilege for it."""
+    session, plan = work.session, request.plan
+    rights = read_rights(session)
+    require(rights, ["drain"], "to plan the moves")
+    if plan is None:
+        state = collect(session, SnapshotParts(EVERYTHING | {"history"}))
+        state = replace(state, nodes=with_cordons(state.nodes, cordons(work.records.all())))
+        # What an earlier run has shut down is started again where it is.
+        off = frozenset(guest.vmid for guest in work.record.stopped)
+        plan = plan_drain(state, request.node, replace(request.policy, off=off))
+        step = request.step_of(plan)
+    else:
+        require_same_cluster(session, plan, "The plan")
+        # The other guests were judged with the plan, which counts all the memory that they may use.
+        step = request.step_of(plan)
+        _require_policy_kept(session, request, plan, step)
+        sources = {move.source for move in plan.moves_of(step)} | set(request.emptied)
+        state = collect(session, SnapshotParts(EVERYTHING, Selector(nodes=frozenset(sources))))
+    stopping = [stay.guest for stay in plan.stays if stay.step == step.number and stay.fate is Fate.STOP]
+    _require_privileges(rights, plan.moves_of(step), stopping, state, request)
+    report.plan(plan.as_dict(), step.number)
+    if plan.problems and plan.kind == "drain":
+        raise Blocked(f"{plan.refusal} Nothing was changed.", **check_mode_result(plan, step, work.path))
+    _refuse_one_way(plan, step, state)
+    warnings = _warnings(plan, step, state)
+    return PreparedDrain(snapshot=state, plan=plan, step=step, has_work=bool(step.moves or stopping), warnings=warnings)
+
+
+def _require_policy_kept(session: Session, request: DrainRequest, plan: Plan, step: Step) -> None:
+    """:raises Blocked: a saved plan touches an excluded guest, or exceeds a disruption budget."""
+    policy, moves = request.policy, plan.moves_of(step)
+    stays = [stay for stay in plan.stays if stay.step == step.number and stay.fate is Fate.STOP]
+    touched = {move.guest for move in moves} | {stay.guest for stay in stays}
+    problems = [
+        f"{vmid} is excluded, but is part of the plan. Create it again." for vmid in sorted(touched & policy.exclude)
+    ]
+    if policy.max_down:
+        problems += budget_problems(read_resources(session).guests, policy.max_down, moves, stays)
+    if problems:
+        raise Blocked(f"{problems[0]} No guest was moved.")
+
+
+def _require_privileges(
+    rights: Rights, moves: tuple[Move, ...], stopping: list[int], state: ClusterState, request: DrainRequest
+) -> None:
+    """:raises PermissionDenied: a guest would be moved, or stopped, that the user has no right to."""
+    uses = ["drain"]
+    targets = sorted(set(request.policy.judge.storage_map.values()))
+    if targets:
+        uses.append("drain.target_storage")
+    require(rights, uses, "to move the guests", vmid=[move.guest for move in moves], storage=targets)
+    managed = {guest.vmid for guest in state.guests if guest.managed}
+    plain = [vmid for vmid in stopping if vmid not in managed]
+    require(rights, ["drain.stop"] if plain else (), "to stop guests that cannot move", vmid=plain)
+    require(rights, ["drain.stop_ha"] if len(plain) < len(stopping) else (), "to stop guests that cannot move")
+
+
+def _warnings(plan: Plan, step: Step, state: ClusterState) -> list[str]:
+    """Warn of targets that were emptied, or from which guests cannot return unless the node is upgraded next."""
+    if step.kind is not StepKind.DRAIN:
+        return []
+    targets = {move.target for move in plan.moves_of(step)}
+    warnings = [
+        f"{work.subject} gets guests, although it was drained and not restored: they have no target as good."
+        for work in state.work
+        if work.emptied and work.subject in targets
+    ]
+    if newer := sorted(targets & one_way(state, step.node)):
+        warnings.append(f"Guests cannot return from {', '.join(newer)} before {step.node} is upgraded.")
+    return warnings
+
+
+def _refuse_one_way(plan: Plan, step: Step, state: ClusterState) -> None:
+    """:raises Blocked: the node was upgraded since the plan was made, and the others are too old for its guests now."""
+    others = {node.name for node in state.nodes if node.online} - {step.node}
+    if step.node in state.outdated or not others or others - state.outdated.keys():
+        return
+    here = {config.vmid for config in state.guest_configs if config.node == step.node and config.identified}
+    held = [move.label for move in plan.moves if move.step == step.number and move.guest in here]
+    if held:
+        more = f" and {len(held) - 1} more" if held[1:] else ""
+        raise Blocked(
+            f"{step.node} has already been upgraded, and {held[0]}{more} cannot move to a node that has not. Upgrade"
+            f" another node first, or create a new plan. Nothing was changed.",
+            guests=held,
+        )

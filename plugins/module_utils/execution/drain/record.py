@@ -1,0 +1,192 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The record of one drain: read at the start, and only owned once there is something to do."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from contextlib import ExitStack
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+
+from ...api.errors import Conflict, Invalid
+from ...api.session import Session
+from ...model.codec import Malformed, built
+from ...model.record import RecordedGuest, WorkRecord, printable, summaries
+from ...planning.placement.plan import How, Move, Plan
+from ...work.record import Lease, Records
+from ...work.stores import state_folder
+from ..locate import checked
+from ..plan_origin import is_for_cluster
+from .journal import Journal
+from .request import DrainRequest
+from .state import DrainState
+
+KIND = "drain"
+
+
+@dataclass(frozen=True, slots=True)
+class OpenMoves:
+    """``data`` of the record while guests leave or return.
+
+    :ivar journal: the ID of the journal with the plan. :ivar restarts: containers that are to run after their move.
+    """
+
+    journal: str = ""
+    options: Mapping[str, str] = field(default_factory=dict)
+    restarts: tuple[int, ...] = ()
+
+
+def open_moves(record: WorkRecord) -> OpenMoves:
+    """Return what can be used of it. The debts do not depend on it."""
+    try:
+        found = built(OpenMoves, record.data if record.kind == KIND else {})
+    except Malformed:
+        return OpenMoves()
+    return found if all(map(str.isprintable, found.options.values())) else OpenMoves()
+
+
+class DrainRecord(ExitStack):
+    """Releases the lease at its end.
+
+    :param lease: of an upgrade, which then holds the debts. :param discard: accept what cannot be read.
+    :ivar journal: the state in this controller's journal. :ivar found: the record at the start, if there was one.
+    :raises Conflict: another run is at work.
+    """
+
+    def __init__(
+        self, session: Session, request: DrainRequest, lease: Lease | None = None, *, discard: bool = False
+    ) -> None:
+        super().__init__()
+        self.session, self.lease, self.borrowed = session, lease, lease is not None
+        self._take_over, self._discard = request.take_over, discard
+        self.path = request.journal or default_journal(session, request)
+        self.journal = DrainState(Journal(self.path, []))
+        self.subject = request.node or "-".join(request.emptied) or f"step-{request.step}"
+        folder = request.journal.parent if request.journal is not None else None
+        self.records = lease.records if lease is not None else Records(session, place=request.record, folder=folder)
+        self.found: WorkRecord | None = None
+        self.others: list[WorkRecord] = []
+        if lease is None:
+            records = self.records.all()
+            self.found = next((item for item in records if (item.kind, item.subject) == (KIND, self.subject)), None)
+            self.others = [item for item in records if item is not self.found]
+            self.records.require_available(self.found, take_over=request.take_over, discard=discard)
+            self._read_journal()
+
+    @property
+    def record(self) -> WorkRecord:
+        if self.lease is not None:
+            return self.lease.record
+        return self._with_journal(self.found or WorkRecord(KIND, self.subject))
+
+    @property
+    def warnings(self) -> list[str]:
+        return list(self.lease.warnings) if self.lease is not None and not self.borrowed else []
+
+    def own(self) -> Lease:
+        """Return the lease. The first call acquires it, and moves the debts of an old journal into the record."""
+        if self.lease is None:
+            lease = self.records.acquire(KIND, self.subject, take_over=self._take_over, discard=self._discard)
+            self.lease = self.enter_context(lease)
+            if self._journal_has_debts:
+                merged = self._with_journal(lease.record)
+                lease.save(away=merged.away, stopped=merged.stopped, cordoned=merged.cordoned, data=merged.data)
+                if self.journal.journal.unfinished:
+                    self.journal.note("recorded", id=open_moves(merged).journal)
+                else:
+                    self.journal.journal.renew()
+        return self.lease
+
+    def resumable(self, path: Path) -> DrainState | None:
+        """Return the state in a journal, unless it is finished, or another controller has made a new plan since."""
+        if not (wanted := open_moves(self.record).journal):
+            return None
+        state = DrainState.read(Journal.open(path))
+        return state if state.journal.unfinished and wanted == _id_of(state) and state.current_step else None
+
+    def leaving(self, moves: Iterable[Move]) -> list[RecordedGuest]:
+        """Return the debts that moves make. The HA manager brings back what it moves by itself."""
+        homes = {
+            guest.vmid: guest.home or guest.node for item in self.others if summaries([item]) for guest in item.away
+        }
+        asked = (move for move in moves if move.how in (How.REQUEST, How.ALONG))
+        return [RecordedGuest(move.guest, move.source, homes.get(move.guest, "")) for move in asked]
+
+    def require_node_not_held(self) -> None:
+        """:raises Conflict: other work, such as an upgrade, has taken the node out of service."""
+        for other in self.others:
+            if other.kind != KIND and self.subject in other.cordoned:
+                raise Conflict(
+                    f"{self.subject} is out of service for the {other.title} by {other.who}. Finish that first; see"
+                    " pve.mobility.status. Nothing was changed."
+                )
+
+    def _read_journal(self) -> None:
+        try:
+            state = DrainState.read(Journal.open(self.path))
+        except Invalid:
+            if not self._discard:
+                raise
+            return
+        owes = not state.id and (state.journal.unfinished or state.off)
+        if owes or (self.found is None and (state.journal.unfinished or state.off)):
+            require_same_cluster(self.session, state.plan, f"The journal {self.path}")
+        if state.node not in ("", self.subject):
+            if owes or (state.id and state.id in (open_moves(item).journal for item in self.others)):
+                raise Conflict(
+                    f"The journal {self.path} belongs to unfinished work on {state.node}. Finish that work first, or"
+                    " set journal to another file.",
+                    journal=str(self.path),
+                )
+        elif state.plan is not None and is_for_cluster(self.session, state.plan):
+            self.journal = state
+
+    @property
+    def _journal_has_debts(self) -> bool:
+        """Whether the journal is from a release without records, or is all that is left of a damaged one."""
+        damaged = self.found is not None and bool(self.found.problem)
+        return bool(self.journal.journal.events) and (not self.journal.id or damaged)
+
+    def _with_journal(self, record: WorkRecord) -> WorkRecord:
+        state = self.journal
+        if not self._journal_has_debts:
+            return record
+        away = [RecordedGuest(vmid, home) for vmid, (home, _now) in state.away.items()]
+        away += self.leaving(entry.move for entry in state.entries.values())
+        stopped = [RecordedGuest(row["vmid"], row["node"]) for row in state.off]
+        record = replace(
+            record, away=union(record.away, away if state.nodes else ()), stopped=union(record.stopped, stopped)
+        )
+        if not state.journal.unfinished or record.data:
+            return record
+        options = {name: printable(str(value)) for name, value in state.options.items()}
+        return replace(record, cordoned=state.nodes, data={"journal": _id_of(state), "options": options})
+
+
+def _id_of(state: DrainState) -> str:
+    return state.id or (state.plan.fingerprint if state.plan is not None else "")
+
+
+def union(first: Iterable[RecordedGuest], more: Iterable[RecordedGuest]) -> tuple[RecordedGuest, ...]:
+    """Return each guest once, with the node of its first entry."""
+    found = {guest.vmid: guest for guest in reversed([*first, *more])}
+    return tuple(found[vmid] for vmid in sorted(found))
+
+
+def require_same_cluster(session: Session, plan: Plan | None, what: str) -> None:
+    """:raises Conflict: it is for another cluster, which may have the same name."""
+    if plan is not None and not is_for_cluster(session, plan):
+        raise Conflict(
+            f"{what} is for another cluster, which may also be called {plan.cluster}: check api_host. To start again on"
+            " this one, use another file. Nothing was changed."
+        )
+
+
+def default_journal(session: Session, request: DrainRequest) -> Path:
+    """Return the path in the user's state folder: one journal for each cluster and node."""
+    rows = session.get("/cluster/status") or ()
+    name = next((str(row["name"]) for row in rows if row.get("type") == "cluster"), "")
+    name = checked("cluster", name or next((str(row["name"]) for row in rows if row.get("type") == "node"), "cluster"))
+    work = request.node or f"step-{request.step}"
+    return state_folder() / name / f"drain-{work}.jsonl"

@@ -1,0 +1,247 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Settles the debts of a drain: start its guests again, bring them back, or give the drain up."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any
+
+from ...api import tasks
+from ...api.errors import Blocked, Conflict, MobilityError, NotFound, TaskFailed
+from ...api.session import Session
+from ...model.cluster import Guest, Resources
+from ...model.quantity import few
+from ...model.record import RecordFlag, WorkRecord
+from ...planning.upgrade.planner import plan_return
+from ...work.engine import wait
+from ...work.report import SILENT, Report, label_of
+from ..locate import find_node, read_resources
+from ..move.in_progress import MOVE_TASKS
+from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
+from .arrivals import Arrivals
+from .drain import DrainRun
+from .journal import Journal
+from .prepare import resolve_exclusions
+from .record import DrainRecord
+from .request import DrainRequest
+from .stop import POLL, guest_row, restart_containers, start_stopped
+from .view import ClusterView
+
+
+def restore(session: Session, request: DrainRequest, report: Report = SILENT, *, check: bool = False) -> dict[str, Any]:
+    """Start the guests that a drain has shut down. The others stay in the record, and can still be brought back."""
+    with DrainRecord(session, request) as work:
+        result = _back_in_service(work, request, report, check)
+        if work.record.settled and work.lease is None and not _would_know(work):
+            result["warnings"].append(_unknown(work, "were shut down"))
+        return result
+
+
+def bring_back(
+    session: Session, request: DrainRequest, report: Report = SILENT, *, check: bool = False
+) -> dict[str, Any]:
+    """Start the guests that a drain has shut down, and move back those that it has moved.
+
+    :raises Conflict: the drain has not ended. :raises NotFound: it is unknown which guests left.
+    """
+    request = resolve_exclusions(session, request)
+    with DrainRecord(session, request) as work:
+        if work.record.cordoned:
+            raise Conflict(
+                f"The drain of {work.subject} was interrupted. Run it again first; then its guests can return. Or give"
+                " it up with state=abandoned."
+            )
+        recorded = not work.record.settled
+        result = _back_in_service(work, request, report, check) | {"moves": [], "left": []}
+        if not recorded:
+            return result | {"warnings": [_nothing_recorded(work)]}
+        try:
+            back = _move_back(work, request, report, check)
+        except MobilityError as error:
+            changed = result["changed"] or bool(error.details.get("changed"))
+            error.details |= {"changed": changed, "started": result["started"]}
+            raise
+        warnings = list(dict.fromkeys([*result["warnings"], *back.get("warnings", ())]))
+        return (
+            result
+            | back
+            | {"node": request.node, "changed": result["changed"] or back["changed"], "warnings": warnings}
+        )
+
+
+def abandon(session: Session, request: DrainRequest, report: Report = SILENT, *, check: bool = False) -> dict[str, Any]:
+    """Start the guests that a drain has shut down, list its other debts, and forget it. Moves nothing."""
+    with DrainRecord(session, request, discard=True) as work:
+        result: dict[str, Any] = {
+            "node": request.node,
+            "journal": str(work.path),
+            "moves": [],
+            "left": [],
+            "started": [],
+        }
+        record, seen = work.record, read_resources(session)
+        if work.found is None and record.settled:
+            find_node(seen, work.subject)
+            damaged = work.path.is_file() and not work.journal.journal.events
+            if damaged and not check:
+                Journal(work.path, []).renew()
+            report.say(f"No drain of {work.subject} is recorded")
+            return result | {"changed": damaged, "warnings": [_unreadable(work, seen, "journal")] if damaged else []}
+        warnings = []
+        try:
+            result["started"] = _start(work, seen, report, check)
+            if not check:
+                restart_containers(session, work.own(), report)
+        except TaskFailed as error:
+            warnings.append(error.message)
+        seen = read_resources(session)
+        if record.problem:
+            warnings.append(_unreadable(work, seen, "record", [row["vmid"] for row in result["started"]]))
+        warnings += map(_still_set, _flags_in_force(record, seen))
+        for guest, home in _away(record, seen, moving_too=True):
+            why = f"it is on {guest.node}, not on {home}" if guest.node != home else f"it is moving away from {home}"
+            remedy = f"ansible-playbook pve.mobility.migrate -e guests={guest.vmid} -e target={home}"
+            result["left"].append({"vmid": guest.vmid, "name": guest.name, "why": why, "remedy": remedy})
+            report.say(f"  {guest.label}  is not brought back: {why}")
+        if not check:
+            work.own().close()
+            Journal(work.path, []).renew()
+        return result | {"changed": True, "warnings": warnings}
+
+
+def _back_in_service(work: DrainRecord, request: DrainRequest, report: Report, check: bool) -> dict[str, Any]:
+    work.require_node_not_held()
+    seen, record = read_resources(work.session), work.record
+    if request.node:
+        find_node(seen, request.node)
+    started = _start(work, seen, report, check)
+    flags = _flags_in_force(record, seen)
+    if not check and (flags != record.flags or (work.found is not None and record.settled)):
+        work.own().save(flags=flags, step=record.step if record.data else "restored")
+    warnings = [*work.warnings, *map(_still_set, () if check else flags)]
+    if record.cordoned:
+        warnings.append(f"{work.subject} takes no guests until its interrupted drain is finished or abandoned.")
+    return {
+        "changed": bool(started),
+        "node": request.node,
+        "started": started,
+        "journal": str(work.path),
+        "warnings": warnings,
+    }
+
+
+def _start(work: DrainRecord, seen: Resources, report: Report, check: bool) -> list[dict[str, Any]]:
+    if check or not work.record.stopped:
+        rows = [guest_row(guest, "stopped") for item in work.record.stopped if (guest := seen.guest(item.vmid))]
+    else:
+        rows = start_stopped(work.session, work.own())
+        for row in work.journal.off if work.journal.journal.events else ():
+            work.journal.note("started", vmid=row["vmid"])
+    for row in rows:
+        report.say(f"  {label_of(row)}  {'will be started' if check else 'is running again'}")
+    return rows
+
+
+def _move_back(work: DrainRecord, request: DrainRequest, report: Report, check: bool) -> dict[str, Any]:
+    session, path = work.session, work.path.with_name(f"{work.path.stem}-back{work.path.suffix}")
+    resumed = work.resumable(path)
+    plan = resumed.plan if resumed is not None else None
+    if plan is None:
+        if not check:
+            _wait_for_returning(work, request, report)
+        state = collect(session, SnapshotParts(EVERYTHING | {"history"}))
+        away = _away(work.record, Resources(state.guests, state.nodes))
+        homes = {guest.vmid: home for guest, home in away if guest.vmid not in request.policy.exclude}
+        plan = plan_return(state, homes, request.policy)
+    if plan.problems and plan.moves:
+        report.plan(plan.as_dict(), 1)
+        raise Blocked(f"{plan.refusal} No guest was moved back.")
+    result: dict[str, Any] = {"changed": False}
+    if plan.steps:
+        result = DrainRun(work, replace(request, node="", plan=plan, step=1), path, report=report).run(check)
+    result["left"] = [{"vmid": stay.guest, "name": stay.name, "why": stay.why} for stay in plan.stays]
+    if not check:
+        still = _away(work.record, session.insist(lambda: read_resources(session)))
+        vmids = {guest.vmid for guest, _home in still}
+        result["left"] += [
+            {"vmid": guest.vmid, "name": guest.name, "why": f"another run or user has moved it to {guest.node}"}
+            for guest, _home in still
+            if guest.vmid not in request.policy.exclude and all(stay.guest != guest.vmid for stay in plan.stays)
+        ]
+        owed = tuple(item for item in work.record.away if item.vmid in vmids)
+        if owed != work.record.away or work.record.data:
+            work.own().release(away=owed, data={})
+    return result
+
+
+def _wait_for_returning(work: DrainRecord, request: DrainRequest, report: Report) -> None:
+    """Take an interrupted return over, and let its moves end: guests that are locked cannot be planned for."""
+    lease = work.own() if work.record.data else work.lease
+    arrivals = Arrivals(ClusterView(work.session, request.policy, work.records), (work.subject,))
+
+    def settled() -> bool:
+        if lease is not None:
+            lease.keep_alive()
+        return arrivals.settled()
+
+    wait(settled, work.session.clock, None, POLL, "moves in progress")
+    if lease is not None:
+        restart_containers(work.session, lease, report)
+
+
+def _away(record: WorkRecord, seen: Resources, moving_too: bool = False) -> list[tuple[Guest, str]]:
+    """Return the guests to bring back, each with its node. One that earlier work has brought home stays there."""
+    debts = {item.vmid: item for item in record.away}
+    return [
+        (guest, item.node)
+        for guest in seen.guests
+        if (item := debts.get(guest.vmid))
+        and (guest.node not in (item.node, item.home) or (moving_too and "migrate" in (guest.lock, guest.hastate)))
+    ]
+
+
+def _flags_in_force(record: WorkRecord, seen: Resources) -> tuple[RecordFlag, ...]:
+    active = {RecordFlag("maintenance", node.name) for node in seen.nodes if node.maintenance}
+    return tuple(flag for flag in record.flags if flag in active)
+
+
+def _still_set(flag: RecordFlag) -> str:
+    return f"{flag.subject} is still in HA maintenance mode. The module node_maintenance ends it with state: inactive."
+
+
+def _would_know(work: DrainRecord) -> bool:
+    """Return whether a drain with the same settings would have left a trace that this run can see."""
+    return bool(work.journal.journal.events) or (work.records.place == "cluster" and work.records.pools.writable())
+
+
+def _unknown(work: DrainRecord, what: str) -> str:
+    return (
+        f"It is unknown which guests {what}: this run does not use the record in the cluster, and this machine has no"
+        f" drain of {work.subject} in {work.path.parent}. Run this where the drain ran, with the same journal option."
+    )
+
+
+def _nothing_recorded(work: DrainRecord) -> str:
+    """Return the warning for a return without a record. :raises NotFound: guests have left, and nobody knows why."""
+    if not _would_know(work) and not work.path.with_name(f"{work.path.name}.old").exists():
+        moved = {
+            str(row.get("id")) for row in tasks.newest(work.session, work.subject) if row.get("type") in MOVE_TASKS
+        }
+        if any(
+            str(guest.vmid) in moved and guest.node != work.subject for guest in read_resources(work.session).guests
+        ):
+            raise NotFound(_unknown(work, "have to return"))
+    return f"No unfinished drain of {work.subject} is recorded, so no guest was moved back or started."
+
+
+def _unreadable(work: DrainRecord, seen: Resources, what: str, started: list[int] | None = None) -> str:
+    off = [
+        guest.label
+        for guest in seen.guests
+        if guest.node == work.subject and not guest.running and not guest.template and guest.vmid not in (started or ())
+    ]
+    return (
+        f"The {what} of the drain could not be read. Check the maintenance mode of {work.subject}, and its task history"
+        " for guests that have left." + (f" The drain may have shut down {few(off, len(off))}." if off else "")
+    )

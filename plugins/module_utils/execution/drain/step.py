@@ -1,0 +1,115 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Carries out one step of a plan: move, wait for arrivals, look again, shut down what cannot leave."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any
+
+from ...planning.drain import plan_drain
+from ...planning.placement.plan import Fate, Move
+from ...work.engine import drive
+from ...work.report import Report, Row
+from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
+from .arrivals import Arrivals
+from .moves import PATIENCE, StepMoves
+from .other_runs import OtherRuns
+from .record import DrainRecord, union
+from .request import DrainRequest
+from .result import final_result, total
+from .state import FAILED, MAINTENANCE, DrainState, added
+from .stop import POLL, Shutdowns
+from .view import ClusterView
+
+ROUNDS = 4
+"""How often guests that have come to a node meanwhile are planned for."""
+CORDON_LAG_S = 5.0
+"""Another run may start a move that long after it last saw no cordon."""
+
+
+class DrainStep:
+    """See :class:`Work`. The journal holds what is needed to resume it."""
+
+    def __init__(
+        self, work: DrainRecord, request: DrainRequest, state: DrainState, *, view: ClusterView, other_runs: OtherRuns
+    ) -> None:
+        self.work, self.request, self.state, self.view = work, request, state, view
+        self.session, self.lease = work.session, work.own()
+        self.started = self.session.clock.monotonic()
+        view.nodes = tuple(sorted({entry.move.source for entry in state.entries.values()} | set(state.nodes)))
+        if state.plan is not None and state.nodes:
+            view.planned_at = state.plan.made_at or 0
+        self.moves = StepMoves(
+            session=self.session,
+            lease=self.lease,
+            state=state,
+            view=view,
+            other_runs=other_runs,
+            limits=state.plan.limits if state.plan is not None else request.policy.limits,
+            request=request.move,
+            order=request.order,
+        )
+        self.moves.resume()
+        resumed = state.journal.events[-1]["event"] == "resume"
+        self.arrivals = Arrivals(view, state.nodes, 0.0 if resumed else self.started + CORDON_LAG_S)
+        self.shutdowns = Shutdowns(self.session, self.lease, state=state, view=view, timeout=request.stop_timeout)
+        self.over = self._moved = False
+
+    def poll(self) -> None:
+        """:raises Conflict: this run has lost the record, or somebody else is moving guests away from the node."""
+        self.lease.keep_alive()
+        if not self._moved:
+            self.moves.poll()
+            self._moved = self.moves.over and self.arrivals.settled() and not self._plan_remaining()
+        if self._moved:
+            self.shutdowns.poll()
+            self.over = self.shutdowns.over and (not self.state.stopped or self.arrivals.settled())
+
+    def pause(self) -> float:
+        return POLL if self.moves.over else self.moves.pause()
+
+    def rows(self) -> list[Row]:
+        return [*self.moves.rows(), total(self.state, self.moves, self.session.clock.monotonic() - self.started)]
+
+    def run(self, report: Report, started: float) -> dict[str, Any]:
+        """Return the result, complete or not. :param started: clock at the start of the task. :raises TimedOut:"""
+        timeout = self.request.timeout
+        # What moves does not need this run: it can wait for a while until the cluster answers again.
+        if not drive(self, self.session.clock, started + timeout if timeout else None, report, PATIENCE):
+            raise self.moves.timeout_error(timeout)
+        self.view.forget()
+        seconds = self.session.clock.monotonic() - started
+        return self.session.insist(lambda: final_result(self.state, self.view, self.shutdowns, seconds))
+
+    def _plan_remaining(self) -> bool:
+        """Plan for guests that the plan does not know, that have come back, or that are to be shut down."""
+        state, policy = self.state, self.request.policy
+        if not state.nodes or state.rounds >= ROUNDS + (not state.judged):
+            return False
+        self.view.forget()
+        known = {stay.guest for stay in state.stays if state.judged or stay.fate is not Fate.STOP}
+        known |= {row["vmid"] for row in state.off} | policy.exclude
+        known |= {entry.move.guest for entry in state.entries.values() if entry.stage in (FAILED, MAINTENANCE)}
+        here = {
+            guest.vmid: guest for guest in self.view.guests() if guest.node in state.nodes and guest.vmid not in known
+        }
+        nodes = {guest.node for guest in here.values() if guest.running or (policy.stopped and not guest.template)}
+        if not nodes:
+            return False
+        snapshot = replace(collect(self.session, SnapshotParts(EVERYTHING)), nodes=self.view.current_nodes())
+        self.view.start_with(snapshot)
+        moves: list[Move] = []
+        stays = []
+        for node in sorted(nodes):
+            plan = plan_drain(snapshot, node, policy)
+            first = max([0, *state.entries, *(move.id for move in moves)])
+            moves += [_renumbered(move, first, state.step) for move in plan.moves if move.guest in here]
+            stays += [stay for stay in plan.stays if stay.guest in here]
+        self.lease.save(away=union(self.lease.record.away, self.work.leaving(moves)))
+        state.note("add", **added(moves, stays))
+        return True
+
+
+def _renumbered(move: Move, first: int, step: int) -> Move:
+    return replace(move, id=move.id + first, step=step, after=tuple(number + first for number in move.after))
