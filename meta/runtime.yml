@@ -26,6 +26,7 @@ action_groups:
     - node_packages
     - node_restart
     - preflight
+    - remote_migrate
     - replication_info
     - replication_job
     - replication_policy

@@ -11,6 +11,7 @@ sections:
   - title: Guides
     toctree:
       - first_migration
+      - between_clusters
       - moving_from_vmware
       - disks
       - replication

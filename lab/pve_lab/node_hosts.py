@@ -34,6 +34,7 @@ PROGRAMS = (
     "pve8to9",
     "pvecm",
     "pvesh",
+    "pvesm",
     "pveversion",
     "qm",
     "sed",

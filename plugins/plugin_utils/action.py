@@ -45,6 +45,7 @@ _REPORTS = {
     "failover_drill": list_report.write_drill,
     "failover_info": list_report.write_failover,
     "import_wave": list_report.write_wave,
+    "remote_migrate": list_report.write_remote,
     "replication_info": list_report.write_copies,
     "replication_policy": list_report.write_policy,
 }

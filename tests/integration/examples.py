@@ -30,7 +30,7 @@ from typing import Any
 
 import yaml
 
-from pve_lab.node_hosts import write
+from pve_lab.handout import write_inventory
 from tests.integration.harness import HUNG, Lab, running_lab
 from tests.integration.ready import run
 from tools.area import CHECKOUT
@@ -235,9 +235,7 @@ class Reader:
         assert cluster.exists(), f"there is no {cluster.name}"
         self.lab = self._labs.enter_context(running_lab(cluster, speed))
         self.token = _token(self.lab)
-        self.inventory = write(
-            self.folder, self.lab.info["control"], self.lab.info["nodes"], others=self.lab.info["others"]
-        )
+        self.inventory = write_inventory(self.lab.info, self.folder)
 
     def _real(self, text: str) -> str:
         """Names of the documentation become those of the lab."""

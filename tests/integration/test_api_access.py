@@ -47,7 +47,9 @@ def of_feature(feature: str, folder: Path) -> list[Case]:
     return [case for case in cases(folder) if case.id in FEATURES[feature] and case.use.module in bases]
 
 
-WHOLE = [feature for feature, uses in FEATURES.items() if any("." not in id for id in uses)]
+WHOLE = [
+    feature for feature, uses in FEATURES.items() if any("." not in id for id in uses) and "remote_migrate" not in uses
+]
 
 
 BEFORE_AN_UPGRADE = ("audit", "migrate", "drain", "upgrade")

@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 import yaml
 
+from pve_lab.source import SHIPPED
 from tests.integration.examples import Reader
 from tools.area import CHECKOUT
 from tools.tree import sync
@@ -113,7 +114,7 @@ def examples_of(module: Path) -> str:
 @pytest.mark.parametrize("module", MODULES, ids=lambda module: module.stem)
 def test_examples_of_modules(module: Path, tmp_path: Path) -> None:
     name = module.stem
-    cluster = yaml.safe_load(LAB.read_text(encoding="utf-8"))
+    cluster = yaml.safe_load((SHIPPED["two-clusters"] if name == "remote_migrate" else LAB).read_text(encoding="utf-8"))
     cluster["guests"] |= OTHERWISE.get(name, {})
     (tmp_path / "lab.yml").write_text(yaml.safe_dump(cluster), encoding="utf-8")
     tasks = yaml.safe_load(BEFORE.get(name, "")) or []

@@ -30,7 +30,8 @@ def sections() -> dict[str, str]:
 
 def kinds() -> dict[str, Any]:
     judge = importlib.import_module(JUDGE)
-    return {**judge.kinds(), **judge.disk_kinds(), **judge.import_kinds()}
+    remote = importlib.import_module(".remote", judge.__package__)
+    return {**judge.kinds(), **judge.disk_kinds(), **judge.import_kinds(), **remote.KINDS}
 
 
 def ids() -> Iterator[str]:

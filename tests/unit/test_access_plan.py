@@ -7,7 +7,12 @@ from __future__ import annotations
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.model.access import Access, RoleGrant, Token
-from ansible_collections.pve.mobility.plugins.module_utils.model.privileges import FEATURES, SHARED_USES, USES
+from ansible_collections.pve.mobility.plugins.module_utils.model.privileges import (
+    FEATURES,
+    REMOTE_USES,
+    SHARED_USES,
+    USES,
+)
 from ansible_collections.pve.mobility.plugins.module_utils.planning.access import (
     AccessScope,
     Account,
@@ -35,7 +40,7 @@ def test_an_auditor_may_write_nothing() -> None:
 
 @pytest.mark.parametrize("name", FEATURES)
 def test_nobody_gets_more_than_the_table_says(name: str) -> None:
-    uses = {use.id: use for use in (*USES, *SHARED_USES)}
+    uses = {use.id: use for use in (*USES, *REMOTE_USES, *SHARED_USES)}
     ids = set(FEATURES[name])
     ids |= {other for id in ids for other in uses[id].like}
     ids |= {other for id in ids for other in uses[id].like}

@@ -91,7 +91,7 @@ def command_vm(cluster: Cluster, node: Node, vmid: int, task: Task, command: str
     def work() -> Sim:
         yield cluster.engine.sleep(0.1)
         process = node.running.get(vmid)
-        if process is not None and (command, process.qmpstatus) == ("resume", "paused"):
+        if process is not None and command == "resume" and process.qmpstatus in {"paused", "postmigrate"}:
             process.qmpstatus = "running"
 
     yield from locked(cluster, node.name, config_lock("qemu", vmid), task, work(), task=task)

@@ -86,6 +86,11 @@ for _program, _type in (("qm", "qemu"), ("pct", "lxc")):
     shell_command(f"{_program} destroy")(partial(_destroy, _type))
 
 
+@shell_command("pvesm free")
+def pvesm_free(cluster: Cluster, node: Node, arguments: list[str]) -> None:
+    cluster.storages.free(arguments[0], node.name)
+
+
 @shell_command("qm stop")
 def qm_stop(cluster: Cluster, node: Node, arguments: list[str]) -> None:
     node.running.pop(_guest(cluster, node, "qemu", arguments)[0].vmid, None)

@@ -179,6 +179,7 @@ USES: tuple[Use, ...] = (
     )),
     Use("drain", "stop", "with ``policy.pinned: stop``", needs=(Need("VM.PowerMgmt", GUEST),)),
     Use("drain", "stop_ha", "guests managed by HA are stopped", needs=(Need("Sys.Console", "/"),)),
+    Use("remote_migrate", needs=_SIGHT),
     Use("drain_storage", needs=(
         SEE_ALL,
         Need("Datastore.Audit", STORAGES),
@@ -256,6 +257,9 @@ FEATURES: dict[str, tuple[str, ...]] = {
     "import": ("import_vm", "import_vm.esxi", "import_vm.start", "import_vm.proof", "import_wave", "record"),
     "ha": ("replication_policy.ha_create", "drain.stop_ha"),
     "backups": ("failover_info.backups",),
+    "remote_source": ("remote_migrate", "remote.source", "record"),
+    "remote_target": ("remote_migrate", "remote.target", "record.read"),
+    "remote_backup": ("remote.backup",),
     "standards": (
         "zfs_storage", "zfs_storage.gain", "zfs_storage.lose", *_ZFS_INFO, "zfs_storage_info.datasets",
         "cluster_options", "cluster_options.network", *_NETWORK_INFO,
@@ -275,7 +279,31 @@ SHARED_USES = (
 )
 """Uses of many modules, none of which fails without them."""
 
-_BY_ID = {use.id: use for use in (*USES, *SHARED_USES)}
+_POOLS = Need("Pool.Allocate", "/pool"), Need("Pool.Audit", "/pool")
+REMOTE_USES = (
+    Use("remote", "source", needs=(
+        *(Need(f"VM.{name}", GUEST) for name in (
+            "Allocate", "Config.Cloudinit", "Config.Disk", "Migrate", "PowerMgmt", "Replicate",
+        )),
+        Need("Sys.AccessNetwork", "/nodes"),
+        Need("Sys.Audit", "/access"),
+        *_POOLS,
+    )),
+    Use("remote", "target", needs=(
+        Need("Sys.Incoming", "/"),
+        *(Need(f"VM.{name}", GUEST) for name in ("Allocate", "PowerMgmt", "Replicate")),
+        *(Need(f"VM.Config.{name}", GUEST) for name in (
+            "CDROM", "Cloudinit", "CPU", "Disk", "HWType", "Memory", "Network", "Options",
+        )),
+        Need("Datastore.AllocateSpace", STORAGE),
+        Need("SDN.Use", "/sdn/zones"),
+        *_POOLS,
+    )),
+    Use("remote", "backup", needs=(Need("Sys.Modify", "/"), Need("Datastore.Allocate", STORAGE))),
+)  # fmt: skip
+"""What usual guests need to change clusters. ``checks/remote_access.py`` works out what each one needs."""
+
+_BY_ID = {use.id: use for use in (*USES, *REMOTE_USES, *SHARED_USES)}
 
 
 def needs_of(uses: Iterable[str]) -> Iterator[Need]:

@@ -24,6 +24,8 @@ ROLES = {
     "/sdn/zones": "sdn",
     "/sdn/zones/localnetwork": "network",
     "/mapping": "mapping",
+    "/pool": "pools",
+    "/access": "access",
     RECORDS: "records",
 }
 """What the role for a path is called, after the prefix; ``guests`` and ``storages`` for those that are named."""

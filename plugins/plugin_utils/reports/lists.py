@@ -198,6 +198,43 @@ def write_wave(path: str, result: Mapping[str, Any]) -> None:
     )
 
 
+def write_remote(path: str, result: Mapping[str, Any]) -> None:
+    """Write a report with the results of ``remote_migrate``. :raises Invalid: it cannot be written."""
+    guests = [
+        {
+            **row,
+            "label": f"{row['vmid']} {row['name']}",
+            "target": f"{row['target_vmid']} on {row['target']}",
+            "time": duration(row["duration_s"]) if row["duration_s"] else "",
+        }
+        for row in result.get("guests") or ()
+    ]
+    texts = {
+        key: (("label", "details"), [{"label": row["label"], "details": text} for row in guests for text in row[key]])
+        for key in ("problems", "detached", "not_rebuilt", "restored", "notes")
+    }
+    commands = [{"label": row["label"], **item} for row in guests for item in row["commands"]]
+    findings = [{**item, "finding": item["id"]} for item in result.get("findings") or ()]
+    # The tables have the other lines of the message.
+    headline = {"msg": result["msg"].partition("\n")[0]} if "msg" in result else {}
+    _write(
+        path,
+        f"Move to {result.get('target_cluster') or 'another cluster'}",
+        "" if headline else result["summary"],
+        {
+            "Guests": (
+                ("state", "label", "source", "target", "runs_on", "current_disks", "source_copy", "time", "rebuilt"),
+                guests,
+            ),
+            "Commands to run as root": (("label", "purpose", "cluster", "node", "command"), commands),
+            **{_head(key): table for key, table in texts.items()},
+            "Findings": (("severity", "finding", "message", "remedy"), findings),
+        },
+        {**result, **headline},
+        good=not commands,
+    )
+
+
 def _texts(key: str, texts: Sequence[str] | None) -> tuple[Sequence[str], Rows]:
     """Return a table with a single column."""
     return (key,), [{key: text} for text in texts or ()]

@@ -1,0 +1,48 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+# GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
+"""``remote_migrate``: runs on the controller, with the shells of the nodes that the inventory has."""
+
+from __future__ import annotations
+
+from contextlib import closing
+from functools import partial
+from types import ModuleType
+from typing import Any
+
+from ..module_utils.model.errors import Invalid
+from ..module_utils.model.meant import meant
+from ..module_utils.surface import CONNECTION_SPEC, Work
+from ..plugin_utils.action import Action
+from ..plugin_utils.inventory_shell import InventoryShell
+
+
+class ActionModule(Action):
+    """Also takes the name of an inventory host for ``target_cluster``."""
+
+    _supports_async = False
+    _shell: InventoryShell
+
+    def act(self) -> dict[str, Any]:
+        with closing(InventoryShell(self)) as self._shell:
+            return super().act()
+
+    def module(self, name: str, arguments: dict[str, Any]) -> dict[str, Any]:
+        host, hosts = arguments.get("target_cluster"), self._vars["hostvars"]
+        if isinstance(host, str):
+            if host not in hosts:
+                # Text of another form may hold a secret.
+                shown = f" {host}" if set(host).isdisjoint("={") else " of that name"
+                raise Invalid(f"target_cluster: the inventory has no host{shown}.{meant(host, hosts)}")
+            known, keys = hosts[host], CONNECTION_SPEC.keys() - {"api_password", "validate_certs"}
+            arguments = arguments | {
+                "target_cluster": {key: known[f"pve_{key}"] for key in keys if f"pve_{key}" in known}
+            }
+        return super().module(name, arguments)
+
+    def work_of(self, module: ModuleType) -> Work:
+        work: Work = partial(module.work, shell=self._shell) if module.__name__.endswith(self.name) else module.work
+        return work
+
+    def _is_here(self) -> bool:
+        return True

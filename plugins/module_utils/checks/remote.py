@@ -1,0 +1,229 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What Proxmox VE refuses or silently drops in a move to another cluster (docs/proxmox-ve.md §1.6)."""
+
+from __future__ import annotations
+
+import itertools
+import re
+from collections.abc import Iterator
+
+from ..model.disk import CT_KEYS, VM_KEYS, Disk, DiskKind
+from ..model.disk_move import FILES
+from ..model.propstring import truth, words
+from ..model.quantity import few
+from ..model.release import GUEST_IDENTITY, parse_version
+from ..model.remote import ClusterFacts, Departure
+from ..model.storage import DISK_CONTENT, MOVABLE, Storage, same_volume, takes_disks
+from ..model.travel import Travel
+from ..model.version import older
+from . import blocking, formats, media, network, releases, storage
+from .finding import Finding, Kind, Severity
+from .remote_access import MAPPING_KINDS, PRIVILEGE, ROOT_ONLY, privileges, root_only
+
+TAKEN = Kind("remote-vmid-taken", Severity.BLOCK)
+TWIN = Kind("remote-twin", Severity.BLOCK)
+SNAPSHOTS = Kind("remote-snapshots", Severity.BLOCK, "delete the snapshots")
+VOLUME = Kind("remote-volume", Severity.BLOCK)
+DEVICE = Kind("remote-mapped-device", Severity.BLOCK, "remove the device for the move, and add it again on the target")
+CPU_MODEL = Kind("remote-cpu-model", Severity.BLOCK, "define the same model in both clusters")
+HA_BUSY = Kind("remote-ha-busy", Severity.BLOCK, "wait until the HA state is started or stopped, or fix its error")
+REPLICA_OFFLINE = Kind("remote-replica-offline", Severity.BLOCK)
+UNREACHABLE = Kind("remote-unreachable", Severity.BLOCK)
+PENDING = Kind("remote-pending", Severity.BLOCK, "apply the changes with a restart, revert them, or accept their loss")
+RAW_LXC = Kind("remote-raw-lxc", Severity.BLOCK, "stop it, accept this, and add the lines on the target before a start")
+FIREWALL = Kind("remote-firewall", Severity.BLOCK, "set up the datacenter firewall of the target first, or accept this")
+SNIPPETS = Kind("remote-snippets", Severity.BLOCK, "copy the files to the same storage ID there, then accept this")
+CANNOT_REBUILD = Kind("remote-cannot-rebuild", Severity.BLOCK, "grant this, or accept that it is not rebuilt")
+HA_LOCAL = Kind("remote-ha-local", Severity.WARN, "map its disks to shared storage, or replicate it afterwards")
+SOURCE_KEPT = Kind("remote-source-kept", Severity.WARN)
+
+KINDS = {kind.id: kind for kind in (*globals().values(), PRIVILEGE, ROOT_ONLY) if isinstance(kind, Kind)}
+
+_OWNER = re.compile(r"[:/](?:vm|base|subvol|basevol)-(\d+)-[^/]*$|:(\d+)/[^/]*$")
+_NEW_KEYS = {
+    "allow-ksm": ("qemu-server", "9.0.30"),
+    **dict.fromkeys(("entrypoint", "env", "host-managed"), ("pve-container", "6.0.15")),
+}
+"""Keys and properties, with the first version in which a token can set them."""
+_IMPORT_RAW = frozenset({*FILES, "btrfs", "lvm", "lvmthin", "rbd"})
+_EXPORT_RAW = _IMPORT_RAW | {"iscsi", "iscsidirect"}
+
+
+def judge_guest(departure: Departure, source: ClusterFacts, target: ClusterFacts) -> Iterator[Finding]:
+    """Return the findings that hold for every node of the target."""
+    yield from _identity(departure, target)
+    yield from _volumes(departure, source)
+    yield from root_only(departure)
+    yield from privileges(departure, source, target)
+    yield from _dropped(departure, source, target)
+    guest = departure.guest
+    if len(set(map(repr, departure.cpu_models))) > 1:
+        how = "missing" if departure.cpu_models[-1] is None else "different"
+        yield CPU_MODEL.found(f"the custom CPU model of {guest.label} is {how} in cluster {target.name}")
+    if guest.hastate in ("error", "fence", "migrate", "recovery", "relocate", "request_stop"):
+        yield HA_BUSY.found(f"{guest.label} has the HA state {guest.hastate}")
+    for job in source.state.jobs_of(guest.vmid):
+        if job.target in source.state.offline and job.removing != "local":
+            yield REPLICA_OFFLINE.found(
+                f"replication job {job.id} of {guest.label} cannot be removed while {job.target} is offline",
+                f"bring {job.target} back, or leave the replica there: pvesr delete {job.id} --keep 1",
+            )
+
+
+def _identity(departure: Departure, target: ClusterFacts) -> Iterator[Finding]:
+    guest, other = departure.guest, target.state.guest(departure.target_vmid)
+    for twin in departure.twins:
+        kept = twin.guest.lock == "migrate" and not twin.guest.running
+        yield TWIN.found(
+            f"cluster {target.name} already has a copy of {guest.label}: {twin.guest.label} on {twin.guest.node}"
+            f" ({twin.guest.status}{', locked by an earlier move' if kept else ''})",
+            "find out which one is current; if that copy is outdated, remove it"
+            + (f" on {twin.guest.node}: {twin.removal()} --purge 1" if kept else ""),
+        )
+    if other is not None and all(twin.guest.vmid != other.vmid for twin in departure.twins):
+        free = next(vmid for vmid in itertools.count(other.vmid + 1000) if target.state.guest(vmid) is None)
+        yield TAKEN.found(
+            f"the ID for {guest.label} is taken in cluster {target.name}, by {other.label}",
+            f"choose another one, such as target_vmid={guest.vmid}:{free}",
+        )
+
+
+def _volumes(departure: Departure, source: ClusterFacts) -> Iterator[Finding]:
+    guest, state, volumes = departure.guest, source.state, departure.copy.volumes
+    if departure.snapshots:
+        yield SNAPSHOTS.found(f"{guest.label} has snapshots, which cannot be moved: {few(departure.snapshots)}")
+    for disk in departure.copy.config.disks:
+        if disk.kind is DiskKind.CDROM and not disk.empty:
+            yield media.LOCAL_MEDIA.found(
+                f"{disk.key} of {guest.label} holds {disk.volid}, and media cannot be moved to another cluster",
+                f"eject it ({disk.key}: none)",
+            )
+    for key, value in departure.pending.items():
+        volid = value.partition(",")[0]
+        if (VM_KEYS.match(key) or CT_KEYS.match(key)) and volid not in ("", "none", *(disk.volid for disk in volumes)):
+            yield VOLUME.found(f"{key} of {guest.label} has the pending volume {volid}", "apply or revert the change")
+    for one, other in itertools.combinations(volumes, 2):
+        if one.volid != other.volid and same_volume(state.storages, one.volid, other.volid):
+            yield VOLUME.found(
+                f"{one.key} and {other.key} of {guest.label} are the same volume",
+                "remove one of the lines from the configuration file, without deleting the volume",
+            )
+    for disk in volumes:
+        what, owner = f"{disk.key} of {guest.label} ({disk.volid})", _OWNER.search(disk.volid)
+        place, status = state.storage(disk.storage or ""), state.storage_on(disk.storage or "", guest.node)
+        if place is None or not place.on(guest.node) or (status is not None and not status.active):
+            yield storage.NOT_ON_SOURCE.found(f"{what} is on a storage that is not active on {guest.node}")
+        elif DISK_CONTENT[guest.type] not in takes_disks(place.content):
+            if guest.type == "lxc":
+                yield storage.CONTENT.found(f"{what} is on a storage without rootdir", "add that content type")
+        elif owner is None or int(owner[1] or owner[2]) != guest.vmid:
+            yield VOLUME.found(f"{what} does not belong to this guest", "detach it for the move")
+        elif disk.base is not None:
+            yield blocking.LINKED_CLONE.found(f"{what} is a linked clone")
+        elif guest.template and any(volid.startswith(f"{disk.volid}/") for volid in departure.stored):
+            yield blocking.HAS_CLONES.found(f"{what} has linked clones")
+        elif guest.type == "lxc" and place.type not in MOVABLE | {"cifs", "nfs", "rbd"}:
+            yield formats.SOURCE_TYPE.found(f"{what} cannot be copied from storage of type {place.type}")
+        elif disk.volid not in departure.stored and source.may(f"/vms/{guest.vmid}", "VM.Config.Disk"):
+            yield VOLUME.found(f"{what} does not exist on {guest.node}", "restore it, or remove it from the guest")
+
+
+def _dropped(departure: Departure, source: ClusterFacts, target: ClusterFacts) -> Iterator[Finding]:
+    """Only keys are named, because values may be secret."""
+    label, raw = departure.guest.label, departure.copy.raw
+    if departure.pending:
+        yield PENDING.found(f"{label} would lose its pending changes of {few(sorted(departure.pending))}")
+    if raw.get("lxc"):
+        yield RAW_LXC.found(f"{label} would lose its lines {few(sorted({line[0] for line in raw['lxc']}))}")
+    if raw.get("cicustom"):
+        yield SNIPPETS.found(f"{label} needs cloud-init snippets, which are not copied: {raw['cicustom']}")
+    used = set()
+    for rule in departure.firewall_rules:
+        if rule.get("type") == "group":
+            used.add(f"group {rule.get('action')}".lower())
+        for name in (*words(rule.get("source")), *words(rule.get("dest"))):
+            used.add(f"{'ipset' if name[0] == '+' else 'alias'} {name.lstrip('+').removeprefix('dc/')}".lower())
+    if missing := sorted(used & source.firewall - target.firewall):
+        yield FIREWALL.found(f"firewall rules of {label} use {few(missing)}, which cluster {target.name} lacks")
+    if (
+        source.firewall_on
+        and not target.firewall_on
+        and any(truth(row.get("enable")) for row in departure.firewall_rules)
+    ):
+        yield FIREWALL.found(f"{label} has firewall rules, but the firewall of cluster {target.name} is off")
+
+
+def judge_node(departure: Departure, source: ClusterFacts, target: ClusterFacts, node: str) -> Iterator[Finding]:
+    """Return the findings for one node of the target that the checks of local moves do not cover."""
+    guest, known = departure.guest, target.state.bridges.get(node)
+    yield from _storages(departure, source, target, node)
+    for old, new in departure.bridges.items():
+        bridge = target.state.interface(node, new)
+        if known is not None and (new not in known or (bridge is not None and not bridge.active)):
+            yield network.BRIDGE.found(
+                f"{guest.label} needs the bridge {new}, which {node} does not have or has not activated",
+                f"map it, such as target_bridge={old}:{min(known - {new}, default='BRIDGE')}",
+            )
+    for device in departure.copy.config.devices:
+        if device.mapping and device.kind in MAPPING_KINDS:
+            both = [cluster.state.mapping(MAPPING_KINDS[device.kind], device.mapping) for cluster in (source, target)]
+            if not source.state.node(node) or not all(mapping and mapping.on(node) for mapping in both):
+                yield DEVICE.found(
+                    f"{device.key} of {guest.label} uses the mapping {device.mapping}, which Proxmox VE requires for"
+                    f" a node called {node} in both clusters"
+                )
+    here, there = source.state.facts(guest.node), target.state.facts(node)
+    if here is None or there is None:
+        return
+    raw = departure.copy.raw
+    keys = {*raw, *(name for nic in departure.copy.config.nics for name in re.findall(r"([\w-]+)=", raw[nic.key]))}
+    new_keys = [
+        key
+        for key, (package, since) in _NEW_KEYS.items()
+        if key in keys and older(there.packages.get(package, since), since)
+    ]
+    if new_keys or () < parse_version(there.version) < GUEST_IDENTITY <= parse_version(here.version):
+        yield releases.BACKWARDS.found(
+            f"{node} runs Proxmox VE {there.version}, which cannot receive {guest.label} from {here.version}"
+            + (f" with {few(new_keys)}" if new_keys else ""),
+            f"upgrade {node} first",
+            severity=Severity.BLOCK,
+        )
+
+
+def _storages(departure: Departure, source: ClusterFacts, target: ClusterFacts, node: str) -> Iterator[Finding]:
+    guest, state = departure.guest, target.state
+    usable = {
+        item.id: item
+        for item in state.storages
+        if item.on(node) and DISK_CONTENT[guest.type] in takes_disks(item.content)
+    }
+    for old, new in departure.storages.items():
+        status, origin = state.storage_on(new, node), source.state.storage(old)
+        if new not in usable:
+            example = min(usable.values(), key=lambda item: item.type != (origin and origin.type), default=None)
+            yield storage.NOT_ON_TARGET.found(
+                f"{node} has no storage {new} for the disks of {guest.label}",
+                f"map it, such as target_storage={old}:{example.id if example else 'STORAGE'}",
+            )
+        elif status is None or not status.active:
+            yield storage.INACTIVE.found(f"storage {new} is not active on {node}, but {guest.label} needs it")
+        elif origin is not None:
+            for disk in departure.copy.volumes:
+                mirrors = guest.type == "qemu" and Travel(disk, origin, new, copied=True).mirrored(live=True)
+                if disk.storage == old and not (mirrors and guest.running) and not _streams(disk, origin, usable[new]):
+                    yield formats.FORMAT.found(
+                        f"{disk.key} of {guest.label} is on {old} ({origin.type}) as {disk.format}, which cannot be"
+                        f" copied offline to {new} ({usable[new].type})",
+                        None if mirrors else "map the storage to one of the same type, or move the disk first",
+                    )
+
+
+def _streams(disk: Disk, source: Storage, target: Storage) -> bool:
+    """Return whether the source exports a format that the target imports."""
+    if "zfspool" in (source.type, target.type):
+        return source.type == target.type
+    if disk.format == "raw":
+        return source.type in _EXPORT_RAW and target.type in _IMPORT_RAW
+    return {source.type, target.type} <= ({"dir", "btrfs"} if disk.format == "subvol" else set(FILES))

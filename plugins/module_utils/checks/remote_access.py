@@ -1,0 +1,142 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Privileges for a move to another cluster. The target applies the configuration as the token, after the copy."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from ..model.disk import DiskKind
+from ..model.network import ranges
+from ..model.propstring import properties, words
+from ..model.quantity import few
+from ..model.release import GUEST_IDENTITY, parse_version
+from ..model.remote import ClusterFacts, Departure
+from .finding import Finding, Kind, Severity
+
+ROOT_ONLY = Kind("remote-root-only", Severity.BLOCK, "remove this for the move, and set it again on the target as root")
+PRIVILEGE = Kind("remote-privilege", Severity.BLOCK)
+
+Grant = tuple[str, str]
+"""A path and a privilege."""
+
+_VM_KEYS = {
+    "Config.CPU": "cores cpu cpulimit cpuunits numa runningcpu smp sockets vcpus",
+    "Config.Memory": "allow-ksm balloon memory shares",
+    "Config.HWType": "acpi audio hostpci hotplug kvm machine rng runningmachine scsihw serial smbios tablet usb vga"
+    " watchdog",
+    "Config.Options": "agent autostart bios description keyboard localtime migrate_downtime migrate_speed name onboot"
+    " ostype protection reboot startdate startup tags tdf template",
+    "Config.Disk": "boot bootdisk efidisk ide sata scsi tpmstate unused virtio virtiofs vmstate vmstatestorage",
+    "Config.Network": "cicustom cipassword citype ciupgrade ciuser ipconfig nameserver net running-nets-host-mtu"
+    " searchdomain sshkeys",
+    "PowerMgmt": "freeze",
+}
+_CT_KEYS = {
+    "Config.CPU": "cores cpulimit cpuunits",
+    "Config.Memory": "memory swap",
+    "Config.Disk": "mp rootfs",
+    "Config.Network": "hostname nameserver net searchdomain",
+}
+_OF_VM, _OF_CT = (
+    {key: f"VM.{name}" for name, keys in table.items() for key in keys.split()} for table in (_VM_KEYS, _CT_KEYS)
+)
+_UNCHECKED = frozenset({"cloudinit", "digest", "lock", "lxc", "meta", "parent", "vmgenid"})
+MAPPING_KINDS = {"hostpci": "pci", "usb": "usb", "virtiofs": "dir"}
+
+
+def root_only(departure: Departure) -> Iterator[Finding]:
+    """Report settings that no token can make, not even one of root@pam."""
+    raw, config = departure.copy.raw, departure.copy.config
+    keys = [disk.key for disk in config.disks if disk.kind in (DiskKind.BIND, DiskKind.DEVICE)]
+    if config.type == "qemu":
+        keys += [key for key in raw.keys() - _UNCHECKED if _stem(key) not in _OF_VM]
+        keys += [device.key for device in config.devices if "romfile" in properties(device.value)]
+    else:
+        keys += [key for key in raw if _stem(key) in ("dev", "hookscript")]
+        features = properties(str(raw.get("features", ""))).keys() - ({"nesting"} if config.unprivileged else set())
+        keys += [f"feature {name}" for name in features]
+    if keys:
+        yield ROOT_ONLY.found(
+            f"{departure.guest.label} has {', '.join(sorted(keys))}, which no API token may set on the target",
+            keys=sorted(keys),
+        )
+
+
+def privileges(departure: Departure, source: ClusterFacts, target: ClusterFacts) -> Iterator[Finding]:
+    """Report privileges without which the move fails."""
+    for cluster, needed in ((source, _on_source(departure, source)), (target, _on_target(departure, target))):
+        if missing := lacking(cluster, *needed):
+            yield PRIVILEGE.found(
+                f"{departure.guest.label} needs {few(missing)} in cluster {cluster.name}",
+                "grant this to the user, and to the token too if it has privilege separation",
+                missing=missing,
+            )
+
+
+def lacking(cluster: ClusterFacts, *grants: Grant) -> list[str]:
+    return [f"{privilege} on {path}" for path, privilege in sorted(set(grants)) if not cluster.may(path, privilege)]
+
+
+def to_replicate(cluster: ClusterFacts, vmid: int) -> Grant:
+    old = parse_version(cluster.state.version) < (9,)
+    return ("/storage", "Datastore.Allocate") if old else (f"/vms/{vmid}", "VM.Replicate")
+
+
+def _stem(key: str) -> str:
+    return key.rstrip("0123456789")
+
+
+def _on_source(departure: Departure, source: ClusterFacts) -> Iterator[Grant]:
+    path, facts = f"/vms/{departure.guest.vmid}", source.state.facts(departure.guest.node)
+    yield from ((path, "VM.Migrate"), (path, "VM.Config.Disk"))
+    if (
+        departure.copy.raw.keys() & {"cicustom", "cipassword"}
+        and parse_version(facts.version if facts else None) >= GUEST_IDENTITY
+    ):
+        yield path, "VM.Config.Cloudinit"
+    if departure.had.ha is not None:
+        yield "/", "Sys.Console"
+    if source.state.jobs_of(departure.guest.vmid):
+        yield to_replicate(source, departure.guest.vmid)
+
+
+def _on_target(departure: Departure, target: ClusterFacts) -> Iterator[Grant]:
+    raw, config, path = departure.copy.raw, departure.copy.config, f"/vms/{departure.target_vmid}"
+    is_vm = config.type == "qemu"
+    yield from (("/", "Sys.Incoming"), (path, "VM.Allocate"))
+    for key in raw.keys() - _UNCHECKED:
+        yield path, (_OF_VM if is_vm else _OF_CT).get(_stem(key), "VM.Config.Options")
+    for storage in filter(None, (*departure.storages.values(), raw.get("vmstatestorage"))):
+        yield f"/storage/{storage}", "Datastore.AllocateSpace"
+    kinds = {disk.kind for disk in config.disks}
+    if kinds & {DiskKind.CDROM, DiskKind.CLOUDINIT}:
+        yield path, "VM.Config.CDROM"
+    if DiskKind.CLOUDINIT in kinds:
+        yield path, "VM.Config.Cloudinit"
+    if ("startup" in raw if is_vm else not config.unprivileged) or _restricted(set(words(raw.get("tags"))), target):
+        yield "/", "Sys.Modify"
+    zones = {vnet.name: vnet.zone for vnet in target.state.vnets}
+    for nic in config.nics:
+        if bridge := departure.bridges.get(nic.bridge or ""):
+            vlans = [nic.tag, *(vlan for low, high in ranges(nic.trunks) for vlan in range(low, high + 1))]
+            for vlan in [f"/{vlan}" for vlan in vlans if vlan] or [""]:
+                yield f"/sdn/zones/{zones.get(bridge, 'localnetwork')}/{bridge}{vlan}", "SDN.Use"
+    for device in config.devices:
+        if device.mapping and device.kind in MAPPING_KINDS:
+            yield f"/mapping/{MAPPING_KINDS[device.kind]}/{device.mapping}", "Mapping.Use"
+    if config.cpu is not None and config.cpu.type.startswith("custom-"):
+        yield f"/mapping/cpu/{config.cpu.type.removeprefix('custom-')}", "Mapping.Use"
+    if "/dev/hwrng" in str(raw.get("rng0")):
+        yield "/mapping/hwrng", "Mapping.Use"
+
+
+def _restricted(tags: set[str], target: ClusterFacts) -> set[str]:
+    """Return the tags that the tag policy reserves for administrators."""
+    access = target.datacenter.get("user-tag-access") or {}
+    access = properties(access) if isinstance(access, str) else access
+    mode = access.get("user-allow", "free")
+    allowed = set(tags if mode == "free" else () if mode == "none" else words(access.get("user-allow-list")))
+    if mode == "existing":
+        allowed |= {tag for guest in target.state.guests for tag in guest.tags}
+    return tags - (allowed - set(words(target.datacenter.get("registered-tags"))))

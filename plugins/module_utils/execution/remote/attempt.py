@@ -1,0 +1,127 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What the tasks of both clusters prove about a move between them.
+
+Their logs can hold a guest's whole configuration, so no line leaves this file unfiltered.
+"""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+
+from ...api import tasks
+from ...api.errors import ApiError
+from ...api.session import Session
+from ...api.upid import Upid
+from ...model.cluster import Guest
+
+_TUNNEL = re.compile(r"remote: started tunnel worker '(UPID:\S+)'")
+_SWITCH = re.compile(r'tunnel: -> sending command "(resume|unlock)"|stopping NBD|migration finished successfully')
+_COPIED = re.compile(r"volume '[^']+' is '([\w.-]+:[\w./-]+)' on the target")
+_SENT = re.compile(r"(?:full send of|send from \S+ to) (\w[\w./:-]*@__migration__) ")
+_ARGUMENTS = re.compile(r"""'?\{".*\}'|'?\{".*""")
+_REPLACING = re.compile("create|restore|destroy|igrate|tunnel")
+
+
+@dataclass(slots=True)
+class Attempt:
+    """A migration task of the source."""
+
+    log: tasks.TaskLog
+    exitstatus: str | None = None
+
+    def read_on(self, session: Session) -> list[str]:
+        """Return the new lines. Only a task that logs nothing costs a second request: it may have been killed."""
+        try:
+            lines = self.log.read_on(session)
+        except ApiError as error:
+            # The log of an old task may have been removed.
+            if self.exitstatus is None or "unable to open file" not in error.reason:
+                raise
+            return []
+        self.exitstatus = self.exitstatus or self.log.exitstatus
+        if not lines and self.exitstatus is None and (ended := tasks.status(session, self.log.upid).exitstatus):
+            lines, self.exitstatus = self.log.read_on(session), ended
+        return lines
+
+    def _matches(self, pattern: re.Pattern[str]) -> list[re.Match[str]]:
+        return [match for line in self.log.lines if (match := pattern.match(tasks.unstamped(line)))]
+
+    @property
+    def good(self) -> bool:
+        return tasks.TaskStatus(self.log.upid.text, self.exitstatus is None, self.exitstatus).good
+
+    @property
+    def tunnel(self) -> Upid | None:
+        """The task on the target, whose ID is the guest's number there. None for a local move."""
+        return next((Upid.parse(match[1]) for match in self._matches(_TUNNEL)), None)
+
+    @property
+    def switched(self) -> bool:
+        """Whether the source has handed the guest over."""
+        return self.tunnel is not None and bool(self._matches(_SWITCH))
+
+    @property
+    def shut_down(self) -> bool:
+        return bool(self._matches(re.compile("shutdown CT")))
+
+    @property
+    def volumes(self) -> list[str]:
+        """Those that it created on the target."""
+        return [match[1] for match in self._matches(_COPIED)]
+
+    @property
+    def snapshot(self) -> str | None:
+        """The ZFS snapshot of an unfinished copy, on which the next offline copy would fail."""
+        last = self._matches(re.compile(f"{_SENT.pattern}|{_COPIED.pattern}"))[-1:]
+        return last[0][1] if last else None
+
+    @property
+    def cause(self) -> str:
+        text = tasks.cause([_ARGUMENTS.sub("…", line) for line in self.log.lines], self.exitstatus)
+        if "failed to decode tunnel reply" in text or text in ("migration aborted", "migration problems"):
+            return "the task was cancelled, or its connection to the target broke"
+        # The target quotes lines and values that it cannot parse.
+        text = re.sub(r"(unable to parse (?:config|value of '[\w-]+')).*", r"\1", text)
+        return text.replace("error - tunnel command … failed - failed", "the target failed")
+
+
+def newest_attempt(session: Session, guest: Guest) -> Attempt | None:
+    """Return the guest's newest migration from its node, without reading the log."""
+    wanted = {"source": "all", "vmid": guest.vmid, "typefilter": guest.task_type, "limit": 1}
+    for row in session.get(f"/nodes/{guest.node}/tasks", wanted):
+        return Attempt(tasks.TaskLog(Upid.parse(row["upid"])), tasks.listed_status(row).exitstatus)
+    return None
+
+
+@dataclass(frozen=True, slots=True)
+class Reception:
+    """The target's task of an attempt. Its exit status proves nothing: it is OK after an orderly abort too.
+
+    :ivar later: types of newer tasks that may have created, removed or locked a guest with that number.
+    """
+
+    upid: Upid
+    running: bool
+    later: tuple[str, ...]
+
+    def took_over(self, session: Session) -> bool:
+        lines = tasks.TaskLog(self.upid).read_on(session)
+        return any(f"received command '{name}'" in lines for name in ("resume", "unlock"))
+
+
+def reception(session: Session, tunnel: Upid | None) -> Reception | None:
+    """Return None unless this cluster has the task."""
+    if tunnel is None or all(row["node"] != tunnel.node for row in session.get("/nodes", fresh=60.0)):
+        return None
+    rows = {row["upid"]: row for row in tasks.listed(session, tunnel.node, vmid=int(tunnel.id), limit=1000)}
+    own = rows.pop(tunnel.text, None)
+    later = tuple(
+        row["type"]
+        for row in rows.values()
+        if int(row["starttime"]) > tunnel.start
+        and _REPLACING.search(row["type"])
+        and not ("destroy" in row["type"] and tasks.listed_status(row).bad)
+    )
+    return Reception(tunnel, tasks.listed_status(own).running, later) if own is not None else None

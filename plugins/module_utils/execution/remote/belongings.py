@@ -1,0 +1,230 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Detaches a guest from HA, replication, pool and backup jobs, and attaches it. Each change can be repeated."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import Any
+
+from ...api import read
+from ...api.errors import ApiError, Modified, NotFound, TimedOut
+from ...model.backup import backup_job
+from ...model.cluster import Guest
+from ...model.ha_config import HaRule, ha_rule
+from ...model.quantity import duration
+from ...model.remote import Belongings
+from ...model.replication import ReplicationJob
+from ...planning.remote.rebuild import TOGETHER_OR_APART
+from ...planning.replication.replica_set import JobChange
+from ...work.steps import Steps
+from ..replication.policy import RESOURCES, RULES
+from ..replication.writes import Raced, write
+from .side import Side
+
+BACKUPS = "/cluster/backup"
+DETACH_S = 1800.0
+"""A removal waits for the other replication jobs of its node."""
+_BACKUP_SETTINGS = """
+    id schedule storage mode compress comment notes-template prune-backups protected repeat-missed bwlimit mailto
+    mailnotification notification-mode exclude-path pbs-change-detection-mode
+""".split()
+
+_Change = tuple[str, Callable[..., object], Sequence[Any]]
+
+
+def detach(side: Side, guest: Guest, had: Belongings, replicated: bool) -> Steps:
+    """Remove what Proxmox VE refuses to move, and wait until it is gone. HA protects the guest until the end."""
+    session = side.session
+    if replicated:
+        yield from side.ensure(_remove_jobs, guest)
+        yield from _until(side, lambda: not _jobs(side, guest), 30.0, "its replication jobs were not removed")
+    if had.ha is not None:
+        yield from side.ensure(_leave_ha, guest, had)
+        # Until then, the HA manager would start a container that the move shuts down.
+        yield from _until(side, lambda: guest.sid not in read.ha_manager(session).services, 15.0, "HA did not let go")
+
+
+def _until(side: Side, done: Callable[[], bool], every: float, problem: str) -> Steps:
+    for _poll in range(int(DETACH_S / every)):
+        yield every
+        if (yield from side.ask(done)):
+            return
+    raise TimedOut(f"{problem} within {duration(DETACH_S)}")
+
+
+def attach(side: Side, guest: Guest, wanted: Belongings, source: Side) -> Steps:
+    """Return the names of what was set up, and why the rest failed. :param source: has the backup jobs to copy."""
+
+    def changes() -> Iterator[_Change]:
+        yield from ((f"replication to {job.target}", _add_job, [job]) for job in wanted.jobs)
+        if wanted.ha is not None:
+            yield "HA", _join_ha, [wanted.ha]
+        for rule in wanted.rules:
+            if not rule.group:
+                yield f"HA rule {rule.id}", _join_rule, [rule, wanted.comments.get(rule.id)]
+        if wanted.pool and not guest.pool:
+            yield f"pool {wanted.pool}", _join_pool, [wanted.pool]
+        yield from ((f"backup job {name}", _join_backup, [name, wanted.pool, source]) for name in wanted.backups)
+
+    return _apply(side, guest, list(changes()))
+
+
+def retire(side: Side, guest: Guest, had: Belongings) -> Steps:
+    """Take the kept source out of its pool and its backup jobs, which fail on a locked guest. Returns as ``attach``."""
+    changes: list[_Change] = [(f"backup job {name}", _leave_backup, [name]) for name in had.backups]
+    if guest.pool:
+        changes.append((f"pool {guest.pool}", _leave_pool, []))
+    return _apply(side, guest, changes)
+
+
+def _apply(side: Side, guest: Guest, changes: list[_Change]) -> Steps:
+    done, problems = [], {}
+    for name, change, arguments in changes:
+        try:
+            postponed = yield from side.ensure(change, guest, *arguments)
+            done += [] if postponed else [name]
+        except (ApiError, Raced) as error:
+            problems[name] = error.message.rstrip(".")
+    return done, problems
+
+
+@contextlib.contextmanager
+def _unless(reason: str) -> Iterator[None]:
+    """Ignore the refusal which says that a change has already been made."""
+    try:
+        yield
+    except ApiError as error:
+        if reason not in error.reason:
+            raise
+
+
+def _jobs(side: Side, guest: Guest) -> list[ReplicationJob]:
+    return [job for job in read.replication_jobs(side.session) if job.guest == guest.vmid]
+
+
+def _remove_jobs(side: Side, guest: Guest) -> None:
+    for job in _jobs(side, guest):
+        if not job.removing:
+            side.write(write, side.session, JobChange(job, None))
+
+
+def _add_job(side: Side, guest: Guest, job: ReplicationJob) -> None:
+    job = job.moved(guest.node)
+    present = next((item for item in _jobs(side, guest) if item.target == job.target), None)
+    if present is None:
+        side.write(write, side.session, JobChange(None, job))
+    elif present.removing:
+        side.write(write, side.session, JobChange(present, replace(present, removing=None)))
+        # A removal that has started ends all the same, so look again.
+        raise Raced(f"Replication job {present.id} is still being removed.")
+    elif any(item.running for item in read.replication_jobs(side.session, guest) if item.id == present.id):
+        side.session.clock.sleep(10.0)
+        if present.id not in {item.id for item in _jobs(side, guest)}:
+            raise Raced(f"Replication job {present.id} was removed.")
+
+
+def _leave_ha(side: Side, guest: Guest, had: Belongings) -> None:
+    with _unless("not HA managed"):
+        side.write(side.session.delete, f"{RESOURCES}/{guest.sid}")
+    # Before 9.1, rules keep a resource that was removed.
+    for row in side.session.get(RULES) if any(not rule.group for rule in had.rules) else ():
+        rule = ha_rule(row)
+        others = [sid for sid in rule.sids if sid != guest.sid]
+        if guest.sid in rule.sids and len(others) < (2 if rule.type == TOGETHER_OR_APART else 1):
+            side.write(side.session.delete, f"{RULES}/{rule.id}")
+        elif guest.sid in rule.sids:
+            side.write(side.session.put, f"{RULES}/{rule.id}", {"type": rule.type, "resources": ",".join(others)})
+
+
+def _join_ha(side: Side, guest: Guest, settings: Mapping[str, str]) -> None:
+    with _unless("already defined"):
+        side.write(side.session.post, RESOURCES, {**settings, "sid": guest.sid})
+
+
+def _join_rule(side: Side, guest: Guest, rule: HaRule, comment: str | None) -> bool:
+    """Return whether it is postponed: a resource affinity is created by the second of its guests."""
+    session, members = side.session, {guest.sid}
+    if rule.type == TOGETHER_OR_APART:
+        members |= set(rule.sids) & {row["sid"] for row in session.get(RESOURCES)}
+    row = next((row for row in session.get(RULES) if row["rule"] == rule.id), None)
+    if row is not None:
+        present = ha_rule(row)
+        if (present.type, present.positive) != (rule.type, rule.positive):
+            raise Modified("Another kind of rule has this name. Rename it.")
+        if guest.sid not in present.sids:
+            resources = ",".join(sorted({*members, *present.sids}))
+            update = {"type": rule.type, "resources": resources, "digest": row.get("digest")}
+            side.write(session.put, f"{RULES}/{rule.id}", update)
+    elif rule.type == TOGETHER_OR_APART and len(members) < 2:
+        return True
+    else:
+        values = {
+            "rule": rule.id,
+            "type": rule.type,
+            "resources": ",".join(sorted(members)),
+            "nodes": ",".join(f"{name}:{rank}" if rank else name for name, rank in rule.nodes.items()) or None,
+            "affinity": "negative" if not rule.positive else "positive" if rule.type == TOGETHER_OR_APART else None,
+            "strict": rule.strict or None,
+            "disable": rule.disabled or None,
+            "comment": comment,
+        }
+        side.write(session.post, RULES, values)
+    return False
+
+
+def _join_pool(side: Side, guest: Guest, pool: str) -> None:
+    with _unless("already a pool member"):
+        try:
+            side.write(side.session.put, "/pools", {"poolid": pool, "vms": guest.vmid})
+        except NotFound:
+            _create_pool(side, pool)
+            side.write(side.session.put, "/pools", {"poolid": pool, "vms": guest.vmid})
+
+
+def _create_pool(side: Side, pool: str) -> None:
+    with _unless("already exists"):
+        try:
+            side.write(side.session.post, "/pools", {"poolid": pool})
+        except NotFound:
+            _create_pool(side, pool.rpartition("/")[0])
+            side.write(side.session.post, "/pools", {"poolid": pool})
+
+
+def _leave_pool(side: Side, guest: Guest) -> None:
+    with _unless("not a pool member"):
+        side.write(side.session.put, "/pools", {"poolid": guest.pool, "vms": guest.vmid, "delete": True})
+
+
+def _backup_row(side: Side, name: str) -> dict[str, Any]:
+    return next((row for row in side.session.get(BACKUPS) if row["id"] == name), {})
+
+
+def _listed(vmids: frozenset[int]) -> str:
+    return ",".join(map(str, sorted(vmids)))
+
+
+def _join_backup(side: Side, guest: Guest, name: str, pool: str | None, source: Side) -> None:
+    job = backup_job(_backup_row(side, name))
+    if job.covers(guest.vmid, guest.node, guest.pool or pool):
+        return
+    if job.vmids:
+        side.write(side.session.put, f"{BACKUPS}/{name}", {"vmid": _listed(job.vmids | {guest.vmid})})
+        return
+    if job.id or not (row := _backup_row(source, name)):
+        raise NotFound("The job was changed or removed during the move. Add the guest to a job.")
+    values = {key: row[key] for key in _BACKUP_SETTINGS if key in row}
+    if isinstance(keep := values.get("prune-backups"), dict):
+        values["prune-backups"] = ",".join(f"{key}={number}" for key, number in keep.items())
+    side.write(side.session.post, BACKUPS, {**values, "vmid": guest.vmid})
+
+
+def _leave_backup(side: Side, guest: Guest, name: str) -> None:
+    job = backup_job(_backup_row(side, name))
+    if job.covers(guest.vmid, guest.node, None):
+        # A job cannot have an empty list of guests.
+        listed = {"vmid": _listed(job.vmids - {guest.vmid})} if len(job.vmids) > 1 else {"enabled": "0"}
+        change = {"exclude": _listed(job.exclude | {guest.vmid})} if job.everything else listed
+        side.write(side.session.put, f"{BACKUPS}/{name}", change)

@@ -1,0 +1,182 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The move of one guest: record, detach, start, follow, settle."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import replace
+from typing import Any
+
+from ...api.errors import Conflict, MaybeSent, MobilityError
+from ...api.progress import Progress
+from ...api.tasks import TaskLog
+from ...api.upid import Upid
+from ...model.remote import Departure, Transfer
+from ...work.owner import NotOwner
+from ...work.report import Row
+from ...work.steps import Lane, Steps
+from ..node.cordon import require_uncordoned
+from . import belongings
+from .attempt import Attempt, newest_attempt
+from .debts import Debts
+from .result import TransferResult
+from .settle import Settlement
+from .survey import Survey
+
+SHORTEST_POLL_S, LONGEST_POLL_S = 10.0, 60.0
+
+
+class RemoteMover(Lane):
+    """:param departure: None to resume an earlier move. :param check: only find out how that stands."""
+
+    def __init__(
+        self,
+        survey: Survey,
+        debts: Debts,
+        transfer: Transfer,
+        *,
+        delete: bool,
+        departure: Departure | None = None,
+        check: bool = False,
+    ) -> None:
+        self.survey, self.debts, self.transfer, self.source = survey, debts, transfer, survey.source
+        self.result = TransferResult.of(transfer)
+        self.settlement = Settlement(
+            source=survey.source, target=survey.target, transfer=transfer, result=self.result, delete=delete
+        )
+        self.progress: Progress | None = None
+        self.doing = ""
+        super().__init__(self._move(departure) if departure is not None else self._resume(check))
+
+    def row(self, state: str, **values: Any) -> Row:
+        same = {name: getattr(self.result, name) for name in ("vmid", "name", "source", "target")}
+        return {**same, "state": state, **values}
+
+    def rows(self) -> Iterable[Row]:
+        if self.progress is not None:
+            return [self.row("running", progress=self.progress.values())]
+        return [self.row("running", doing=self.doing)] if self.doing else []
+
+    def _move(self, departure: Departure) -> Steps:
+        guest, source, had = departure.guest, self.source, departure.had
+        try:
+            endpoint = yield from self._confirm(departure)
+        except MobilityError:
+            self.result.state, self.result.current_disks = "stayed", "source"
+            raise
+        self.debts.open[guest.vmid] = self.transfer
+        yield from source.ask(self.debts.save)
+        try:
+            replicated = bool(self.survey.here.state.jobs_of(guest.vmid))
+            parts = ["replication"] * replicated + ["HA"] * (had.ha is not None)
+            self.doing = f"removing {' and '.join(parts)} on the source" if parts else ""
+            yield from belongings.detach(source, guest, had, replicated)
+            attempt = yield from self._start(departure, endpoint)
+        except NotOwner:
+            raise
+        except MobilityError as error:
+            attempt = yield from self._find_task(isinstance(error, MaybeSent))
+            if attempt is None:
+                self.result.problems.append(f"The move did not start: {error.message.rstrip('.')}.")
+        self.doing = ""
+        if attempt is not None:
+            yield from self._follow(attempt, guest.memory_in_use)
+        yield from self._settle(attempt)
+
+    def _confirm(self, departure: Departure) -> Steps:
+        """Make sure that the checks still apply, perhaps hours later. Return the endpoint."""
+        source, target, transfer = self.source, self.survey.target, self.transfer
+        now = yield from source.ask(source.read_copy, departure.guest)
+        self.result.runs_on = "source" if now.guest.status == "running" else "nowhere"
+        if (now.config.digest, now.guest.status) != (departure.copy.config.digest, departure.guest.status):
+            raise Conflict("Its configuration or status has changed since it was checked. Run this again.")
+        yield from target.ask(require_uncordoned, target.session, transfer.target)
+        endpoint = yield from target.ask(self.survey.endpoint, transfer.target)
+        earlier = yield from source.ask(newest_attempt, source.session, departure.guest)
+        self.transfer = replace(transfer, earlier_task=earlier.log.upid.text if earlier else "")
+        self.result.runs_on = "unknown"
+        return endpoint
+
+    def _start(self, departure: Departure, endpoint: str) -> Steps:
+        """``delete`` is never sent: Proxmox VE would ignore ``protection``, and a failed resume on the target."""
+        guest, request, source = departure.guest, self.survey.request, self.source
+        running = {"online": 1} if guest.type == "qemu" else {"restart": 1, "timeout": int(request.restart_timeout)}
+        params = {
+            "target-endpoint": endpoint,
+            "target-vmid": departure.target_vmid,
+            # Both maps are required, even for a guest without disks or network.
+            "target-storage": ",".join(map(":".join, departure.storages.items())) or "local:local",
+            "target-bridge": ",".join(map(":".join, departure.bridges.items())) or "1",
+            "bwlimit": None if request.bwlimit is None else int(request.bwlimit),
+            **(running if guest.running else {}),
+        }
+        upid = yield from source.ask(source.write, source.session.post, f"{guest.path}/remote_migrate", params)
+        return Attempt(TaskLog(Upid.parse(str(upid))))
+
+    def _find_task(self, patiently: bool = False) -> Steps:
+        """Return the task of this move. :param patiently: a request without an answer may yet start it."""
+        for pause in (5.0, 15.0, 30.0, 0.0) if patiently else (0.0,):
+            attempt = yield from self.source.ask(newest_attempt, self.source.session, self.transfer.origin)
+            if attempt is not None and attempt.log.upid.text != self.transfer.earlier_task:
+                return attempt
+            yield pause
+        return None
+
+    def _follow(self, attempt: Attempt, memory: int = 0) -> Steps:
+        """Long copies are polled less often."""
+        session, progress = self.source.session, Progress(memory=memory)
+        self.progress, self.result.task, began = progress, attempt.log.upid.text, session.clock.monotonic()
+        while attempt.exitstatus is None:
+            elapsed = session.clock.monotonic() - began
+            yield max(SHORTEST_POLL_S, min(elapsed, progress.eta or elapsed / 3, LONGEST_POLL_S))
+            lines = yield from self.source.ask(attempt.read_on, session)
+            progress.feed(lines, session.clock.monotonic())
+        self.progress, self.result.downtime_ms = None, progress.downtime_ms
+        self.result.duration_s = round(session.clock.monotonic() - began)
+
+    def _resume(self, check: bool) -> Steps:
+        result, recorded = self.result, self.transfer.vmid in self.debts.open
+        attempt = yield from self._find_task()
+        if attempt is not None:
+            yield from self.source.ask(attempt.read_on, self.source.session)
+            result.adopted = attempt.exitstatus is None
+        if check and result.adopted:
+            result.state, result.notes = "planned", ["Its move is in progress, and would be followed to its end."]
+        elif check:
+            self.settlement.attempt = attempt
+            yield from self.settlement.observe()
+            self._predict(recorded)
+        else:
+            if result.adopted:
+                yield from self._follow(attempt)
+            yield from self._settle(attempt)
+            if result.state == "moved" and not recorded and not result.adopted:
+                result.state = "there"
+
+    def _predict(self, recorded: bool) -> None:
+        result, old = self.result, self.settlement.old
+        if result.current_disks == "source":
+            result.state = "stayed" if self.survey.request.abandon else "planned"
+            result.notes.append("An earlier attempt would be undone. A new move is only checked after that.")
+        elif result.current_disks == "target":
+            result.state, result.source_copy = "there", "deleted" if old is None else "kept"
+            if recorded:
+                result.notes.append("Its unfinished move would be completed.")
+            deletes = self.settlement.delete and old is not None and not old.config.protection
+            if deletes and not self.source.shell_problem(result.source):
+                result.notes.append("The source would be deleted.")
+
+    def _settle(self, attempt: Attempt | None) -> Steps:
+        result, self.settlement.attempt = self.result, attempt
+        followed = result.task is not None
+        cause = f"The task failed: {attempt.cause.rstrip('.')}." if attempt and followed and not attempt.good else ""
+        try:
+            yield from self.settlement.run()
+        finally:
+            if cause:
+                (result.notes if result.state == "moved" else result.problems).insert(0, cause)
+            if not self.settlement.owed:
+                self.debts.open.pop(self.transfer.vmid, None)
+        if followed and result.state == "stayed" and not result.problems:
+            result.problems.append("The task reported success, but the guest is not in the target cluster.")

@@ -1,0 +1,130 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Selects the guests, and recognises those that have moved, are moving, or have left remains in the target."""
+
+from __future__ import annotations
+
+import contextlib
+from dataclasses import replace
+
+from ...api import tasks
+from ...api.errors import Conflict, Invalid
+from ...api.upid import Upid
+from ...inputs.guests import select_guests
+from ...model.cluster import Guest
+from ...model.remote import Transfer
+from ...model.thresholds import Thresholds
+from ...planning.placement.capacity import Ledger
+from ...planning.remote.rebuild import Rebuild
+from .attempt import Attempt, newest_attempt, reception
+from .survey import Survey
+
+
+def select(survey: Survey, thorough: bool) -> tuple[list[Guest], dict[Guest, Guest]]:
+    """Return the selected guests of the source, and those whose source was deleted with what they have become.
+
+    :param thorough: look for the latter even if all that was typed selects guests of the source.
+    """
+    request, here, there = survey.request, survey.here.state, survey.there.state
+
+    def chosen(guests: list[Guest]) -> list[Guest]:
+        excluded = set(select_guests(request.exclude, guests, "exclude"))
+        found = [guest for guest in select_guests(request.guests, guests) if guest not in excluded]
+        if not found:
+            raise Invalid("exclude leaves none of the selected guests.")
+        if len({request.vmid_for(guest.vmid) for guest in found}) < len(found):
+            raise Invalid("target_vmid gives several guests the same ID. Map each one, such as 100:1100,101:1101.")
+        return found
+
+    # A kept source has left its pool, but is still meant by it.
+    pools = {guest.name: guest.pool for guest in there.guests}
+    known = [
+        replace(guest, pool=guest.pool or pools.get(guest.name)) if guest.lock == "migrate" else guest
+        for guest in here.guests
+    ]
+    with contextlib.suppress(Invalid):
+        if not thorough:
+            return [here.guest(guest.vmid) or guest for guest in chosen(known)], {}
+    left = _last_moves(survey)
+    became = {vmid: guest for vmid in left if (guest := there.guest(request.vmid_for(vmid))) is not None}
+    selected = chosen([*known, *(replace(guest, vmid=vmid, node=left[vmid].node) for vmid, guest in became.items())])
+    gone = {guest: became[guest.vmid] for guest in selected if guest.vmid in became}
+    for old, new in gone.items():
+        if not _created(survey, Attempt(tasks.TaskLog(left[old.vmid])), new):
+            raise Conflict(
+                f"Guest {old.vmid} is not in cluster {survey.here.name}, and no task proves that {new.label} in cluster"
+                f" {survey.there.name} is the same guest. Correct target_vmid, or leave it out with exclude={old.vmid}."
+            )
+    return [here.guest(guest.vmid) or guest for guest in selected if guest not in gone], gone
+
+
+def _last_moves(survey: Survey) -> dict[int, Upid]:
+    """Return the newest migration of each guest that the source no longer has."""
+    state = survey.here.state
+    found = [
+        Upid.parse(row["upid"])
+        for node in state.nodes
+        for kind in (("qmigrate", "vzmigrate") if node.online else ())
+        for row in survey.source.get(f"/nodes/{node.name}/tasks", {"typefilter": kind, "source": "all", "limit": 5000})
+    ]
+    return {int(upid.id): upid for upid in sorted(found, key=lambda upid: upid.start) if not state.guest(int(upid.id))}
+
+
+def _created(survey: Survey, attempt: Attempt, new: Guest) -> bool:
+    """Return whether this task created the guest, and no other guest has taken its number since."""
+    attempt.log.read_on(survey.source.session)
+    received = reception(survey.target.session, attempt.tunnel)
+    if received is None or not attempt.switched or received.upid.id != str(new.vmid):
+        return False
+    later = list(received.later)
+    if new.node != received.upid.node:
+        rows = tasks.listed(survey.target.session, new.node, vmid=new.vmid, limit=1000)
+        later += [row["type"] for row in rows if int(row["starttime"]) > received.upid.start]
+    return not any(kind.endswith(("create", "destroy", "tunnel")) for kind in later)
+
+
+def earlier_move(survey: Survey, guest: Guest) -> Transfer | None:
+    """Return a move to this target that is not in the record: it was finished, or started by somebody else."""
+    session, there = survey.source.session, survey.there.state
+    slot, locked = there.guest(survey.request.vmid_for(guest.vmid)), guest.lock == "migrate"
+    if not (locked or survey.here.state.tasks_of(guest.vmid) or (slot is not None and slot.lock)):
+        return None
+    copy, attempt = survey.copy(guest), newest_attempt(session, guest)
+    if attempt is not None:
+        attempt.read_on(session)
+    tunnel = attempt.tunnel if attempt is not None else None
+    if attempt is not None and tunnel is not None:
+        handed_over = locked and attempt.switched
+        if not handed_over:
+            received = reception(survey.target.session, tunnel)
+            if received is None or received.later or attempt.switched:
+                return None
+        node, vmid, running = tunnel.node, int(tunnel.id), attempt.exitstatus is None
+        ran = attempt.shut_down or (copy.guest.running and copy.guest.status != "paused")
+        status = "running" if ran and (running or (locked and not handed_over)) else ""
+    elif locked and (twin := next(survey.twins(copy), None)) is not None:
+        node, vmid, status, running = twin.guest.node, twin.guest.vmid, "", False
+    else:
+        return None
+    had = survey.belongings(guest)
+    if not running and not (locked and (had.pool or had.backups)):
+        return Transfer(
+            guest.vmid,
+            guest.type,
+            guest.name,
+            source=guest.node,
+            target=node,
+            target_vmid=vmid,
+            identity=copy.identity,
+            status=status,
+        )
+    rebuild = Rebuild(
+        departure=survey.departure(guest, vmid),
+        node=node,
+        source=survey.here,
+        target=survey.there,
+        ledger=Ledger.of(there, Thresholds()),
+        arrivals={},
+        backup_job=survey.request.backup_job,
+    )
+    return replace(rebuild.transfer(), status=status)

@@ -1,0 +1,99 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The options of ``remote_migrate``, checked before the first request."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from ...api import connection
+from ...api.errors import Invalid
+from ...checks.judge import kinds
+from ...checks.remote import KINDS
+from ...inputs.guests import parse_guests
+from ..accepting import accepted, check_minimum, names, requested
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RemoteRequest:
+    """In maps, the key ``""`` is the default. ``bwlimit`` in KiB/s, times in seconds."""
+
+    target_cluster: connection.Connection
+    guests: Any = None
+    exclude: Any = None
+    target: tuple[str, ...] = ()
+    target_storage: Mapping[str, str] = field(default_factory=dict)
+    target_bridge: Mapping[str, str] = field(default_factory=dict)
+    target_vmid: Mapping[str, str] = field(default_factory=dict)
+    target_address: Mapping[str, str] = field(default_factory=dict)
+    backup_job: str | None = None
+    bwlimit: float | None = None
+    delete: bool = False
+    parallel: int = 2
+    timeout: float = 0
+    restart_timeout: float = 180
+    accept: frozenset[str] = frozenset()
+    abandon: bool = False
+    record: str | None = None
+    take_over: bool = False
+
+    def vmid_for(self, vmid: int) -> int:
+        return int(mapped(self.target_vmid, str(vmid)))
+
+
+def mapped(mapping: Mapping[str, str], name: str) -> str:
+    return mapping.get(name, mapping.get("", name))
+
+
+def from_options(options: Mapping[str, Any]) -> RemoteRequest:
+    """:raises Invalid: with the name of the option."""
+    check_minimum(options, parallel=1)
+    abandon = options.get("state") == "abandoned"
+    if not abandon and not parse_guests(options.get("guests")):
+        raise Invalid("guests is missing. Set it to IDs, names, or conditions such as tags=web.")
+    maps = {name: _pairs(options.get(name), name) for name in ("target_storage", "target_bridge", "target_vmid")}
+    for number in filter(None, (*maps["target_vmid"], *maps["target_vmid"].values())):
+        if not re.fullmatch("[1-9][0-9]{2,8}", number):
+            raise Invalid(f"target_vmid: {number} is not a VMID (100 to 999999999). Write 100:1100,101:1101.")
+    addresses = _pairs(options.get("target_address"), "target_address")
+    for node, address in addresses.items():
+        if not node or not re.fullmatch(r"(\[[0-9A-Fa-f:.]+\]|[\w.-]+)(:[0-9]{1,5})?", address):
+            raise Invalid(f"target_address: {address} needs the form NODE:HOST or NODE:HOST:PORT, IPv6 in brackets.")
+    return requested(
+        RemoteRequest,
+        options,
+        target_cluster=_connection(options["target_cluster"]),
+        target=names(" ".join(map(str, options.get("target") or ())).split()),
+        target_address=addresses,
+        backup_job=options.get("backup_job") or None,
+        accept=accepted(options, {*kinds(), *KINDS}),
+        abandon=abandon,
+        **maps,
+    )
+
+
+def _connection(options: Mapping[str, Any]) -> connection.Connection:
+    for name in ("api_host", "api_token_id", "api_token_secret"):
+        if not re.search(r"\w", str(options.get(name) or "")):
+            raise Invalid(f"target_cluster has no {name} (pve_{name} in the inventory). The target needs an API token.")
+    try:
+        return connection.from_options(options)
+    except Invalid as problem:
+        raise Invalid(f"target_cluster: {problem.message}") from None
+
+
+def _pairs(value: Any, option: str) -> dict[str, str]:
+    """Read a dictionary, or ``old:new,old=new,default`` as text or list. ``1`` keeps all names, as in Proxmox VE."""
+    if isinstance(value, Mapping):
+        value = [f"{old}:{'' if new is None else new}" for old, new in value.items()]
+    text = ",".join(map(str, value)) if isinstance(value, list) else str(value or "")
+    found: dict[str, str] = {}
+    for word in re.findall(r"[^,;\s]+", re.sub(r"\s*([:=])\s*", r"\1", text)):
+        old, new = ["", *re.split("[:=]", word, maxsplit=1)][-2:]
+        if not new or old in found:
+            raise Invalid(f"{option}: {old or 'the default'} needs exactly one value. Write old:new,old2:new2.")
+        found[old] = new
+    return {} if found == {"": "1"} and option != "target_vmid" else found

@@ -1,0 +1,274 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""``remote_migrate``: settles earlier moves, checks all remaining guests, and only then moves them."""
+
+from __future__ import annotations
+
+import contextlib
+from collections import deque
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+from functools import partial
+from typing import Any
+
+from ...api.errors import Blocked, MobilityError, NodeUnreachable, NoQuorum, Passing, TaskFailed, TimedOut
+from ...api.session import Session
+from ...checks.finding import Finding
+from ...checks.remote import SOURCE_KEPT
+from ...model.cluster import Guest
+from ...model.quantity import count
+from ...planning.preflight.request import Options
+from ...planning.remote.plan import PlannedTransfer, RemotePlanner
+from ...planning.remote.rebuild import TOGETHER_OR_APART
+from ...work.engine import Group, drive
+from ...work.owner import NotOwner
+from ...work.report import Report, Row
+from ..node.shell import Shell
+from .debts import Debts
+from .mover import RemoteMover
+from .recognize import earlier_move, select
+from .request import RemoteRequest
+from .result import TransferResult, summarize
+from .side import Side
+from .survey import Survey
+
+MOST_LINES = 40
+"""Of the message of a failure. The result and the report have everything."""
+
+
+def remote_migrate(
+    session: Session, request: RemoteRequest, report: Report, *, check: bool, shell: Shell | None = None
+) -> dict[str, Any]:
+    """Return the module's result, which has all guests after a failure too."""
+    with contextlib.ExitStack() as stack:
+        debts = Debts(session, request, stack)
+        sides = [
+            Side(one, shell, guard=debts.guard) for one in (session, Session(request.target_cluster, session.clock))
+        ]
+        work = RemoteMoves(request, debts, report, source=sides[0], target=sides[1], check=check)
+        try:
+            work.run()
+        except MobilityError as error:
+            return work.result(error)
+        return work.result(None)
+
+
+class RemoteMoves:
+    """See :class:`Work`. One guest that fails does not stop the others."""
+
+    def __init__(
+        self, request: RemoteRequest, debts: Debts, report: Report, *, source: Side, target: Side, check: bool
+    ) -> None:
+        self.request, self.debts, self.report, self.check = request, debts, report, check
+        self.source, self.target, self.clock = source, target, source.session.clock
+        self.until = self.clock.monotonic() + request.timeout if request.timeout else None
+        self.results: dict[int, TransferResult] = {}
+        self.findings: list[Finding] = []
+        self.queue: deque[RemoteMover] = deque()
+        self.group: Group[int, RemoteMover] = Group(self.clock)
+        self._printed: set[str] = set()
+
+    def run(self) -> None:
+        request, debts, session = self.request, self.debts, self.source.session
+        survey = self._survey()
+        debts.bind(self.target.name, survey.there.state.ca_fingerprint or "")
+        guests, gone = ([], {}) if request.abandon else session.insist(lambda: select(survey, bool(debts.rules)))
+        for old, new in gone.items():
+            self._note_gone(old, new)
+        self._resume(survey, guests)
+        waiting = [guest for guest in guests if self._has_to_move(guest)]
+        if any(guest.vmid in self.results for guest in waiting):
+            survey = self._survey()
+            waiting = [survey.here.state.guest(guest.vmid) or guest for guest in waiting]
+        if waiting:
+            self._move(survey, self._plan(survey, waiting, self._arrived([*guests, *gone])))
+        # A rule is remembered while some of its guests have moved and others have failed to.
+        arrived = self._arrived([*guests, *gone]).keys()
+        behind = {guest.sid for guest in guests} - arrived
+        debts.rules = {rule.id: rule for rule in debts.rules.values() if arrived & rule.sids and behind & {*rule.sids}}
+        for rule in debts.rules.values():
+            self._note_split(rule.id, arrived & rule.sids)
+        if request.abandon:
+            self._give_up()
+        if not self.check:
+            session.insist(debts.save)
+
+    def _survey(self) -> Survey:
+        survey = Survey(self.source, self.target, self.request, rules=self.debts.rules)
+        for cluster in (survey.here, survey.there):
+            if cluster.state.quorate is False:
+                raise NoQuorum(f"Cluster {cluster.name} has no quorum. Bring back a majority of its nodes.")
+        return survey
+
+    def _has_to_move(self, guest: Guest) -> bool:
+        row = self.results.get(guest.vmid)
+        return row is None or (row.state == "stayed" and not row.problems and not row.commands)
+
+    def _arrived(self, guests: Iterable[Guest]) -> dict[str, Guest]:
+        rows = ((guest, self.results[guest.vmid]) for guest in guests if guest.vmid in self.results)
+        there = ((guest, row) for guest, row in rows if row.state in ("moved", "there"))
+        return {guest.sid: Guest(row.target_vmid, guest.type, row.target) for guest, row in there}
+
+    def _note_gone(self, old: Guest, new: Guest) -> None:
+        status = self.target.session.insist(lambda: self.target.read_copy(new)).guest.status
+        self.results[old.vmid] = TransferResult(
+            vmid=old.vmid,
+            name=new.name,
+            source=old.node,
+            target=new.node,
+            target_vmid=new.vmid,
+            state="there",
+            runs_on="target" if status == "running" else "nowhere",
+            current_disks="target",
+            source_copy="deleted",
+        )
+
+    def _note_split(self, rule: str, arrived: set[str]) -> None:
+        if len(arrived) == 1:
+            row = self.results[int(min(arrived).partition(":")[2])]
+            row.not_rebuilt.append(f"HA rule {rule}: it is created when a second of its guests arrives")
+
+    def _give_up(self) -> None:
+        for vmid, transfer in self.debts.open.items() if not self.check else ():
+            had = ", ".join(transfer.had.names()) or "nothing to restore"
+            self.results[vmid].problems.append(f"Its move was given up. On the source it had: {had}.")
+        self.debts.open.clear()
+
+    def _resume(self, survey: Survey, guests: Sequence[Guest]) -> None:
+        """Settle all moves in the record, and those of the selected guests that are not in it."""
+        transfers = dict(self.debts.open)
+        for guest in guests:
+            if guest.node in survey.here.state.offline:
+                raise NodeUnreachable(f"{guest.label} is on {guest.node}, which is offline. Set exclude={guest.vmid}.")
+            if guest.vmid not in transfers and (
+                found := self.source.session.insist(partial(earlier_move, survey, guest))
+            ):
+                transfers[guest.vmid] = found
+            if self.request.delete:
+                self.findings += self._kept(survey, guest)
+        self.report.findings(item.as_dict() for item in self.findings)
+        doomed = {guest.vmid for guest in guests if self.request.delete}
+        self._drive(
+            RemoteMover(survey, self.debts, transfer, delete=vmid in doomed, check=self.check)
+            for vmid, transfer in transfers.items()
+        )
+        if transfers and not self.check and not self.request.abandon:
+            self.source.session.insist(self.debts.save)
+
+    def _kept(self, survey: Survey, guest: Guest) -> list[Finding]:
+        """Return why ``delete`` will not remove the source."""
+        if survey.copy(guest).config.protection:
+            why, remedy = "it is protected", "remove its protection before the move, or delete it yourself afterwards"
+        else:
+            why, remedy = self.source.shell_problem(guest.node), "a token cannot delete it: run the printed command"
+        return [SOURCE_KEPT.found(f"the source of {guest.label} is kept: {why}", remedy, guest=guest.vmid)] * bool(why)
+
+    def _plan(self, survey: Survey, guests: Sequence[Guest], arrived: dict[str, Guest]) -> list[PlannedTransfer]:
+        """:raises Blocked: any of the guests cannot move."""
+        request, options = self.request, Options(self.request.accept)
+        departures = [survey.departure(guest, request.vmid_for(guest.vmid)) for guest in guests]
+        planner = RemotePlanner(departures, survey.here, survey.there, options=options, reach=survey.reach)
+        plan = planner.plan(survey.candidates(), arrived, request.backup_job)
+        for item in plan:
+            state = "blocked" if options.blocking(item.findings) else "stayed"
+            self.results[item.transfer.vmid] = TransferResult.untouched(item.transfer, state)
+            self.findings += item.findings
+        if blocking := options.blocking(self.findings):
+            blocked = count(len({item.guest for item in blocking}), "guest")
+            lines = dict.fromkeys(f"{item.message} ({item.id}); {item.remedy}." for item in blocking)
+            changed = "No move was started" if self.source.changed or self.target.changed else "Nothing was changed"
+            raise Blocked("\n".join([f"{blocked} cannot move to {self.target.name}. {changed}.", *lines]))
+        self.report.findings(finding.as_dict() for item in plan for finding in item.findings)
+        return plan
+
+    def _move(self, survey: Survey, plan: Sequence[PlannedTransfer]) -> None:
+        delete, kept = self.request.delete, {item.guest for item in self.findings if item.id == SOURCE_KEPT.id}
+        for item in plan if self.check else ():
+            row = self.results[item.transfer.vmid]
+            row.state, row.rebuilt, row.not_rebuilt = "planned", item.transfer.gets.names(), [*item.transfer.omitted]
+            row.source_copy = "deleted" if delete and row.vmid not in kept else "kept"
+        if not self.check:
+            rules = (rule for item in plan for rule in item.transfer.had.rules if rule.type == TOGETHER_OR_APART)
+            self.debts.rules |= {rule.id: rule for rule in rules}
+            self.source.session.insist(self.debts.lease)
+            self._drive(
+                RemoteMover(survey, self.debts, item.transfer, delete=delete, departure=item.departure) for item in plan
+            )
+
+    def _drive(self, movers: Iterable[RemoteMover]) -> None:
+        self.queue.extend(movers)
+        if not drive(self, self.clock, self.until, self.report):
+            for mover in self.group.items.values():
+                mover.result.state = "running" if mover.progress is not None else "unfinished"
+            self.debts.save()
+            raise TimedOut("The time limit was reached. Started moves continue. Run this again to finish them.")
+
+    @property
+    def over(self) -> bool:
+        return not self.queue and not self.group.items
+
+    def pause(self) -> float:
+        return self.group.pause(0.0)
+
+    def rows(self) -> list[Row]:
+        return self.group.rows()
+
+    def poll(self) -> None:
+        owed = len(self.debts.open)
+        for _vmid, mover, error in self.group.poll():
+            row = mover.result
+            if isinstance(error, NotOwner):
+                raise error
+            if error is not None:
+                row.problems.append(error.message)
+            if row.task is not None and row.state == "moved":
+                self.report.show([mover.row("done", duration_s=row.duration_s, downtime_ms=row.downtime_ms)])
+            elif row.task is not None:
+                self.report.show([mover.row("failed", msg="the cause follows at the end")])
+            if row.state == "moved" and not row.problems:
+                # It leaves the record now, so a run that is interrupted later must have said what was not rebuilt.
+                self._print(row)
+        with contextlib.suppress(Passing):
+            # Otherwise the next guest writes the record anyway.
+            if not self.queue and self.group.items and len(self.debts.open) < owed:
+                self.debts.save()
+            self.debts.keep_alive()
+        while self.queue and len(self.group.items) < self.request.parallel:
+            mover = self.queue.popleft()
+            self.results[mover.transfer.vmid] = mover.result
+            self.group.add(mover.transfer.vmid, mover)
+
+    def _print(self, row: TransferResult) -> None:
+        for line in (f"  {row.label}  {sentence}" for sentence in row.sentences()):
+            if line not in self._printed:
+                self._printed.add(line)
+                self.report.say(line)
+
+    def result(self, error: MobilityError | None) -> dict[str, Any]:
+        """Print the guests that are fine. The others are in the message of the failure."""
+        for transfer in self.debts.detached():
+            row = self.results.setdefault(transfer.vmid, TransferResult.of(transfer))
+            owed = transfer.gets if row.current_disks == "target" else transfer.had
+            names = replace(owed, pool=None, backups=()).names()
+            row.detached = [name for name in names if name not in (*row.rebuilt, *row.restored)]
+        rows, lines = sorted(self.results.values(), key=lambda row: row.vmid), []
+        for row in rows:
+            if row.problems or row.state in ("running", "unfinished") or (row.state == "stayed" and row.commands):
+                lines += [f"{row.label}  {sentence}" for sentence in row.sentences()]
+            elif error is None or row.state in ("moved", "there") or row.restored:
+                self._print(row)
+        pending = self.check and any(row.state == "planned" or row.notes for row in rows)
+        given_up = self.request.abandon and self.debts.found is not None
+        adopted = any(row.state == "moved" for row in rows)
+        result = summarize(rows, self.source.name, self.target.name) | {
+            "changed": self.source.changed or self.target.changed or pending or given_up or adopted,
+            "findings": [item.as_dict() for item in self.findings],
+            "warnings": self.debts.warnings,
+        }
+        if error is None and not lines:
+            return result
+        error = error or TaskFailed(result["summary"])
+        lines = [*error.message.splitlines(), *lines]
+        more = [f"{len(lines) - MOST_LINES} more lines are in the result and the report."] * (len(lines) > MOST_LINES)
+        failed = {"failed": True, "msg": "\n".join(lines[:MOST_LINES] + more), "failure": error.failure()}
+        return result | failed | ({} if rows else {"summary": "No guest was moved."})

@@ -1,0 +1,214 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""After a task has ended: finds out from both clusters where the guest is, and completes or undoes the move."""
+
+from __future__ import annotations
+
+import contextlib
+import shlex
+from dataclasses import dataclass, replace
+
+from ...api import read, tasks
+from ...api.errors import ApiError, Lost, MaybeSent, MobilityError, TaskFailed
+from ...model.cluster import Guest
+from ...model.quantity import few
+from ...model.remote import GuestCopy, Transfer
+from ...work.owner import NotOwner
+from ...work.steps import ClusterSteps, Steps
+from . import belongings
+from .attempt import Attempt, Reception, reception
+from .result import TransferResult
+from .side import Side
+
+
+@dataclass(slots=True, kw_only=True)
+class Settlement:
+    """:ivar old, new: the guest in the source and in the target. :ivar stub: an empty guest with its number there.
+
+    :ivar received: the target's task; only read if the move went wrong. :ivar owed: it has to stay in the record.
+    """
+
+    source: Side
+    target: Side
+    transfer: Transfer
+    result: TransferResult
+    delete: bool
+    attempt: Attempt | None = None
+    old: GuestCopy | None = None
+    new: GuestCopy | None = None
+    stub: GuestCopy | None = None
+    received: Reception | None = None
+    owed: bool = True
+
+    def run(self) -> Steps:
+        yield from self.observe()
+        if self.result.current_disks == "target" and self.new is not None:
+            yield from self._complete(self.new)
+        elif self.result.current_disks == "source" and self.old is not None:
+            yield from self._undo(self.old)
+
+    def observe(self) -> Steps:
+        """Set ``runs_on`` and ``current_disks`` of the result. Changes nothing."""
+        transfer, attempt, result = self.transfer, self.attempt, self.result
+        switched, silent = attempt is not None and attempt.switched, False
+        found = yield from self.source.ask(self.source.find, transfer.origin)
+        old = self.old = found if found is not None and found.identity.matches(transfer.identity) else None
+        try:
+            found = yield from self.target.ask(self.target.find, transfer.arrival)
+            self.new = found if found is not None and found.identity.matches(transfer.identity) else None
+            self.stub = found if found is not None and found.guest.lock == "create" else None
+            if attempt is not None and (not attempt.good or (self.new is not None and self.new.guest.lock)):
+                self.received = yield from self.target.ask(reception, self.target.session, attempt.tunnel)
+            if self.received is not None and not switched:
+                switched = yield from self.target.ask(self.received.took_over, self.target.session)
+        except (ApiError, Lost) as error:
+            silent, self.new, self.stub, self.received = True, None, None, None
+            result.problems.append(f"Cluster {self.target.name} could not be read: {error.message}")
+        new = self.new
+        here, there = (copy is not None and copy.guest.status == "running" for copy in (old, new))
+        nowhere = "unknown" if silent else "nowhere"
+        result.runs_on = "both" if here and there else "source" if here else "target" if there else nowhere
+        released = old is not None and old.guest.lock != "migrate"
+        used = there or (new is not None and new.guest.lock not in ("create", "migrate"))
+        if released and not used and (not switched or (new is None and not silent)):
+            result.current_disks = "source"
+        elif new is not None and (switched or used) and not released and not here:
+            result.current_disks = "target"
+        elif old is not None and self.received is not None and not switched and not used:
+            result.current_disks = "source"
+        elif not silent:
+            result.problems.append(
+                f"In cluster {self.source.name} it is {_state(old)}, in cluster {self.target.name} {_state(new)}"
+                f"{', although it was handed over' if switched else ''}. Find out which copy is current, remove the"
+                " other one, unlock the current one, and run this again."
+            )
+
+    def _command(self, side: Side, node: str, command: str, purpose: str) -> bool:
+        """Run it as root on the node, or add it to the commands for the user. Return whether it ran."""
+        if side.shell is not None and not side.shell_problem(node):
+            try:
+                side.write(side.shell, side.session, node, command)
+            except NotOwner:
+                raise
+            except MobilityError as error:
+                if command.startswith("zfs destroy") and (
+                    "could not find" in error.message or "exist" in error.message
+                ):
+                    return True
+                self.result.problems.append(error.message)
+            else:
+                return True
+        self.result.commands.append({"cluster": side.name, "node": node, "command": command, "purpose": purpose})
+        return False
+
+    def _revive(self, side: Side, guest: Guest, ours: bool = True) -> Steps:
+        """Unlock the current copy, and start or resume it if it ran before. Return whether it is as it was."""
+        tool, wanted = "qm" if guest.type == "qemu" else "pct", self.transfer.status
+        if guest.lock == "migrate" and not (
+            ours and self._command(side, guest.node, f"{tool} unlock {guest.vmid}", "unlock it")
+        ):
+            self.result.problems.append(f"It is still locked on {guest.node}.")
+            return False
+        if wanted != "running" or guest.status == "running":
+            return True
+        action = "resume" if guest.running else "start"
+        try:
+            try:
+                yield from ClusterSteps(side.session).task(
+                    side.write, side.session.post, f"{guest.path}/status/{action}"
+                )
+            except MaybeSent:
+                yield 10.0
+            if (yield from side.ask(side.read_copy, guest)).guest.status != "running":
+                raise TaskFailed("it is not running afterwards.")
+        except (ApiError, TaskFailed) as error:
+            self.result.problems.append(f"It did not {action} on {guest.node}: {error.message}")
+            return False
+        if action == "start" and guest.type == "qemu":
+            self.result.notes.append("It had stopped during the move, and was started again.")
+        self.result.runs_on = self.result.current_disks
+        return True
+
+    def _complete(self, new: GuestCopy) -> Steps:
+        result, old, guest = self.result, self.old, new.guest
+        result.target = guest.node
+        if old is not None and old.guest.running:
+            # It is frozen since the switch, and must never be resumed.
+            stop = f"qm stop {old.guest.vmid} --skiplock 1"
+            if self._command(self.source, old.guest.node, stop, "end the frozen process of the source"):
+                old = replace(old, guest=replace(old.guest, status="stopped"))
+        if not (yield from self._revive(self.target, guest, self.received is not None and not self.received.later)):
+            return
+        result.rebuilt, failed = yield from belongings.attach(self.target, guest, self.transfer.gets, self.source)
+        result.not_rebuilt = list(self.transfer.omitted)
+        result.problems += [f"Setting up {name} failed: {why}." for name, why in failed.items()]
+        result.state, result.source_copy, self.owed = "moved", "deleted" if old is None else "kept", bool(failed)
+        if old is not None and self.delete and not failed:
+            yield from self._delete_source(old, new)
+        if old is not None and result.source_copy == "kept":
+            _done, stuck = yield from belongings.retire(self.source, old.guest, self.transfer.had)
+            result.notes += [f"The locked source is still in {name}: {why}." for name, why in stuck.items()]
+
+    def _delete_source(self, old: GuestCopy, new: GuestCopy) -> Steps:
+        guest, result = old.guest, self.result
+        if old.config.protection:
+            return
+        tunnel = self.attempt.tunnel if self.attempt is not None and self.attempt.switched else None
+        logged = tunnel is not None and tunnel.id == str(new.guest.vmid)
+        if missing := [disk.key for disk in old.volumes if disk.attached and new.config.disk(disk.key) is None]:
+            result.problems.append(f"The source was not deleted, because the target has no {few(missing)}.")
+        elif not logged:
+            # Somebody may have restored a backup there, or copied the configuration and shared the disks.
+            result.problems.append("The source was not deleted, because no task log proves that its disks were copied.")
+            command = {"cluster": self.source.name, "node": guest.node, "command": f"{old.removal()} --purge 1"}
+            result.commands.append(command | {"purpose": "delete the source, if you are sure"})
+        else:
+            self._command(self.source, guest.node, f"{old.removal()} --purge 1", "delete the source")
+            left = yield from self.source.ask(self.source.find, guest)
+            if left is None:
+                result.source_copy = "deleted"
+            elif guest.type == "lxc" and not left.guest.lock:
+                lock = f"pct set {guest.vmid} --lock migrate"
+                self._command(self.source, guest.node, lock, "keep the source from starting")
+
+    def _undo(self, old: GuestCopy) -> Steps:
+        result, guest = self.result, old.guest
+        result.state, result.source = "stayed", guest.node
+        # Without a task, nothing has touched the guest, and a stop was somebody's wish.
+        healthy = self.attempt is None or (yield from self._revive(self.source, guest))
+        if healthy or guest.status == "running":
+            had = replace(self.transfer.had, pool=None, backups=())
+            result.restored, failed = yield from belongings.attach(self.source, guest, had, self.source)
+            result.problems += [f"Restoring {name} failed: {why}." for name, why in failed.items()]
+            self.owed = bool(failed) or not healthy
+        if self.attempt is not None and self.received is not None and not self.received.later:
+            yield from self._remove_remains(self.attempt, self.received)
+
+    def _remove_remains(self, attempt: Attempt, received: Reception) -> Steps:
+        """Remove the locked guest that the tunnel of this attempt created, and the volumes that its log names."""
+        target, node, remains = self.target, received.upid.node, self.new or self.stub
+        if remains is None or remains.guest.node != node or attempt.switched:
+            return
+        if attempt.snapshot:
+            command = f"zfs destroy {shlex.quote(attempt.snapshot)}"
+            self._command(self.source, attempt.log.upid.node, command, "remove the snapshot of the broken copy")
+        if received.running:
+            with contextlib.suppress(ApiError):
+                target.write(tasks.cancel, target.session, received.upid)
+            yield 6.0
+        named, steps = {disk.volid for disk in remains.volumes}, []
+        rows = yield from target.ask(target.session.get, f"/nodes/{node}/storage")
+        for storage in (row["storage"] for row in rows if row.get("active") and self.new is None):
+            for volume in (yield from target.ask(read.volumes, target.session, node, storage, remains.guest.vmid)):
+                if volume.volid in attempt.volumes and volume.volid not in named:
+                    steps.append(f"pvesm free {shlex.quote(volume.volid)}")
+                elif volume.content != "backup" and volume.volid not in named:
+                    self.result.notes.append(f"{volume.volid} on {node} may be a partial copy, and was not removed.")
+        if not self._command(target, node, " && ".join([*steps, remains.removal()]), "remove the incomplete copy"):
+            self.result.problems.append(f"An incomplete, locked copy remains on {node}.")
+
+
+def _state(copy: GuestCopy | None) -> str:
+    if copy is None:
+        return "missing"
+    return f"{copy.guest.status} and {'locked' if copy.guest.lock else 'unlocked'} on {copy.guest.node}"

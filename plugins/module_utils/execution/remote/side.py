@@ -1,0 +1,86 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""One of the two clusters of a move: its API, and the shells of its nodes."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Callable
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+from ...api import read
+from ...api.errors import Locked, MaybeSent, MobilityError, Modified, NotFound
+from ...api.session import Session
+from ...model.cluster import Guest
+from ...model.condition import guest_status
+from ...model.guest_config import guest_config
+from ...model.remote import GuestCopy
+from ...work.steps import ClusterSteps, Steps
+from ..locate import read_resources
+from ..node.shell import Shell
+from ..replication.writes import Raced
+
+
+@dataclass(slots=True)
+class Side:
+    """:ivar guard: called before each change; fails if this run may not change anything any more."""
+
+    session: Session
+    shell: Shell | None = None
+    name: str = ""
+    guard: Callable[[], None] = lambda: None
+    changed: bool = False
+    _shell_problems: dict[str, str] = field(default_factory=dict)
+
+    def get(self, path: str, params: dict[str, Any] | None = None) -> Any:
+        """Read before the moves start, when waiting holds up no other guest."""
+        return self.session.insist(lambda: self.session.get(path, params))
+
+    def ask(self, call: Callable[..., Any], *arguments: Any) -> Steps:
+        return ClusterSteps(self.session).ask(call, *arguments)
+
+    def ensure(self, change: Callable[..., Any], *arguments: Any) -> Steps:
+        """Call a function that can be repeated, again if an answer was lost or another user interfered."""
+        for _attempt in range(3):
+            with contextlib.suppress(Locked, MaybeSent, Modified, Raced):
+                return (yield from self.ask(change, self, *arguments))
+            yield 3.0
+        return (yield from self.ask(change, self, *arguments))
+
+    def write(self, call: Callable[..., Any], *arguments: Any) -> Any:
+        self.guard()
+        try:
+            answer = call(*arguments)
+        except MaybeSent:
+            self.changed = True
+            raise
+        self.changed = True
+        return answer
+
+    def shell_problem(self, node: str) -> str:
+        """Return why commands cannot run on the node; empty if they can."""
+        if self.shell is None:
+            return "the shells of nodes are not used"
+        if node not in self._shell_problems:
+            try:
+                self.shell(self.session, node, "")
+                self._shell_problems[node] = ""
+            except MobilityError as problem:
+                self._shell_problems[node] = problem.message.rstrip(".")
+        return self._shell_problems[node]
+
+    def read_copy(self, guest: Guest) -> GuestCopy:
+        raw = self.session.get(f"{guest.path}/config", {"current": True})
+        status, config = read.current(self.session, guest), guest_config(guest.vmid, guest.type, guest.node, raw)
+        exact = replace(guest, status=guest_status(status), lock=config.lock, name=config.name or guest.name)
+        return GuestCopy(exact, config, raw, machine=status.get("running-machine"))
+
+    def find(self, expected: Guest) -> GuestCopy | None:
+        """Return whatever has this number now, on any node."""
+        guest = read_resources(self.session).guest(expected.vmid)
+        try:
+            return self.read_copy(guest) if guest is not None else None
+        except NotFound:
+            guest = read_resources(self.session).guest(expected.vmid)
+            return self.read_copy(guest) if guest is not None else None

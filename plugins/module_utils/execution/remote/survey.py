@@ -1,0 +1,233 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Reads what a move between clusters depends on. Changes nothing."""
+
+from __future__ import annotations
+
+import contextlib
+from collections import ChainMap
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from functools import cached_property, partial
+from typing import Any
+
+from ...api import read
+from ...api.errors import ApiError, Invalid, MobilityError, NodeUnreachable, NotFound, NotImplementedByRelease
+from ...checks.finding import Finding
+from ...checks.remote import UNREACHABLE
+from ...model.cluster import Guest, Node
+from ...model.disk_move import StoredVolume
+from ...model.grouped import grouped
+from ...model.ha_config import HaRule
+from ...model.meant import meant, spelled
+from ...model.propstring import truth
+from ...model.remote import HA_SETTINGS, Belongings, ClusterFacts, Departure, GuestCopy
+from ...model.replication import ReplicationJob
+from ...planning.remote.rebuild import TOGETHER_OR_APART
+from ..replication.policy import RESOURCES, RULES
+from ..rights import read_rights, require
+from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
+from .request import RemoteRequest, mapped
+from .side import Side
+
+_ESSENTIAL = ("cluster", "cluster.ca_fingerprint", "storages", "replication", "ha", "backup", "tasks", "network")
+
+
+def read_cluster(side: Side, role: str) -> ClusterFacts:
+    """:param role: ``source`` or ``target``, for errors."""
+
+    def look() -> ClusterFacts:
+        state = collect(side.session, SnapshotParts(EVERYTHING - {"guest_configs", "running"}))
+        for item in state.unknown:
+            if item.part in _ESSENTIAL and item.node is None:
+                raise NodeUnreachable(f"{item.part} could not be read: {item.why}")
+        side.name = state.name or state.nodes[0].name
+        defined = [f"group {row['group']}" for row in side.get("/cluster/firewall/groups")]
+        defined += [f"{row['type']} {row['name']}" for row in side.get("/cluster/firewall/refs")]
+        return ClusterFacts(
+            side.name,
+            state,
+            rights.may,
+            firewall=frozenset(map(str.lower, defined)),
+            firewall_on=truth(side.get("/cluster/firewall/options").get("enable")),
+            datacenter=side.get("/cluster/options"),
+        )
+
+    try:
+        rights = read_rights(side.session)
+        require(rights, ["remote_migrate"], "to check the move")
+        return side.session.insist(look)
+    except MobilityError as error:
+        error.message = f"In the {role} cluster: {error.message}"
+        raise
+
+
+class Survey:
+    """Both clusters at one moment. :param rules: resource affinities as they were before guests left them."""
+
+    def __init__(self, source: Side, target: Side, request: RemoteRequest, rules: Mapping[str, HaRule]) -> None:
+        self.source, self.target, self.request, self._rules = source, target, request, rules
+        self.here, self.there = read_cluster(source, "source"), read_cluster(target, "target")
+        if self.here.state.ca_fingerprint == self.there.state.ca_fingerprint:
+            raise Invalid(f"target_cluster is the source cluster, {source.name}. Use pve.mobility.migrate within it.")
+        self._copies: dict[int, GuestCopy] = {}
+        self._stored: dict[tuple[str, str], dict[str, StoredVolume]] = {}
+        self._reach: dict[tuple[str, str], list[Finding]] = {}
+        self._check_names()
+
+    def _check_names(self) -> None:
+        """Proxmox VE would ignore an unknown name on the left of a map."""
+        request, here, there = self.request, self.here.state, self.there.state
+        nodes = [node.name for node in there.nodes]
+        bridges = {name for names in here.bridges.values() for name in names}
+        for option, typed, known, side, what in (
+            ("target", [spelled(name, nodes) for name in request.target], nodes, self.target, "node"),
+            ("target_address", request.target_address, nodes, self.target, "node"),
+            ("target_storage", request.target_storage, [item.id for item in here.storages], self.source, "storage"),
+            ("target_bridge", () if here.offline else request.target_bridge, bridges, self.source, "bridge"),
+            ("backup_job", [request.backup_job or ""], [job.id for job in there.backup_jobs], self.target, "job"),
+        ):
+            for name in sorted(set(typed) - {"", *known}):
+                raise Invalid(f"{option}: cluster {side.name} has no {what} {name}.{meant(name, known)}")
+
+    def candidates(self) -> list[Node]:
+        """Return the nodes that may take guests. One whose facts are missing counts as offline."""
+        state, wanted = self.there.state, {name.lower() for name in self.request.target}
+        parts = ("node_facts.interfaces", "node_facts.packages", "storages")
+        return [
+            node if all(state.knows(part, node.name) for part in parts) else replace(node, status="not answering")
+            for node in state.nodes
+            if not wanted or node.name.lower() in wanted
+        ]
+
+    def copy(self, guest: Guest) -> GuestCopy:
+        if guest.vmid not in self._copies:
+            self._copies[guest.vmid] = self.source.session.insist(lambda: self.source.read_copy(guest))
+        return self._copies[guest.vmid]
+
+    def twins(self, copy: GuestCopy) -> Iterator[GuestCopy]:
+        """Yield guests of the target with this identity. Only those with its name, number or uid are read."""
+        guest, state = copy.guest, self.there.state
+        vmids = (guest.vmid, self.request.vmid_for(guest.vmid), self._uids.get(copy.uid) if copy.uid else None)
+        for other in state.guests:
+            alike = other.type == guest.type and (other.vmid in vmids or other.name in ("", guest.name))
+            if alike and other.node not in state.offline:
+                twin = self.target.session.insist(partial(self.target.read_copy, other))
+                if twin.identity.matches(copy.identity):
+                    yield twin
+
+    def departure(self, guest: Guest, target_vmid: int) -> Departure:
+        copy, get, request = self.copy(guest), self.source.get, self.request
+        storages = sorted({disk.storage or "" for disk in copy.volumes})
+        changes = [row for row in get(f"{guest.path}/pending") if "pending" in row or row.get("delete")]
+        return Departure(
+            copy,
+            target_vmid,
+            {name: mapped(request.target_storage, name) for name in storages},
+            bridges={nic.bridge: mapped(request.target_bridge, nic.bridge) for nic in copy.config.nics if nic.bridge},
+            had=self.belongings(guest),
+            pending={row["key"]: str(row.get("pending", "")) for row in changes},
+            snapshots=tuple(row["name"] for row in get(f"{guest.path}/snapshot") if row["name"] != "current"),
+            firewall_rules=tuple(get(f"{guest.path}/firewall/rules")),
+            stored=ChainMap(*(self._volumes(guest.node, name) for name in storages)),
+            twins=tuple(self.twins(copy)),
+            cpu_models=self._cpu_models(copy),
+            acl=None if self._acl is None else tuple(self._acl.get(f"/vms/{guest.vmid}", ())),
+        )
+
+    def belongings(self, guest: Guest) -> Belongings:
+        state, row = self.here.state, self._ha.get(guest.sid)
+        rules = {
+            rule.id: rule for rule in (*state.rules_of(guest.sid), *self._rules.values()) if guest.sid in rule.sids
+        }
+        return Belongings(
+            ha=None if row is None else {key: str(row[key]) for key in HA_SETTINGS if key in row},
+            rules=tuple(rule if rule.type == TOGETHER_OR_APART else replace(rule, sids=()) for rule in rules.values()),
+            comments={name: self._comments[name] for name in rules if name in self._comments},
+            jobs=tuple(replace(job, source=guest.node) for job in self._jobs.get(guest.vmid, ()) if not job.removing),
+            pool=guest.pool,
+            backups=tuple(job.id for job in state.backup_jobs if job.covers(guest.vmid, guest.node, guest.pool)),
+        )
+
+    @cached_property
+    def _ha(self) -> dict[str, Mapping[str, Any]]:
+        return {row["sid"]: row for row in self.source.get(RESOURCES)}
+
+    @cached_property
+    def _comments(self) -> dict[str, str]:
+        with contextlib.suppress(NotImplementedByRelease):
+            return {row["rule"]: row["comment"] for row in self.source.get(RULES) if row.get("comment")}
+        return {}
+
+    @cached_property
+    def _jobs(self) -> dict[int, list[ReplicationJob]]:
+        session = self.source.session
+        return grouped((job.guest, job) for job in session.insist(lambda: read.replication_jobs(session)))
+
+    @cached_property
+    def _uids(self) -> dict[str, int]:
+        return {
+            row["uid"]: row["vmid"] for row in self.target.get("/cluster/resources", {"type": "vm"}) if "uid" in row
+        }
+
+    @cached_property
+    def _acl(self) -> dict[str, list[str]] | None:
+        if not self.here.may("/access", "Sys.Audit"):
+            return None
+        return grouped((row["path"], f"{row['ugid']} ({row['roleid']})") for row in self.source.get("/access/acl"))
+
+    def _volumes(self, node: str, storage: str) -> dict[str, StoredVolume]:
+        status, session = self.here.state.storage_on(storage, node), self.source.session
+        known = self.here.state.storage(storage) is not None
+        if (node, storage) not in self._stored and known and (status is None or status.active):
+            volumes = session.insist(lambda: read.volumes(session, node, storage))
+            self._stored[node, storage] = {volume.volid: volume for volume in volumes}
+        return self._stored.get((node, storage), {})
+
+    def _cpu_models(self, copy: GuestCopy) -> tuple[dict[str, Any] | None, ...]:
+        """Return nothing if the source is too old to compare custom models."""
+        model = copy.config.cpu.type if copy.config.cpu is not None else ""
+        found: list[dict[str, Any] | None] = []
+        for side in (self.source, self.target) if model.startswith("custom-") else ():
+            try:
+                row = side.session.get(f"/cluster/qemu/custom-cpu-models/{model}")
+                found.append({key: sorted(str(row[key]).split(";")) for key in sorted(row) if key != "digest"})
+            except ApiError:
+                if side is self.source:
+                    return ()
+                found.append(None)
+        return tuple(found)
+
+    def address(self, node: str) -> tuple[str, str]:
+        """Return the host, IPv6 in brackets, and the port at which the source's nodes reach a node of the target."""
+        facts = self.there.state.facts(node)
+        own = (facts.address if facts is not None else None) or node
+        address = self.request.target_address.get(node, f"[{own}]" if ":" in own else own)
+        host, _colon, port = address.rpartition(":")
+        return (host, port) if host and port.isdigit() else (address, "8006")
+
+    def reach(self, source: str, node: str) -> list[Finding]:
+        """Let a node of the source try to connect. Nothing secret is sent, and only a failed connection counts."""
+        if (source, node) not in self._reach:
+            self._reach[source, node], address = [], ":".join(self.address(node))
+            try:
+                if not self.here.datacenter.get("http_proxy"):
+                    probe = {"url": f"https://{address}/", "verify-certificates": False}
+                    self.source.session.get(f"/nodes/{source}/query-url-metadata", probe)
+            except ApiError as error:
+                # If a firewall drops the packets, the API gives up before the node does.
+                if "Can't connect" in error.reason or isinstance(error, NodeUnreachable):
+                    remedy = f"open that port, or set another address: target_address={node}:HOST"
+                    message = f"{source} cannot connect to {node} at {address}"
+                    self._reach[source, node] = [UNREACHABLE.found(message, remedy)]
+        return self._reach[source, node]
+
+    def endpoint(self, node: str) -> str:
+        """Return ``target-endpoint``, which holds the secret. The fingerprint is read over the verified connection."""
+        session, (host, port) = self.target.session, self.address(node)
+        files = {row["filename"]: row["fingerprint"] for row in session.get(f"/nodes/{node}/certificates/info")}
+        fingerprint = files.get("pveproxy-ssl.pem") or files.get("pve-ssl.pem")
+        if not fingerprint:
+            raise NotFound(f"{node} does not report its certificate. Run pvecm updatecerts there.")
+        token = f"{session.connection.user}!{session.connection.token_name}={session.connection.token_secret}"
+        return f"apitoken=PVEAPIToken={token},host={host.strip('[]')},port={port},fingerprint={fingerprint}"

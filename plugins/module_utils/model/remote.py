@@ -1,0 +1,170 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Moves between clusters: the facts of both sides, and what belongs to a guest (docs/proxmox-ve.md §1.6)."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from .cluster import Guest
+from .disk import Disk, DiskKind
+from .disk_move import StoredVolume
+from .guest_config import GuestConfig
+from .ha_config import HaRule
+from .propstring import properties
+from .replication import ReplicationJob
+from .state import ClusterState
+
+HA_SETTINGS = ("state", "max_restart", "max_relocate", "comment", "failback", "auto-rebalance", "group")
+
+
+@dataclass(frozen=True, slots=True)
+class GuestIdentity:
+    """What a move keeps and a clone does not.
+
+    :ivar hardware: the SMBIOS UUID, otherwise the MAC addresses, otherwise the name. A restored backup has it too.
+    :ivar instance: the ``uid`` of 9.3, and the ``vmgenid`` of a VM.
+    """
+
+    hardware: str = ""
+    instance: frozenset[str] = frozenset()
+
+    def matches(self, other: GuestIdentity) -> bool:
+        return bool(self.instance & other.instance) or (bool(self.hardware) and self.hardware == other.hardware)
+
+
+@dataclass(frozen=True, slots=True)
+class GuestCopy:
+    """A guest as one cluster has it now, with exact status and lock. ``raw`` holds secrets, and is never shown."""
+
+    guest: Guest
+    config: GuestConfig
+    raw: Mapping[str, Any] = field(repr=False)
+    machine: str | None = None
+
+    @property
+    def uid(self) -> str:
+        return properties(str(self.raw.get("meta", ""))).get("uid", "")
+
+    @property
+    def identity(self) -> GuestIdentity:
+        macs = ",".join(sorted(nic.mac.upper() for nic in self.config.nics if nic.mac))
+        hardware = properties(str(self.raw.get("smbios1", ""))).get("uuid") or macs or self.config.name
+        instance = frozenset({self.uid, str(self.raw.get("vmgenid", ""))}) - {"", "0", "1"}
+        return GuestIdentity(hardware and f"{self.guest.type} {hardware}", instance)
+
+    @property
+    def volumes(self) -> list[Disk]:
+        """The disks that a move copies, shared ones included."""
+        return [disk for disk in self.config.disks if disk.storage and disk.kind is not DiskKind.CDROM]
+
+    def removal(self) -> str:
+        """Return the command that destroys it while locked, with its ACL, pool entry and firewall file."""
+        vmid, protected = self.guest.vmid, self.config.protection
+        if self.guest.type == "lxc":
+            steps = [f"pct unlock {vmid}", *[f"pct set {vmid} --protection 0"] * protected, f"pct destroy {vmid}"]
+        else:
+            steps = [f"qm stop {vmid}"] * self.guest.running + [f"qm set {vmid} --protection 0"] * protected
+            steps = [f"{step} --skiplock 1" for step in (*steps, f"qm destroy {vmid}")]
+        return " && ".join(steps)
+
+
+@dataclass(frozen=True, slots=True)
+class Belongings:
+    """What a cluster keeps about a guest outside its configuration.
+
+    :ivar ha: settings of its HA resource, None without one. :ivar rules: only resource affinities have ``sids``.
+    :ivar comments: of the rules. :ivar backups: IDs of backup jobs.
+    """
+
+    ha: Mapping[str, str] | None = None
+    rules: tuple[HaRule, ...] = ()
+    comments: Mapping[str, str] = field(default_factory=dict)
+    jobs: tuple[ReplicationJob, ...] = ()
+    pool: str | None = None
+    backups: tuple[str, ...] = ()
+
+    def names(self) -> list[str]:
+        return [
+            *["HA"] * (self.ha is not None),
+            *(f"HA rule {rule.id}" for rule in self.rules),
+            *(f"replication to {job.target}" for job in self.jobs),
+            *[f"pool {self.pool}"] * (self.pool is not None),
+            *(f"backup job {name}" for name in self.backups),
+        ]
+
+
+@dataclass(frozen=True, slots=True)
+class Transfer:
+    """The move of one guest, as it is planned and recorded.
+
+    :ivar status: that it has to have afterwards; empty if any will do. :ivar had: on the source.
+    :ivar gets: on the target. :ivar omitted: what is not rebuilt there, and why.
+    :ivar earlier_task: its newest migration before this one, which is not to be taken for this one.
+    """
+
+    vmid: int
+    type: str
+    name: str
+    source: str
+    target: str
+    target_vmid: int
+    identity: GuestIdentity = field(default_factory=GuestIdentity)
+    status: str = ""
+    had: Belongings = field(default_factory=Belongings)
+    gets: Belongings = field(default_factory=Belongings)
+    omitted: tuple[str, ...] = ()
+    earlier_task: str = ""
+
+    @property
+    def origin(self) -> Guest:
+        return Guest(self.vmid, self.type, self.source, name=self.name)
+
+    @property
+    def arrival(self) -> Guest:
+        return Guest(self.target_vmid, self.type, self.target, name=self.name)
+
+
+@dataclass(frozen=True, slots=True)
+class ClusterFacts:
+    """A snapshot, and what else a move between clusters depends on.
+
+    :ivar may: whether the user has a privilege (second argument) on a path. :ivar firewall: ``group web``,
+        ``alias db`` and ``ipset admins``, as the datacenter defines them. :ivar datacenter: its raw options.
+    """
+
+    name: str
+    state: ClusterState
+    may: Callable[[str, str], bool]
+    firewall: frozenset[str] = frozenset()
+    firewall_on: bool = False
+    datacenter: Mapping[str, Any] = field(default_factory=dict)
+
+
+@dataclass(frozen=True, slots=True)
+class Departure:
+    """A guest that is to leave, and where its parts go.
+
+    :ivar storages, bridges: all that it uses, with their names on the target. :ivar stored: what its storages list.
+    :ivar twins: guests of the target with its identity. :ivar cpu_models: its custom model in both clusters.
+    :ivar acl: ``user (role)`` for each entry, None if they cannot be read.
+    """
+
+    copy: GuestCopy
+    target_vmid: int
+    storages: Mapping[str, str]
+    bridges: Mapping[str, str]
+    had: Belongings
+    pending: Mapping[str, str] = field(default_factory=dict, repr=False)
+    snapshots: tuple[str, ...] = ()
+    firewall_rules: tuple[Mapping[str, Any], ...] = ()
+    stored: Mapping[str, StoredVolume] = field(default_factory=dict)
+    twins: tuple[GuestCopy, ...] = ()
+    cpu_models: tuple[Mapping[str, Any] | None, ...] = ()
+    acl: tuple[str, ...] | None = ()
+
+    @property
+    def guest(self) -> Guest:
+        return self.copy.guest

@@ -1,0 +1,177 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Chooses a node of the target cluster for each guest, with the checks and the ledger of local moves."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
+
+from ...checks import capacity, condition, cpu, devices, formats, locks, network, nodes, releases, space, tasks
+from ...checks.finding import Finding
+from ...checks.remote import judge_guest, judge_node
+from ...model.cluster import Guest, Node
+from ...model.foresee import foresee
+from ...model.guest_config import GuestConfig
+from ...model.move import MoveFacts, natural_mode
+from ...model.precondition import Precondition
+from ...model.remote import ClusterFacts, Departure, Transfer
+from ...model.running import RunningVm
+from ...model.state import ClusterState
+from ..placement.capacity import Ledger, need_of
+from ..preflight.request import Options
+from .rebuild import TOGETHER_OR_APART, Rebuild, namesake, suits
+
+_ON_SOURCE = (condition.condition, locks.guest_lock, tasks.guest_tasks, devices.passthrough)
+_ON_TARGET = (
+    nodes.target_takes_guests,
+    releases.machine,
+    releases.direction,
+    cpu.processor,
+    capacity.memory,
+    capacity.processors,
+    network.devices,
+    space.space,
+    formats.thin,
+)
+
+
+@dataclass(frozen=True, slots=True)
+class PlannedTransfer:
+    departure: Departure
+    transfer: Transfer
+    findings: tuple[Finding, ...]
+
+
+class RemotePlanner:
+    """:param reach: findings about the connection from a node of the source to one of the target."""
+
+    def __init__(
+        self,
+        departures: Sequence[Departure],
+        source: ClusterFacts,
+        target: ClusterFacts,
+        *,
+        options: Options,
+        reach: Callable[[str, str], Iterable[Finding]],
+    ) -> None:
+        self.departures, self.source, self.target, self.options, self.reach = departures, source, target, options, reach
+        self.home = replace(
+            source.state,
+            guest_configs=tuple(item.copy.config for item in departures),
+            running=tuple(RunningVm(item.guest.vmid, item.guest.node, item.copy.machine) for item in departures),
+        )
+        self.joint = self._joint_state()
+        self.ledger = Ledger.of(target.state, options.thresholds)
+        self.storage_map = {_foreign(old): new for item in departures for old, new in item.storages.items()}
+        self.arriving: dict[str, frozenset[int]] = {}
+
+    def plan(
+        self, candidates: Sequence[Node], moved: Mapping[str, Guest], backup_job: str | None
+    ) -> list[PlannedTransfer]:
+        """:param moved: guests that are in the target already, by their HA ID in the source."""
+        arrivals, found, plan = dict(moved), {}, []
+        for item in sorted(self.departures, key=lambda item: -item.guest.maxmem):
+            node, found[item.guest.vmid] = self._place(item, candidates, arrivals)
+            arrivals[item.guest.sid] = Guest(item.target_vmid, item.guest.type, node)
+        for item in self.departures:
+            rebuild = Rebuild(
+                departure=item,
+                node=arrivals[item.guest.sid].node,
+                source=self.source,
+                target=self.target,
+                ledger=self.ledger,
+                arrivals=arrivals,
+                backup_job=backup_job,
+            )
+            transfer, vmid = rebuild.transfer(), item.guest.vmid
+            findings = tuple(replace(finding, guest=vmid) for finding in (*found[vmid], *rebuild.findings))
+            plan.append(PlannedTransfer(item, transfer, findings))
+        return plan
+
+    def _place(
+        self, item: Departure, candidates: Sequence[Node], arrivals: Mapping[str, Guest]
+    ) -> tuple[str, list[Finding]]:
+        """Return the best node that nothing blocks, otherwise the one with the fewest obstacles."""
+        guest, rule = item.guest, namesake(self.target, item.had)
+        mode = natural_mode(guest, guest.running)
+        leaving = MoveFacts(guest, candidates[0], mode, precondition=foresee(self.home, guest), state=self.home)
+        own = [
+            *(found for check in _ON_SOURCE for found in check(leaving)),
+            *judge_guest(item, self.source, self.target),
+        ]
+        move = replace(
+            leaving,
+            guest=replace(guest, node=self._node(guest.node)),
+            precondition=Precondition(guest.running),
+            state=self.joint,
+            storage_map=self.storage_map,
+        )
+        need = need_of(move)
+        partners = [
+            (other.positive, arrivals[sid].node)
+            for other in item.had.rules
+            for sid in other.sids
+            if other.type == TOGETHER_OR_APART and sid in arrivals
+        ]
+
+        def rank(node: Node) -> tuple[float, ...]:
+            broken = sum((node.name == name) != together for together, name in partners)
+            broken += rule is not None and not suits(rule, node.name, self.target)
+            full = not self.ledger.fits(node.name, need)
+            return not node.online, node.maintenance, broken, full, self.ledger.load(node.name, need)
+
+        judged = {}
+        for node in sorted(candidates, key=rank):
+            facts = replace(move, target=node, arriving=self.arriving.get(node.name, frozenset()))
+            special = list(judge_node(item, self.source, self.target, node.name))
+            covered = {found.id for found in special}
+            usual = [found for check in _ON_TARGET for found in check(facts) if found.id not in covered]
+            judged[node.name] = usual + special
+            if not self.options.blocking(judged[node.name]):
+                judged[node.name] += self.reach(guest.node, node.name)
+            if not self.options.blocking(judged[node.name]):
+                break
+        best = min(judged, key=lambda name: len(self.options.blocking(judged[name])))
+        self.ledger.take(best, need)
+        self.arriving[best] = self.arriving.get(best, frozenset()) | {guest.vmid}
+        return best, own + judged[best]
+
+    def _node(self, name: str) -> str:
+        return _foreign(name) if self.target.state.node(name) else name
+
+    def _joint_state(self) -> ClusterState:
+        """Return the target with the source's nodes, storages and departing guests added, as if it were one cluster.
+
+        Names and numbers may occur in both, so the target's guests get negative IDs. No storage is shared between them.
+        """
+        home, target = self.home, self.target.state
+        return replace(
+            target,
+            guests=(
+                *(replace(guest, vmid=-guest.vmid) for guest in target.guests),
+                *(replace(item.guest, node=self._node(item.guest.node)) for item in self.departures),
+            ),
+            guest_configs=tuple(map(_mapped_config, self.departures)),
+            running=home.running,
+            node_facts=(*target.node_facts, *(replace(item, name=self._node(item.name)) for item in home.node_facts)),
+            storages=(*target.storages, *(replace(item, id=_foreign(item.id), shared=False) for item in home.storages)),
+            replication_jobs=(),
+        )
+
+
+def _foreign(name: str) -> str:
+    return f"{name} (source)"
+
+
+def _mapped_config(item: Departure) -> GuestConfig:
+    disks = tuple(
+        replace(
+            disk,
+            storage=_foreign(disk.storage or ""),
+            size=item.stored[disk.volid].size if disk.volid in item.stored else disk.size,
+        )
+        for disk in item.copy.volumes
+    )
+    nics = tuple(replace(nic, bridge=item.bridges.get(nic.bridge or "")) for nic in item.copy.config.nics)
+    return replace(item.copy.config, disks=disks, nics=nics)

@@ -1,0 +1,180 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Which of a guest's HA settings, replicas, pool and backup jobs make sense in the target cluster."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+
+from ...checks.finding import Finding
+from ...checks.remote import CANNOT_REBUILD, HA_LOCAL
+from ...checks.remote_access import Grant, lacking, to_replicate
+from ...model.cluster import Guest
+from ...model.ha_config import HaRule, allowed_nodes
+from ...model.quantity import few
+from ...model.release import parse_version
+from ...model.remote import Belongings, ClusterFacts, Departure, Transfer
+from ...model.replication import ReplicationJob
+from ..placement.capacity import Ledger, ResourceNeed
+from ..replication.ha_rules import PREFIX, rule_name
+
+TOGETHER_OR_APART = "resource-affinity"
+
+
+def namesake(target: ClusterFacts, had: Belongings) -> HaRule | None:
+    """Return the target's node affinity rule or group that has the name of the guest's."""
+    names = {rule.id for rule in had.rules if rule.type != TOGETHER_OR_APART and not rule.id.startswith(PREFIX)}
+    return next((rule for rule in target.state.ha_rules if rule.id in names and rule.type != TOGETHER_OR_APART), None)
+
+
+def suits(rule: HaRule, node: str, target: ClusterFacts) -> bool:
+    """Return whether the HA manager would leave a guest of this rule on the node."""
+    return not rule.active or not any(rule.prefers(other.name, node) for other in target.state.nodes)
+
+
+@dataclass(slots=True, kw_only=True)
+class Rebuild:
+    """:ivar arrivals: where guests of this work are or will be in the target, by their HA ID in the source."""
+
+    departure: Departure
+    node: str
+    source: ClusterFacts
+    target: ClusterFacts
+    ledger: Ledger
+    arrivals: Mapping[str, Guest]
+    backup_job: str | None
+    findings: list[Finding] = field(default_factory=list)
+    _omitted: list[str] = field(default_factory=list)
+
+    def transfer(self) -> Transfer:
+        departure, had, guest = self.departure, self.departure.had, self.departure.guest
+        jobs, ha = self._jobs(), self._ha()
+        rules = self._rules(ha, jobs) if ha is not None else ()
+        pool = had.pool if had.pool and self._may(f"pool {had.pool}", (f"/pool/{had.pool}", "Pool.Allocate")) else None
+        gets = Belongings(ha, rules, had.comments, jobs=jobs, pool=pool, backups=self._backups(pool))
+        if not had.pool and not self.source.may("/pool", "Pool.Audit"):
+            self._omitted.append("pool: unknown without Pool.Audit on /pool")
+        if departure.acl is None:
+            self._omitted.append("permissions: unknown without Sys.Audit on /access, and never copied")
+        elif departure.acl:
+            self._omitted.append(f"permissions of {', '.join(departure.acl)}: never copied")
+        return Transfer(
+            guest.vmid,
+            guest.type,
+            guest.name,
+            source=guest.node,
+            target=self.node,
+            target_vmid=departure.target_vmid,
+            identity=departure.copy.identity,
+            status=guest.status,
+            had=had,
+            gets=gets,
+            omitted=tuple(self._omitted),
+        )
+
+    def _may(self, what: str, *grants: Grant) -> bool:
+        if missing := few(lacking(self.target, *grants)):
+            self._omitted.append(f"{what}: needs {missing}")
+            message = f"{what} of {self.departure.guest.label} needs {missing} in cluster {self.target.name}"
+            self.findings.append(CANNOT_REBUILD.found(message))
+        return not missing
+
+    def _local_bytes(self) -> Counter[str]:
+        """Return the sizes of the disks that need replicas, by local storage of the target."""
+        sizes = Counter[str]()
+        for disk in self.departure.copy.volumes:
+            storage = self.target.state.storage(self.departure.storages[disk.storage or ""])
+            if storage is not None and not storage.shared and disk.replicable:
+                sizes[storage.id] += disk.size or 0
+        return sizes
+
+    def _jobs(self) -> tuple[ReplicationJob, ...]:
+        """Return as many jobs as it had, to the nodes with the most free space."""
+        had, state, vmid = self.departure.had, self.target.state, self.departure.target_vmid
+        if not had.jobs:
+            return ()
+        sizes = self._local_bytes()
+        if not sizes or any(item.id in sizes and item.type != "zfspool" for item in state.storages):
+            self._omitted.append(f"replication: its disks are {'not on ZFS' if sizes else 'on shared storage'} there")
+            return ()
+        need, rule = ResourceNeed(0, sizes), namesake(self.target, had)
+        nodes = [node.name for node in state.nodes if node.online and node.name != self.node]
+        nodes = [node for node in nodes if all((name, node) in self.ledger.free for name in sizes)]
+        nodes = [node for node in nodes if self.ledger.fits(node, need)]
+        allowed = allowed_nodes([rule] if rule else [], nodes)
+        nodes.sort(key=lambda node: (node not in allowed, -sum(self.ledger.free[name, node] for name in sizes)))
+        if nodes and not self._may("replication", to_replicate(self.target, vmid)):
+            return ()
+        for job in had.jobs[len(nodes) :]:
+            self._omitted.append(f"replication job {job.id}: no further node has {few(list(sizes))} with enough space")
+        for node in nodes[: len(had.jobs)]:
+            self.ledger.take(node, need)
+        return tuple(
+            replace(job, id=f"{vmid}-{number}", guest=vmid, source=self.node, target=node)
+            for number, (job, node) in enumerate(zip(had.jobs, nodes, strict=False))
+        )
+
+    def _ha(self) -> dict[str, str] | None:
+        had, state = self.departure.had, self.target.state
+        if had.ha is None:
+            return None
+        what = "HA" + (f" with the rules {few([rule.id for rule in had.rules])}" if had.rules else "")
+        # The first HA resource arms the watchdog: without a spare vote, one failure would then reset the other node.
+        if not state.ha_resources and state.voting.spare([self.node]) < 0:
+            self._omitted.append(f"{what}: cluster {self.target.name} has no quorum without {self.node}")
+            return None
+        version = parse_version(state.version)
+        unknown = {key for key, since in (("failback", (9, 0)), ("auto-rebalance", (9, 2))) if version < since}
+        self._omitted += [f"HA setting {key}: unknown to that release" for key in sorted(unknown & had.ha.keys())]
+        settings = {key: value for key, value in had.ha.items() if key not in {"group", *unknown}}
+        return settings if self._may(what, ("/", "Sys.Console")) else None
+
+    def _rules(self, ha: dict[str, str], jobs: tuple[ReplicationJob, ...]) -> tuple[HaRule, ...]:
+        """Return its rules. A group is also set in ``ha``."""
+        guest, rules = self.departure.guest, []
+        same, holders = namesake(self.target, self.departure.had), (self.node, *(job.target for job in jobs))
+        for rule in self.departure.had.rules:
+            why = ""
+            if same is not None and same.id == rule.id and suits(same, self.node, self.target):
+                rules.append(replace(same, sids=()))
+                ha |= {"group": same.id} if same.group else {}
+            elif parse_version(self.target.state.version) < (9,):
+                why = "that release has no HA rules, and no group of this name suits it"
+            elif rule.type == TOGETHER_OR_APART:
+                members = [self.arrivals[sid] for sid in rule.sids if sid in self.arrivals]
+                if len(members) < 2:
+                    why = "no other guest of the rule moves with it"
+                elif len({item.node for item in members}) != (1 if rule.positive else len(members)):
+                    why = "the nodes on which its guests arrive do not fit it"
+                else:
+                    rules.append(replace(rule, sids=tuple(item.sid for item in members)))
+            elif jobs and not rule.disabled:
+                rules.append(HaRule(rule_name(holders), rule.type, nodes=dict.fromkeys(holders, 0), strict=True))
+                why = "" if rule.id.startswith(PREFIX) else f"replaced by {rule_name(holders)}, for its new nodes"
+            else:
+                why = f"it names nodes of the source, and the target has no rule of this name for {self.node}"
+            self._omitted += [f"HA rule {rule.id}: {why}"] * bool(why)
+        if not jobs and (local := self._local_bytes()):
+            self.findings.append(HA_LOCAL.found(f"HA cannot recover {guest.label} from local storage {few([*local])}"))
+        return tuple(rules)
+
+    def _backups(self, pool: str | None) -> tuple[str, ...]:
+        """Return the jobs that cover it, that it joins, or that are copied from the source."""
+        state, found = self.target.state, []
+        jobs = {job.id: job for job in state.backup_jobs}
+        covering = [job.id for job in jobs.values() if job.covers(self.departure.target_vmid, self.node, pool)]
+        if covering and self.backup_job in (None, *covering):
+            return tuple(covering)
+        known = {job.id: job for job in self.source.state.backup_jobs} | jobs
+        for name in [self.backup_job] if self.backup_job else self.departure.had.backups:
+            job, what = known[name], f"backup job {name}"
+            storage = state.storage(job.storage or "")
+            if name in jobs and not (job.enabled and job.vmids and job.node in (None, self.node)):
+                self._omitted.append(f"{what}: it is not an enabled list of guests for {self.node}; set backup_job")
+            elif storage is None or "backup" not in storage.content:
+                self._omitted.append(f"{what}: the target has no backup storage {job.storage}; set backup_job")
+            elif self._may(what, ("/", "Sys.Modify"), (f"/storage/{storage.id}", "Datastore.Allocate")):
+                found.append(name)
+        return tuple(found)

@@ -1,0 +1,182 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What Proxmox VE refuses or drops in a move to another cluster is found before the first write."""
+
+from __future__ import annotations
+
+import pytest
+
+from ansible_collections.pve.mobility.plugins.module_utils.model.privileges import needs_of
+from tests.chaos.remote import STORAGES
+from tests.chaos.two_clusters import TwoClusters, shipped
+from tests.chaos.wire import scratch
+from tests.integration.as_user import call, grant
+
+CT, OFF = {"type": "ct"}, {"running": False}
+NET = shipped()["remote"]["node_defaults"]
+TEMPLATE = {"node": "pve1", "disk": "ceph:1G", "template": True}
+
+
+def clusters(guest=(), others=(), remote=(), **source):
+    own = {"node": "pve1", "name": "one", "memory": "1G", "disk": "tank:1G", **dict(guest)}
+    guests = {100: {key: value for key, value in own.items() if value is not None}, **dict(others)}
+    there = {"storages": STORAGES | shipped()["remote"]["storages"], **dict(remote)}
+    return TwoClusters(shipped(there, guests=guests, storages=STORAGES, **source))
+
+
+def blocks(lab, **options):
+    result = lab.migrate(guests=100, **options)
+    assert (result.get("failure"), result["changed"], lab.writes) == ({"kind": "blocked"}, False, []), result["printed"]
+    return {item["id"] for item in result["findings"] if item["severity"] == "block"}
+
+
+def refused(lab, **options):
+    answer = lab.by_hand(100, **options)
+    return answer.status != 200 or lab.wait_task(answer.data) != "OK"
+
+
+def least_token(lab, *features):
+    options = {"features": list(features), "user": "mover@pve", "token": "move", "secret_file": "secret"}
+    with scratch():
+        made = call(lab, "api_access", options)
+    assert not made.failed, made.result["msg"]
+    return "mover@pve!move"
+
+
+REFUSED = [
+    ("guest-locked", {"guest": {"lock": "backup"}}, {}),
+    ("passthrough", {"guest": {"serial0": "/dev/ttyS0"}}, {}),
+    ("remote-vmid-taken", {}, {"target_vmid": 200}),
+    ("storage-not-on-target", {}, {"target_storage": "missing"}),
+    ("storage-not-on-target", {}, {"target_storage": "nas"}),
+    ("bridge-missing", {"guest": OFF}, {"target_bridge": "vmbr7"}),
+    ("version-backwards", {"guest": OFF, "node_defaults": {"release": "9.3"}}, {}),
+    *(("remote-snapshots", {"guest": {"snapshots": ["a"], **kind}}, {}) for kind in ({}, OFF, CT)),
+    ("local-media", {"guest": {"iso": "nas:iso/a.iso"}}, {}),
+    ("linked-clone", {"guest": {"clone_of": 9000, "disk": None}, "others": {9000: TEMPLATE}}, {}),
+    ("has-clones", {"guest": TEMPLATE, "others": {101: {"node": "pve2", "clone_of": 100}}}, {"target_storage": "ceph"}),
+    ("remote-volume", {"guest": {"scsi1": "tank:vm-999-disk-0,size=1G"}}, {}),
+    *(("format-mismatch", {"guest": kind}, {"target_storage": "ceph"}) for kind in (OFF, CT, {"tpm": "tank"})),
+    *(
+        ("remote-root-only", {"guest": guest}, {})
+        for guest in (
+            {"args": "-no-reboot"},
+            {"affinity": "0-1"},
+            {"spice_enhancements": "foldersharing=1"},
+            CT | {"features": "nesting=1,keyctl=1"},
+            CT | {"features": "nesting=1", "unprivileged": 0},
+            CT | {"dev0": "/dev/net/tun"},
+            CT | {"mp0": "/srv,mp=/srv,shared=1"},
+        )
+    ),
+    ("remote-cpu-model", {"guest": {"cpu": "custom-avx"}, "cpu_models": {"avx": {"flags": "+avx"}}}, {}),
+    ("memory-too-big", {"guest": {"memory": "16G"}, "remote": {"node_defaults": NET | {"memory": "8G"}}}, {}),
+    ("machine-too-new", {"remote": {"node_defaults": NET | {"release": "9.0"}}}, {}),
+    (
+        "remote-mapped-device",
+        {"guest": OFF | {"usb0": "mapping=key"}, "mappings": {"usb": {"key": {"pve1": {"id": "1234:5678"}}}}},
+        {},
+    ),
+]
+
+
+@pytest.mark.parametrize(("finding", "situation", "options"), REFUSED)
+def test_a_refusal_is_foreseen(finding, situation, options):
+    lab = clusters(**situation)
+    assert blocks(lab, **options) == {finding}
+    assert refused(lab, **options)
+
+
+@pytest.mark.parametrize(
+    ("finding", "situation"),
+    [
+        ("remote-pending", {"guest": {"pending": {"cores": 4}}}),
+        ("remote-raw-lxc", {"guest": CT | {"lxc.idmap": "u 0 100000 1000"}}),
+        ("remote-snippets", {"guest": OFF | {"cicustom": "user=nas:snippets/user.yml"}}),
+        ("remote-firewall", {"firewall": {"cluster": "[group web]", 100: "[RULES]\nGROUP web"}}),
+        ("remote-firewall", {"firewall": {"cluster": "[IPSET ops]", 100: "[RULES]\nIN ACCEPT -source +dc/ops"}}),
+        ("remote-firewall", {"firewall": {"cluster": "[OPTIONS]\nenable: 1", 100: "[RULES]\nIN DROP"}}),
+    ],
+)
+def test_a_silent_loss_blocks_until_accepted(finding, situation):
+    lab = clusters(**situation)
+    assert blocks(lab) == {finding}
+    assert lab.migrate(guests=100, accept=[finding])["guests"][0]["state"] == "moved"
+
+
+def test_what_the_target_has_too_does_not_block():
+    defined = {"firewall": {"cluster": "[group web]"}, "cpu_models": {"avx": {"flags": "+avx"}}}
+    own = defined | {"firewall": defined["firewall"] | {100: "[RULES]\nGROUP web\nIN ACCEPT -source 10.0.0.0/8"}}
+    lab = clusters(OFF | {"cpu": "custom-avx"}, remote=defined, **own)
+    assert lab.migrate(guests=100)["guests"][0]["state"] == "moved"
+
+
+def test_an_address_that_the_source_cannot_reach_is_found():
+    assert blocks(clusters(), target="NEW2", target_address="new2:10.0.0.22:8007") == {"remote-unreachable"}
+
+
+def test_guests_that_only_fit_one_by_one_are_refused_together():
+    small = {"nodes": ["new1"], "node_defaults": NET | {"memory": "16G"}}
+    lab = clusters({"memory": "8G"}, {101: {"node": "pve2", "memory": "8G"}}, small)
+    assert "(memory)" in lab.migrate(guests="100,101")["msg"] and not lab.writes
+
+
+@pytest.mark.parametrize(
+    "situation",
+    [
+        {"guest": {"startup": "order=1"}},
+        {"guest": CT | {"unprivileged": 0}},
+        {"guest": {"tags": "prod"}, "remote": {"datacenter": {"registered-tags": "prod"}}},
+    ],
+)
+def test_some_guests_need_sys_modify(situation):
+    lab = clusters(**situation)
+    lab.target_token = least_token(lab.target, "remote_target")
+    assert blocks(lab) == {"remote-privilege"} and refused(lab)
+
+
+def test_the_features_of_api_access_are_enough():
+    lab = TwoClusters(shipped())
+    lab.token = least_token(lab, "remote_source", "ha", "remote_backup")
+    lab.target_token = least_token(lab.target, "remote_target")
+    assert blocks(lab) == {"remote-cannot-rebuild"}
+    least_token(lab.target, "remote_target", "ha", "remote_backup")
+    result = lab.migrate(guests="web,dns", target_vmid="200:1200")
+    assert [(len(row["rebuilt"]), row["notes"]) for row in result["guests"]] == [(5, []), (1, [])], result["printed"]
+    assert not result["warnings"] and not [row for row in lab.sent if row[2] == 403]
+
+
+@pytest.mark.parametrize("side", ["source", "target"])
+def test_no_missing_privilege_is_noticed_only_after_a_change(side):
+    rights = {(need.path.partition("/{")[0], need.privilege) for need in needs_of(["remote_migrate", f"remote.{side}"])}
+    optional = set()
+    for right in sorted(rights):
+        lab = clusters({"cloudinit": "tank", "replicate": ["pve2"]})
+        token = grant(lab if side == "source" else lab.target, rights - {right}).removeprefix("token:")
+        setattr(lab, "token" if side == "source" else "target_token", token)
+        result = lab.migrate(guests=100)
+        if result.get("failed"):
+            assert right[1] in result["msg"] and not lab.writes, result["msg"]
+        else:
+            optional.add(right[1])
+    assert not optional & {"VM.Audit", "VM.Migrate", "VM.Replicate", "VM.Config.Disk", "Sys.Incoming", "SDN.Use"}
+
+
+@pytest.mark.parametrize(
+    ("options", "words"),
+    [
+        ({"guests": ""}, "guests is missing"),
+        ({"guests": "wbe"}, "Did you mean web"),
+        ({"guests": "web,db", "target_vmid": 500}, "same ID"),
+        ({"target_vmid": "100:abc"}, "abc is not a VMID"),
+        ({"target_storage": "tnak:fast"}, "has no storage tnak"),
+        ({"target_bridge": {"vmbr0": None}}, "exactly one value"),
+        ({"target": "pve2"}, "cluster new has no node pve2"),
+        ({"target_cluster": {"api_host": "new1.remote"}}, "needs an API token"),
+        ({"target_cluster": {"api_host": "pve2", "api_token_id": "a@pve!b", "api_token_secret": "c"}}, "is the source"),
+    ],
+)
+def test_wrong_input_is_named(options, words):
+    lab = TwoClusters(shipped())
+    result = lab.migrate(**{"guests": 100, **options})
+    assert (result["failure"]["kind"], lab.writes) == ("invalid", []) and words in result["msg"]
