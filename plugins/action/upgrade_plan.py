@@ -14,6 +14,7 @@ from ansible.utils.display import Display
 from ..module_utils.api.connection import from_options
 from ..module_utils.api.errors import Blocked, Invalid
 from ..module_utils.api.session import Session
+from ..module_utils.execution.controller import controller_warnings
 from ..module_utils.execution.node.api_hosts import api_nodes
 from ..module_utils.execution.upgrade.policy import refuse_blind, upgrade_policy
 from ..module_utils.inputs.files import parse_json, read_text
@@ -44,6 +45,7 @@ class ActionModule(JudgingAction):
             "plan": plain,
             "summary": _summary(plan),
             "problems": list(plan.problems),
+            "warnings": controller_warnings(plan),
         }
         for text, colour in plan_show.upgrade_lines(plain):
             Display().display(text, color=colour)

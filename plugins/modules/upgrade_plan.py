@@ -42,6 +42,9 @@ attributes:
     details:
       - Shows how the plan in O(dest) changes.
 options:
+  bwlimit:
+    description: Limit of each move, such as V(100M), for the estimates. It does not apply to guests under HA.
+    type: str
   nodes:
     description: The only nodes to upgrade. Defaults to all that need it.
     type: list

@@ -186,6 +186,8 @@ class Action(ActionBase):
         found = self._inside(name, arguments) if self._is_here() else None
         if found is None:
             found = self.ordinary(f"pve.mobility.{name}", arguments)
+            if name in ("migrate", "move_disk", "drain") and not found.get("failed"):
+                self._report().findings(found.get("findings", ()))
             if self._task.check_mode:
                 told = found if "plan" in found else found.get("failure") or {}
                 self._report().plan(told.get("plan") or {}, told.get("step"))

@@ -8,6 +8,7 @@ import ast
 import sys
 from collections.abc import Iterator
 from dataclasses import dataclass
+from graphlib import CycleError, TopologicalSorter
 from pathlib import Path
 
 import pytest
@@ -154,3 +155,31 @@ def test_the_rule_lets_the_allowed_pass(tmp_path: Path) -> None:
     text = "from __future__ import annotations\nimport enum\nfrom ..model.guest import Guest\nfrom . import cpu\n"
     (tmp_path / "plugins/module_utils/checks/good.py").write_text(text, encoding="utf-8")
     assert trespasses(LAYERS[1], tmp_path) == []
+
+
+def circle(root: Path = CHECKOUT) -> list[str]:
+    """Files of plugins/ that import each other in a circle, if only for types or inside a function."""
+    paths = {
+        ".".join((COLLECTION, *path.relative_to(root).with_suffix("").parts)).removesuffix(".__init__"): path
+        for path in (root / "plugins").rglob("*.py")
+    }
+    graph = {
+        module: {name if name in paths else name.rpartition(".")[0] for _line, name in imports(path, module)}
+        for module, path in paths.items()
+    }
+    try:
+        TopologicalSorter(graph).prepare()
+    except CycleError as error:
+        return [name.removeprefix(f"{COLLECTION}.") for name in error.args[1]]
+    return []
+
+
+def test_no_files_import_each_other_in_a_circle() -> None:
+    assert circle() == []
+
+
+def test_the_rule_sees_a_circle(tmp_path: Path) -> None:
+    (tmp_path / "plugins").mkdir()
+    (tmp_path / "plugins/one.py").write_text("from . import two\n", encoding="utf-8")
+    (tmp_path / "plugins/two.py").write_text("if TYPE_CHECKING:\n    from .one import Thing\n", encoding="utf-8")
+    assert set(circle(tmp_path)) == {"plugins.one", "plugins.two"}

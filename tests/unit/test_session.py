@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import socket
 from typing import Any
 
 import proxmoxer.core
@@ -222,3 +223,17 @@ def test_what_is_no_host_is_refused(host: str) -> None:
     with pytest.raises(Invalid, match="is not a host") as caught:
         hosts([host])
     assert "secret" not in caught.value.message
+
+
+@pytest.mark.parametrize("method", ["get", "post"])
+@pytest.mark.parametrize("login", [{"password": "x"}, {"token_name": "test", "token_secret": "x"}])
+def test_a_dead_proxy_is_named_without_its_password(monkeypatch: pytest.MonkeyPatch, method: str, login: Any) -> None:
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        address = f"127.0.0.1:{closed.getsockname()[1]}"
+        for name in ("https_proxy", "no_proxy", "NO_PROXY"):
+            monkeypatch.delenv(name, raising=False)
+        monkeypatch.setenv("HTTPS_PROXY", f"http://me:hunter2@{address}")
+        with pytest.raises(NodeUnreachable, match=rf"proxy {address} \(HTTPS_PROXY.* 127.0.0.1 to NO_PROXY") as error:
+            getattr(Session(Connection((address,), "root@pam", **login)), method)("/version")
+    assert "hunter2" not in error.value.message and "pveproxy" not in error.value.message

@@ -93,7 +93,7 @@ class GuestReader:
         running = self._process_spec(guest, template)
         self._traits(guest)
         snapshots, write_rate = spec.take("snapshots"), spec.rate("write_rate")
-        pending = spec.take("pending")
+        pending, missing = spec.take("pending"), spec.names("missing")
         self._plain_keys(guest)
         if not guest.raw:
             self._fill_in(guest)
@@ -102,6 +102,10 @@ class GuestReader:
         if template:
             self._make_template(guest)
         self._snapshots(guest, snapshots)
+        for volid in missing:
+            if volid not in print_guest_config(guest.config) or not self._cluster.storages.find(volid, guest.node.name):
+                fail(spec.at("missing"), f"'{volid}' is not a volume of the guest")
+            self._cluster.storages.free(volid, guest.node.name)
         for key, value in Map(spec.at("pending"), pending).rest():
             guest.config.pending[key] = self._value(spec.at("pending"), guest.type, key, value)
         self._cluster.fs.write(guest_path(guest.node.name, guest.type, guest.vmid), print_guest_config(guest.config))

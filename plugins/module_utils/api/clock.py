@@ -1,23 +1,14 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The only clock of the collection, so that tests and rehearsals can run in virtual time; and that of the cluster."""
+"""The only clock of the collection, so that tests and rehearsals can run in virtual time."""
 
 from __future__ import annotations
 
-import contextlib
 import os
 import time
 from collections.abc import Callable
-from typing import TYPE_CHECKING
-
-from .errors import ApiError
-
-if TYPE_CHECKING:
-    from .session import Session
 
 SPEED_VARIABLE = "PVE_MOBILITY_SPEED"
-
-ANALYZE = "/cluster/jobs/schedule-analyze"
 
 
 class Clock:
@@ -52,18 +43,3 @@ def _from_environment() -> float:
     except ValueError:
         return 1.0
     return speed if speed > 0 else 1.0
-
-
-def cluster_time(session: Session, node: str | None) -> int | None:
-    """Unix time in the cluster, None when it cannot be found out.
-
-    The clock of a node needs Sys.Audit, and fails while the node is shut down, when all else still answers. That of the
-    API host everybody learns from the next second of a calendar.
-    """
-    if node is not None:
-        with contextlib.suppress(ApiError):
-            return int(session.get(f"/nodes/{node}/time")["time"])
-    with contextlib.suppress(ApiError):
-        rows = session.get(ANALYZE, {"schedule": "*:*:*", "iterations": 1})
-        return int(rows[0]["timestamp"]) - 1 if rows else None
-    return None

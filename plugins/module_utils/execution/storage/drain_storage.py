@@ -14,6 +14,7 @@ from typing import Any
 from ...api.errors import Invalid, Lost, MobilityError, Passing, TaskFailed, TimedOut
 from ...api.session import Session
 from ...checks.judge import disk_kinds
+from ...checks.ties import stops_controller
 from ...model.cluster import Guest
 from ...model.quantity import count
 from ...planning.storage.content import Found, What
@@ -21,6 +22,7 @@ from ...planning.storage.storage_drain import DrainOptions, DrainPlan, PlannedMo
 from ...work.engine import OUTAGE, Group, drive
 from ...work.report import SILENT, Report, Row
 from ..accepting import accepted, check_minimum, names, requested
+from ..controller import is_controller
 from ..locate import read_resources
 from ..rights import read_rights, require
 from . import outcome
@@ -96,9 +98,12 @@ def run(
             "after": {volid: move.target for move in plan.moves for volid in move.volids},
         },
     }
+    report.findings(item.as_dict() for move in plan.moves for item in move.findings)
+    stopped = (move.guest for move in plan.moves if move.stop)
+    report.findings(stops_controller(guest.label).as_dict() for guest in stopped if is_controller(guest.name))
     if check or not moves:
         return result
-    drain = StorageDrain(session, request, reading=reading, queue=moves)
+    drain = StorageDrain(session, request, reading=reading, queue=moves, report=report)
     until = drain.asked_at + request.timeout if request.timeout else None
     try:
         if drive(drain, session.clock, until, report) and drain.left:
@@ -160,6 +165,7 @@ class StorageDrain:
     request: StorageDrainRequest
     reading: StorageReading
     queue: list[PlannedMove]
+    report: Report = SILENT
     left: DrainPlan | None = None
     done: list[dict[str, Any]] = field(default_factory=list)
     asked_at: float = field(init=False)
@@ -273,12 +279,14 @@ class StorageDrain:
         base = _guest_row(guest, move.target)
         try:
             seen = read_resources(self.session, FRESH)
-            work = decide_disks(self.session, request, seen, self.reading).work
+            decision = decide_disks(self.session, request, seen, self.reading)
         except Passing:
             raise
         except MobilityError as error:
             self._failed(base, error)
             return
+        work = decision.work
+        self.report.findings(item.as_dict() for item in decision.findings)
         if work is None:
             self.done.append({**base, "state": "there", "moves": []})
             return

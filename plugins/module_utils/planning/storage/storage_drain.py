@@ -11,7 +11,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from ...checks.disks import REPLICATION, judge_disks
-from ...checks.finding import Severity
+from ...checks.finding import Finding, Severity
 from ...model.cluster import Guest
 from ...model.disk import DiskKind
 from ...model.disk_move import DiskMove, StoragePlace
@@ -52,6 +52,7 @@ class PlannedMove:
     bytes: int
     stop: bool = False
     after: tuple[int, ...] = ()
+    findings: tuple[Finding, ...] = field(default=(), compare=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -308,6 +309,7 @@ class _Placing:
                 target=target.id,
                 bytes=need,
                 stop=guest.running and (guest.type == "lxc" or any(move.renamed for move in moves)),
+                findings=tuple(judge_disks(moves)),
             )
         return None
 
