@@ -11,8 +11,8 @@ from ...module_utils.model.grouped import grouped
 from ...module_utils.model.quantity import duration
 from ...module_utils.model.state import ClusterState
 
-WIDTH = 900.0
-"""Of the time axis."""
+WIDTH = 100.0
+"""Of the time axis, in percent: it fits any screen, and the text keeps its size."""
 _TICKS = (60, 300, 600, 900, 1800, 3600, 7200, 14400, 28800, 43200, 86400, 172800, 604800)
 
 
@@ -31,14 +31,14 @@ def timeline(plan: Mapping[str, Any], names: Sequence[str]) -> dict[str, Any]:
             {
                 "name": name,
                 "bars": [
-                    {**span, "x": round(span["start"] * scale, 1), "width": round(max(span["seconds"] * scale, 1.5), 1)}
+                    {**span, "x": round(span["start"] * scale, 2), "width": round(max(span["seconds"] * scale, 0.3), 2)}
                     for span in bars
                 ],
             }
             for name, bars in rows.items()
         ],
         "ticks": _ticks(whole, scale),
-        "width": WIDTH,
+        "margin": max(map(len, rows), default=0) + 1,
         "height": 22 * len(rows) + 24,
     }
 
@@ -67,7 +67,7 @@ def _arrivals(plan: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
 
 
 def _ticks(whole: float, scale: float) -> list[dict[str, Any]]:
-    every = next((tick for tick in _TICKS if whole / tick <= 9), _TICKS[-1])
+    every = next((tick for tick in _TICKS if whole / tick <= 4), _TICKS[-1])
     return [
         {"x": round(number * every * scale, 1), "text": duration(number * every) if number else "start"}
         for number in range(int(whole // every) + 1)
