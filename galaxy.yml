@@ -34,6 +34,8 @@ dependencies: {}
 build_ignore:
   - .*
   - changelogs/.plugin-cache.yaml
+  - audit-*.html
+  - site.yml
   - venv
   - build
   - conftest.py

@@ -1,11 +1,10 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Write the tables of the README from the documentation of what they list: ``python -m tools.contents``."""
+"""Write the tables of the README and of docs/contents.md from what they list: ``python -m tools.contents``."""
 
 from __future__ import annotations
 
 import re
-import sys
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
@@ -13,22 +12,36 @@ import yaml
 
 from tools.area import CHECKOUT
 
-PAGE = CHECKOUT / "README.md"
 HELPERS = {"node_identity", "upgrade_report", "variables"}
 """Modules that only the playbooks and roles need."""
 _SECTION = re.compile(r"(?<=<!-- Written by python -m tools\.contents -->\n).*?(?=<!-- end -->)", re.DOTALL)
 
 
-def page() -> str:
-    """The text that the README must have."""
+def pages() -> dict[Path, str]:
+    """Return the text that each file must have."""
     modules = [row for row in _modules() if row[0] not in HELPERS]
     lines = ["", *_table("Playbook", _playbooks()), *_table("Role", _roles()), *_table("Module", modules)]
-    return _SECTION.sub("\n".join(lines).replace("\\", r"\\") + "\n", PAGE.read_text(encoding="utf-8"))
+    return {
+        file: _SECTION.sub("\n".join(rows).replace("\\", r"\\") + "\n", file.read_text(encoding="utf-8"))
+        for file, rows in {CHECKOUT / "docs/contents.md": lines, CHECKOUT / "README.md": list(_manual())}.items()
+    }
+
+
+def _manual() -> Iterator[str]:
+    yield from ("", "| | Pages |", "|---|---|")
+    for section in yaml.safe_load((CHECKOUT / "docs/docsite/extra-docs.yml").read_bytes())["sections"]:
+        links = []
+        for name in section["toctree"]:
+            file = f"docs/docsite/rst/{name}.rst"
+            title = (CHECKOUT / file).read_text(encoding="utf-8").partition("\n==")[0].splitlines()[-1]
+            links.append(f"[{title}]({file})")
+        yield f"| {section['title']} | {' · '.join(links)} |"
+    yield ""
 
 
 def _table(kind: str, rows: Iterable[tuple[str, Path, str]]) -> Iterator[str]:
     yield from (f"| {kind} | |", "|---|---|")
-    yield from (f"| [`{name}`]({file.relative_to(CHECKOUT)}) | {what} |" for name, file, what in rows)
+    yield from (f"| [`{name}`](../{file.relative_to(CHECKOUT)}) | {what} |" for name, file, what in rows)
     yield ""
 
 
@@ -54,4 +67,5 @@ def _modules() -> Iterator[tuple[str, Path, str]]:
 
 
 if __name__ == "__main__":
-    sys.exit(PAGE.write_text(page(), encoding="utf-8") == 0)
+    for path, content in pages().items():
+        path.write_text(content, encoding="utf-8")

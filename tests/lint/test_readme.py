@@ -4,8 +4,9 @@
 
 from __future__ import annotations
 
-from tools.contents import PAGE, page
+from tools.contents import pages
 
 
 def test_the_tables_are_those_of_the_documentation() -> None:
-    assert PAGE.read_text(encoding="utf-8") == page(), "run: python -m tools.contents"
+    for file, text in pages().items():
+        assert file.read_text(encoding="utf-8") == text, "run: python -m tools.contents"

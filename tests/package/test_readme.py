@@ -11,8 +11,6 @@ import subprocess
 import time
 from pathlib import Path
 
-import yaml
-
 from tests.integration.examples import pieces
 from tools.area import AREA, CHECKOUT
 from tools.tree import sync
@@ -21,15 +19,15 @@ README = CHECKOUT / "README.md"
 
 
 def terminal(folder: Path, name: str, commands: str) -> subprocess.Popen[bytes]:
-    """A shell of somebody who is new to the project. ``make lab`` takes its port and speed from the environment."""
+    """A shell of somebody who is new to the project. ``make lab`` takes its port from the environment."""
     hidden = ("ANSIBLE_", "PYTHON", "VIRTUAL_ENV")
     known = {key: value for key, value in os.environ.items() if not key.startswith(hidden)}
     path = [entry for entry in known["PATH"].split(os.pathsep) if not Path(entry).is_relative_to(AREA)]
-    with (folder / name).open("wb") as said:
+    with (folder.parent / name).open("wb") as said:
         return subprocess.Popen(
             ["sh", "-exc", commands],
             cwd=folder,
-            env={**known, "PATH": os.pathsep.join(path), "PORT": "0", "SPEED": "50"},
+            env={**known, "PATH": os.pathsep.join(path), "PORT": "0", "ANSIBLE_HOME": str(folder.parent / "ansible")},
             stdin=subprocess.DEVNULL,
             stdout=said,
             stderr=subprocess.STDOUT,
@@ -39,25 +37,23 @@ def terminal(folder: Path, name: str, commands: str) -> subprocess.Popen[bytes]:
 
 def test_the_commands_of_the_readme_work(tmp_path: Path) -> None:
     folder = Path(shutil.copytree(sync(), tmp_path / "mobility"))
-    commands, running = "", {}
-    for piece in pieces(README):
-        if piece.kind == "yaml":
-            play = {"hosts": "localhost", "gather_facts": False, "tasks": yaml.safe_load(piece.text)}
-            (folder / "own.yml").write_text(yaml.safe_dump([play]), encoding="utf-8")
-            commands += "ansible-playbook own.yml\n"
-        elif piece.text.startswith("make "):
-            running[piece.text.strip()] = terminal(folder, f"{piece.text.strip()}.txt", piece.text)
-        else:
-            commands += piece.text
-    # Before it, one gets the repository, goes to its folder and starts the lab.
-    assert "ansible-playbook pve.mobility.audit" in commands.splitlines()[:2], "the first report takes five commands"
+    subprocess.run("git init -q && git add -A", shell=True, cwd=folder, check=True)
+    install, make, playbook, lab, commands = (piece.text for piece in pieces(README))
+    demo, test = make.splitlines()
+    assert test in (CHECKOUT / ".ci/run").read_text().splitlines()
+    (folder / "site.yml").write_text(playbook, encoding="utf-8")
+    install += "ansible-playbook pve.mobility.audit --syntax-check\n"
+    running = {
+        name: terminal(folder, name, text) for name, text in (("install", install), ("demo", demo), ("lab", lab))
+    }
     try:
-        while running["make lab"].poll() is None and not (folder / "build" / "lab" / "env.sh").exists():
+        while running["lab"].poll() is None and not (folder / "build" / "lab" / "env.sh").exists():
             time.sleep(1)
-        code = terminal(folder, "commands.txt", commands).wait()
-        assert code == 0, (folder / "make lab.txt").read_text() + (folder / "commands.txt").read_text()
+        running["commands"] = terminal(folder, "commands", commands)
+        for name in ("install", "commands", "demo"):
+            assert running[name].wait() == 0, (tmp_path / "lab").read_text() + (tmp_path / name).read_text()
         assert (folder / "audit-localhost.html").is_file()
-        assert running["make demo"].wait() == 0, (folder / "make demo.txt").read_text()
+        assert subprocess.check_output(["git", "ls-files", "-o", "--exclude-standard"], cwd=folder) == b""
     finally:
         for process in running.values():
             if process.poll() is None:

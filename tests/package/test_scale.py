@@ -14,6 +14,7 @@ import textwrap
 import urllib.request
 from collections.abc import Iterator
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -123,12 +124,13 @@ def test_a_part_of_the_clusters(outside: Outside, labs: Labs, beginning: str, cl
     assert done.stdout.count("2 copies: 2 ok") == clusters
 
 
-def test_an_execution_environment_brings_what_the_modules_need(outside: Outside) -> None:
+def test_an_execution_environment_brings_what_the_modules_need(outside: Outside, archive: Path) -> None:
     place = outside.in_field()
     told = place.run(*command("ansible-builder introspect"))
     assert told.returncode == 0, told.stdout + told.stderr
     for wanted in ("proxmoxer", "requests", "jmespath", "openssh-clients"):
         assert re.search(rf"{wanted}\b.*from collection pve\.mobility", told.stdout), told.stdout
+    shutil.copy(archive, place.folder)
     shutil.copy(EXAMPLES / "execution-environment.yml", place.folder)
     done = place.run(*command("ansible-builder create"))
     assert done.returncode == 0, done.stdout + done.stderr
@@ -136,4 +138,5 @@ def test_an_execution_environment_brings_what_the_modules_need(outside: Outside)
     (recipe,) = (place.folder / "context").glob("*file")
     assert "ansible-galaxy collection install" in recipe.read_text(encoding="utf-8")
     requirements = (place.folder / "context" / "_build" / "requirements.yml").read_text(encoding="utf-8")
-    assert "pve.mobility" in requirements
+    assert f"archives/{archive.name}" in requirements
+    assert (place.folder / "context/_build/archives" / archive.name).is_file()

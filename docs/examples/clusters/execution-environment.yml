@@ -18,5 +18,7 @@ dependencies:
     package_pip: ansible-runner
   galaxy:
     collections:
-      - name: pve.mobility
-        version: ">=1.0.0,<2"
+      - name: archives/pve-mobility-1.0.0.tar.gz
+        type: file
+additional_build_files:
+  - {src: pve-mobility-1.0.0.tar.gz, dest: archives}
