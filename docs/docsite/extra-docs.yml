@@ -22,6 +22,8 @@ sections:
       - rehearsal
       - preflight
       - standards
+      - inventory
+      - molecule
       - scale
       - runbooks
   - title: Reference

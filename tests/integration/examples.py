@@ -157,6 +157,7 @@ class Reader:
             case _ if self.untried:
                 self.untried = False
             case "yaml" | "text" if self.file:
+                (self.folder / self.file).parent.mkdir(parents=True, exist_ok=True)
                 (self.folder / self.file).write_text(self._real(piece.text), encoding="utf-8")
                 self.file = ""
             case "yaml":
