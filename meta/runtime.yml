@@ -30,6 +30,7 @@ action_groups:
     - replication_info
     - replication_job
     - replication_policy
+    - status
     - upgrade_plan
     - zfs_storage
     - zfs_storage_info
@@ -54,5 +55,6 @@ plugin_routing:
     replication_info: *api
     replication_job: *api
     replication_policy: *api
+    status: *api
     zfs_storage: *api
     zfs_storage_info: *api

@@ -18,6 +18,10 @@
 #   targets (all other nodes): nodes that may take guests (list)
 #   parallel (4): how many guests to move at the same time
 #   pinned (fail): what to do with running guests that cannot move: fail, stop or skip
+#   exclude: guests that stay where they are, such as 111 or tags=gpu (list)
+#   max_down: for each tag, how many of its guests may be down at once, such as dns=1 (dictionary)
+#   max_pause: cancel a live migration that would pause its VM for longer, such as 2s
+#   with_conntrack_state (true): transfer the firewall's connection tracking state
 #   maintenance (false): turn on HA maintenance mode afterwards
 #   node_host (the host with the name of the node): inventory host for maintenance mode, used if no API host runs
 #     pve-manager 9.2.33 or newer
@@ -27,7 +31,10 @@
 #   report: a file, .html, .md or .json
 #   journal: journal file
 #   state (drained): returned brings the guests back after the work on the node, restored only starts those that were
-#     shut down. Both turn off HA maintenance mode if maintenance is true.
+#     shut down, abandoned also forgets the drain. All turn off HA maintenance mode if the drain turned it on, or if
+#     maintenance is true.
+#   take_over (false): take the work over from another run at once
+#   record (cluster): where to record the work: cluster or file
 #   pve_notify_url: webhook for a message at the end (Slack, Mattermost, Gotify, ntfy and others)
 #   pve_notify_fields: more fields for it, such as the topic of ntfy or the chat_id of Telegram (dictionary)
 #   pve_hosts (localhost): inventory hosts that represent clusters
@@ -68,6 +75,12 @@
           node_host: ""
           report: ""
           journal: ""
+          exclude: []
+          max_down: {}
+          max_pause: ""
+          with_conntrack_state: true
+          take_over: false
+          record: ""
           state: drained
       register: variables
 
@@ -95,4 +108,10 @@
         drain_node_host: "{{ variables.given.node_host }}"
         drain_node_report: "{{ variables.given.report }}"
         drain_node_journal: "{{ variables.given.journal }}"
+        drain_node_exclude: "{{ variables.given.exclude }}"
+        drain_node_max_down: "{{ variables.given.max_down }}"
+        drain_node_max_pause: "{{ variables.given.max_pause }}"
+        drain_node_with_conntrack_state: "{{ variables.given.with_conntrack_state }}"
+        drain_node_take_over: "{{ variables.given.take_over }}"
+        drain_node_record: "{{ variables.given.record }}"
         drain_node_require_empty: "{{ variables.given.pinned != 'skip' }}"

@@ -114,6 +114,15 @@ options:
   step:
     description: Number of the step in O(plan) to run. Defaults to the step for O(node).
     type: int
+  max_pause:
+    description:
+      - Cancel a live migration when Proxmox VE would pause the VM for longer than this, such as V(2s). The VM then
+        stays on the node. This is a best effort, as in M(pve.mobility.migrate).
+    type: str
+  with_conntrack_state:
+    description: Whether live migrations transfer the firewall's connection tracking state, where both nodes can.
+    type: bool
+    default: true
   stop_timeout:
     description: Seconds to wait for a guest to shut down with O(policy.pinned=stop).
     type: str
@@ -217,6 +226,18 @@ left:
   sample:
     [{vmid: 120, name: gpu-farm, status: running, fate: holds, why: hostpci0 is a physical device of pve1, remedy: stop
     it}]
+excluded:
+  description: IDs of the guests that O(exclude) selects.
+  returned: with O(state=drained)
+  type: list
+  elements: int
+  sample: [111]
+findings:
+  description: Findings of a new plan that do not block it, as in M(pve.mobility.preflight).
+  returned: with O(state=drained)
+  type: list
+  elements: dict
+  sample: []
 running:
   description: IDs of the guests in RV(left) that are running.
   returned: when something was done
@@ -302,6 +323,8 @@ SPEC = spec(
     step={"type": "int"},
     bwlimit={"type": "str"},
     restart_timeout={"type": "str"},
+    max_pause={"type": "str"},
+    with_conntrack_state={"type": "bool", "default": True},
     sync_first={"type": "bool"},
     sync_max_age={"type": "str", "default": "15m"},
     stop_timeout={"type": "str", "default": "3m"},

@@ -196,6 +196,7 @@ def cases(folder: Path) -> list[Case]:
             cluster={"guests": {**CLUSTER["guests"], 103: {**CLUSTER["guests"][103], "ha": True}}},
             besides=("replication_policy.ha",),
         ),
+        Case("status", {}),
         Case("drain", drain, on_pve1, True),
         Case("drain.target_storage", {**drain, "target_storage": "other"}, on_pve1, True),
         Case("drain.sync", {**drain, "sync_max_age": 0}, on_pve1, True),

@@ -439,16 +439,15 @@ def test_guests_cannot_return_to_an_unknown_node(lab: Lab, journal: Path) -> Non
             drain(lab, journal, node="pv1", **{way: True})
 
 
-def test_findings_that_block_keep_guests_from_returning(journal: Path) -> None:
+def test_problems_of_the_plan_keep_guests_from_returning(journal: Path) -> None:
     lab = with_gpu()
     drain(lab, journal, pinned="stop")
     away = where(lab)
-    lab.put("/cluster/options", {"migration": "network=10.0.0.0/24,type=secure"})
     for check in (True, False):
-        with pytest.raises(Blocked, match=r"\(network-corosync\).* No guest was moved back\.$") as error:
-            drain(lab, journal, back=True, check=check)
+        with pytest.raises(Blocked, match=r"no guest has the tag dsn.* No guest was moved back\.$") as error:
+            drain(lab, journal, back=True, check=check, max_down={"dsn": 1})
         details = error.value.details
         assert (details["changed"], [row["vmid"] for row in details["started"]]) == (True, [120])
         assert (where(lab), 120 in running(lab)) == (away, not check)
-    drain(lab, journal, back=True, accept=["network-corosync"])
+    drain(lab, journal, back=True)
     assert set(map(where(lab).get, MOVED)) == {"pve1"}

@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 import re
+import shutil
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
@@ -31,7 +32,7 @@ IDS = [use.id for use in USES if use.id not in {*BY_PLAYBOOK, "remote_migrate"}]
 
 def run(case: Case, rights: list[Grant], folder: Path, check: bool = False) -> Outcome:
     for left in folder.iterdir():
-        left.unlink()
+        shutil.rmtree(left) if left.is_dir() else left.unlink()
     lab = case.lab()
     more = case.before(lab)
     return call(lab, case.use.module, {**case.options, **more}, grant(lab, rights), check)

@@ -66,6 +66,7 @@ def _less(privilege: str, path: str, lost: str) -> Need:
 
 GUEST, GUESTS = "/vms/{vmid}", "/vms"
 STORAGE, STORAGES = "/storage/{storage}", "/storage"
+RECORDS = "/pool/pve-mobility"
 SEE = Need("VM.Audit", GUEST)
 SEE_ALL = Need("VM.Audit", GUESTS)
 CLUSTER = Need("Sys.Audit", "/")
@@ -88,6 +89,10 @@ USES: tuple[Use, ...] = (
     Use("cluster_info", needs=_SNAPSHOT),
     Use("cluster_info", "volumes", "looking for snippets used by containers and VMs", needs=(
         _unknown("Datastore.Allocate", STORAGES),
+    )),
+    Use("status", needs=(
+        _unknown("Pool.Audit", RECORDS),
+        _less("VM.Audit", GUESTS, "the names and nodes of guests are unknown"),
     )),
     Use("preflight", like=("cluster_info",)),
     Use("upgrade_plan", needs=_SIGHT),
@@ -241,7 +246,7 @@ _ZFS_INFO = ("zfs_storage_info", "zfs_storage_info.recent")
 
 FEATURES: dict[str, tuple[str, ...]] = {
     "audit": (
-        "cluster_info", "preflight", "upgrade_plan", "failover_info", "replication_info", "record.read",
+        "cluster_info", "preflight", "upgrade_plan", "failover_info", "replication_info", "status",
         *_FOLLOW, *_READY, *_ZFS_INFO, *_NETWORK_INFO,
     ),
     "migrate": _MOVE,
@@ -254,7 +259,7 @@ FEATURES: dict[str, tuple[str, ...]] = {
     "drain_storage": ("drain_storage", "move_disk"),
     "replication": ("replication_job", "replication_policy", "replication_policy.ha", "replication_info"),
     "drill": ("failover_drill", "failover_drill.agent", "failover_drill.proof"),
-    "import": ("import_vm", "import_vm.esxi", "import_vm.start", "import_vm.proof", "import_wave", "record"),
+    "import": ("import_vm", "import_vm.esxi", "import_vm.start", "import_vm.proof", "import_wave", "record.read"),
     "ha": ("replication_policy.ha_create", "drain.stop_ha"),
     "backups": ("failover_info.backups",),
     "remote_source": ("remote_migrate", "remote.source", "record"),
@@ -271,7 +276,6 @@ FEATURES: dict[str, tuple[str, ...]] = {
 }  # fmt: skip
 """What an account may be for, and the uses in it. The page of privileges says what a stolen token could do."""
 
-RECORDS = "/pool/pve-mobility"
 _SEE_RECORDS = _less("Pool.Audit", RECORDS, "work of other controllers is not seen")
 SHARED_USES = (
     Use("record", needs=(_SEE_RECORDS, _less("Pool.Allocate", RECORDS, "work is only recorded on the controller"))),

@@ -28,7 +28,6 @@ TITLES = {
     "upgrade": "rolling upgrade",
     "recovery": "recovery of",
     "remote": "move to another cluster",
-    "import": "import",
 }
 """The kinds of work, as people call them. The subject follows."""
 EMPTIED = "emptied"

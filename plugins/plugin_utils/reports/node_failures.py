@@ -60,7 +60,7 @@ def _cells(row: Mapping[str, Any]) -> Iterator[str]:
         yield from ("no quorum, so nothing can start", "", count(len(row["guests"]), "guest"), "")
         return
     targets = Counter(guest["target"] for guest in row["guests"] if guest["state"] == "starts")
-    places = ", ".join(f"{node} {number}" for node, number in sorted(targets.items()))
+    places = ", ".join(f"{number} on {node}" for node, number in sorted(targets.items()))
     if len(targets) > MOST:
         places = count(len(targets), "node")
     yield (places or "–") + (" (with a QDevice)" if row["quorate"] is None and places else "")

@@ -21,3 +21,9 @@ drain_node_host: "{{ drain_node_name }}"
 drain_node_maintenance_timeout: 30m
 drain_node_require_empty: true
 drain_node_state: restored
+drain_node_exclude: []
+drain_node_max_down: {}
+drain_node_max_pause: ""
+drain_node_with_conntrack_state: true
+drain_node_take_over: false
+drain_node_record: ""

@@ -101,6 +101,31 @@ argument_specs:
         description: Whether to fail if guests are still running on the node at the end.
         type: bool
         default: true
+      drain_node_exclude: &exclude
+        description: Guests that are neither moved nor shut down.
+        type: list
+        elements: str
+        default: []
+      drain_node_max_down: &max_down
+        description: For each tag, how many of its guests may be down at once.
+        type: dict
+        default: {}
+      drain_node_max_pause: &max_pause
+        description: Cancel a live migration that would pause its VM for longer; empty for no limit.
+        type: str
+        default: ""
+      drain_node_with_conntrack_state: &with_conntrack_state
+        description: Whether live migrations transfer the firewall's connection tracking state.
+        type: bool
+        default: true
+      drain_node_take_over: &take_over
+        description: Whether to take the work over from another run at once.
+        type: bool
+        default: false
+      drain_node_record: &record
+        description: Where to record the work, V(cluster) or V(file); empty as in M(pve.mobility.drain).
+        type: str
+        default: ""
   restore:
     short_description: Take a node back into service
     version_added: 1.0.0
@@ -111,8 +136,9 @@ argument_specs:
     options:
       drain_node_state:
         description: V(returned) brings back the guests that were moved. V(restored) leaves them where they are.
+          V(abandoned) does too, and forgets the drain, even an interrupted one.
         type: str
-        choices: [restored, returned]
+        choices: [restored, returned, abandoned]
         default: restored
       drain_node_parallel:
         description: How many guests to move back at the same time; 0 means no limit.
@@ -136,7 +162,7 @@ argument_specs:
         type: path
         default: ""
       drain_node_maintenance:
-        description: Whether to turn off HA maintenance mode.
+        description: Whether to turn off HA maintenance mode even if the drain has not turned it on.
         type: bool
         default: false
       drain_node_host:
@@ -147,3 +173,9 @@ argument_specs:
         description: Seconds to wait until maintenance mode is off and services are back.
         type: str
         default: 30m
+      drain_node_exclude: *exclude
+      drain_node_max_down: *max_down
+      drain_node_max_pause: *max_pause
+      drain_node_with_conntrack_state: *with_conntrack_state
+      drain_node_take_over: *take_over
+      drain_node_record: *record

@@ -8,7 +8,7 @@
   pve.mobility.node_maintenance: &maintenance
     node: "{{ drain_node_name }}"
     timeout: "{{ drain_node_maintenance_timeout }}"
-  delegate_to: "{{ drain_node_host or drain_node_name }}"
+  delegate_to: "{{ drain_node_delegate }}"
   check_mode: true
   changed_when: false
   when: drain_node_maintenance | bool
@@ -30,6 +30,13 @@
     accept: "{{ drain_node_accept }}"
     thresholds: "{{ drain_node_thresholds or omit }}"
     stop_timeout: "{{ drain_node_stop_timeout }}"
+    exclude: "{{ drain_node_exclude }}"
+    max_down: "{{ drain_node_max_down }}"
+    max_pause: "{{ drain_node_max_pause or omit }}"
+    with_conntrack_state: "{{ drain_node_with_conntrack_state }}"
+    take_over: "{{ drain_node_take_over }}"
+    record: "{{ drain_node_record or omit }}"
+    maintenance: "{{ drain_node_maintenance }}"
     journal: "{{ drain_node_journal or omit }}"
     report: "{{ drain_node_report or omit }}"
   register: drain_node_result
@@ -39,14 +46,14 @@
   block:
     - name: Turn on maintenance mode and wait until no active services are left
       pve.mobility.node_maintenance: *maintenance
-      delegate_to: "{{ drain_node_host or drain_node_name }}"
+      delegate_to: "{{ drain_node_delegate }}"
       register: drain_node_switched
   rescue:
     - name: Turn maintenance mode off again
       pve.mobility.node_maintenance:
         node: "{{ drain_node_name }}"
         state: inactive
-      delegate_to: "{{ drain_node_host or drain_node_name }}"
+      delegate_to: "{{ drain_node_delegate }}"
 
     - name: Report the cause
       ansible.builtin.fail:
@@ -70,7 +77,7 @@
       {{ (drain_node_running | length == 1) | ternary('is', 'are') }} still there. The reasons are shown above.
     quiet: true
   vars:
-    drain_node_here: "{{ drain_node_now.guests | selectattr('node', 'eq', drain_node_name) }}"
+    drain_node_here: "{{ drain_node_now.guests | selectattr('node', 'eq', drain_node_result.node) | rejectattr('vmid', 'in', drain_node_result.excluded) }}"
     drain_node_off: "{{ drain_node_result.stopped | default([]) | map(attribute='vmid') }}"
     drain_node_running: "{{ drain_node_here | rejectattr('status', 'eq', 'stopped') | rejectattr('vmid', 'in', drain_node_off) }}"
   when:

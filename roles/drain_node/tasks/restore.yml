@@ -1,13 +1,25 @@
 ---
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
+- name: Find out what the drain has set
+  pve.mobility.status:
+  register: drain_node_status
+
 - name: Take the node out of maintenance mode
   pve.mobility.node_maintenance:
     node: "{{ drain_node_name }}"
     state: inactive
     timeout: "{{ drain_node_maintenance_timeout }}"
-  delegate_to: "{{ drain_node_host or drain_node_name }}"
-  when: drain_node_maintenance | bool
+  delegate_to: "{{ drain_node_delegate }}"
+  register: drain_node_switched
+  when:
+    - drain_node_maintenance | bool or 'maintenance' in drain_node_own | map(attribute='flags') | flatten | map(attribute='kind')
+    # The next task refuses to interfere with other work.
+    - drain_node_take_over | bool or 'running' not in drain_node_own | map(attribute='state')
+    - drain_node_name | lower not in drain_node_others | map(attribute='cordoned') | flatten | map('lower')
+  vars:
+    drain_node_own: "{{ drain_node_status.work | selectattr('title', 'match', '(?i)drain of ' ~ drain_node_name | regex_escape ~ '$') }}"
+    drain_node_others: "{{ drain_node_status.work | rejectattr('kind', 'eq', 'drain') }}"
 
 - name: Start the guests that were shut down, or bring all back
   pve.mobility.drain:
@@ -17,7 +29,13 @@
       parallel: "{{ drain_node_parallel }}"
     bwlimit: "{{ omit if drain_node_bwlimit | string == '0' else drain_node_bwlimit }}"
     # In check mode, the node is still in maintenance mode.
-    accept: "{{ drain_node_accept + (['node-maintenance'] if ansible_check_mode and drain_node_maintenance | bool else []) }}"
+    accept: "{{ drain_node_accept + (['node-maintenance'] if ansible_check_mode and drain_node_switched is not skipped else []) }}"
+    exclude: "{{ drain_node_exclude }}"
+    max_down: "{{ drain_node_max_down }}"
+    max_pause: "{{ drain_node_max_pause or omit }}"
+    with_conntrack_state: "{{ drain_node_with_conntrack_state }}"
+    take_over: "{{ drain_node_take_over }}"
+    record: "{{ drain_node_record or omit }}"
     journal: "{{ drain_node_journal or omit }}"
     report: "{{ drain_node_report or omit }}"
   register: drain_node_result
@@ -29,5 +47,6 @@
       Not all guests can return to {{ drain_node_name }}:
       {% for row in drain_node_away %}{{ row.vmid }} {{ row.name }}: {{ row.why }}. {% endfor %}
     quiet: true
+  when: drain_node_state == 'returned'
   vars:
     drain_node_away: "{{ drain_node_result.left | default([]) }}"

@@ -22,7 +22,7 @@ from .other_runs import OtherRuns
 from .prepare import PreparedDrain, prepare, resolve_exclusions
 from .record import DrainRecord, OpenMoves, open_moves, union
 from .request import DrainRequest
-from .result import check_mode_result, failure, summarize_plan
+from .result import check_mode_result, closing_line, failure, summarize_plan
 from .state import DrainState
 from .step import DrainStep
 from .stop import guest_row, restart_containers
@@ -40,7 +40,8 @@ def run(
     request = resolve_exclusions(session, request)
     with DrainRecord(session, request, lease) as work:
         work.require_node_not_held()
-        return DrainRun(work, request, work.path, report=report).run(check)
+        result = DrainRun(work, request, work.path, report=report).run(check)
+    return {"findings": [], **result, "excluded": sorted(request.policy.exclude)}
 
 
 class DrainRun:
@@ -74,7 +75,12 @@ class DrainRun:
             self._wait_for_moves_in_progress()
         prepared = prepare(work, self.request, self.report)
         result = check_mode_result(prepared.plan, prepared.step, self.path)
-        result |= {"changed": True, "resumed": self.interrupted, "warnings": prepared.warnings}
+        result |= {
+            "changed": True,
+            "resumed": self.interrupted,
+            "warnings": prepared.warnings,
+            "findings": prepared.findings,
+        }
         if not prepared.has_work:
             arriving = Arrivals(self.view, self.nodes).expected()
             result["empty"] &= not arriving and not self._has_running_guests()
@@ -83,7 +89,7 @@ class DrainRun:
             )
         if check or not result["changed"]:
             return result
-        return self._carry_out(self._begin(prepared), prepared.warnings)
+        return self._carry_out(self._begin(prepared), prepared.warnings) | {"findings": prepared.findings}
 
     def _is_same_work(self, state: DrainState | None) -> bool:
         """:raises Conflict: the interrupted drain had another plan or other options, and is not taken over."""
@@ -177,8 +183,8 @@ class DrainRun:
     def _carry_out(self, state: DrainState, warnings: list[str]) -> dict[str, Any]:
         """:raises MobilityError: the work is not complete."""
         work, lease = self.work, self.work.own()
-        step = DrainStep(work, self.request, state, view=self.view, other_runs=self.other_runs)
-        result = step.run(self.report, self.started) | {"resumed": self.interrupted}
+        step = DrainStep(work, self.request, state, view=self.view, other_runs=self.other_runs, report=self.report)
+        result = step.run(self.started) | {"resumed": self.interrupted}
         result["warnings"] = [*work.warnings, *warnings, *result["warnings"]]
         error = failure(state, result)
         if not work.borrowed and self.nodes:
@@ -190,4 +196,6 @@ class DrainRun:
         state.note("end", outcome={"empty": result["empty"], "summary": result["summary"]})
         if error is not None:
             raise error
+        if not work.borrowed:
+            self.report.say(closing_line(result))
         return summarize_plan(state) | result

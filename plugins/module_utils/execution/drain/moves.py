@@ -39,7 +39,7 @@ from ...planning.placement.plan import ParallelLimits
 from ...work.engine import Group, WaitNotice
 from ...work.owner import NotOwner
 from ...work.record import Lease
-from ...work.report import Row
+from ...work.report import Report, Row
 from ..move import outcome, sync
 from ..move.follow import POLL, Follower
 from ..move.moving import Moving
@@ -52,7 +52,6 @@ from .other_runs import OtherRuns
 from .state import ALONG, DONE, FAILED, MOVING, SYNCING, WAITING, DrainState, MoveState, cause
 from .view import ClusterView
 
-UNCHANGED = " Nothing was changed."
 REST = 10.0
 """Seconds after which a move that could not begin just now is tried again."""
 PATIENCE = 900.0
@@ -77,6 +76,7 @@ class StepMoves:
     other_runs: OtherRuns
     limits: ParallelLimits
     request: MoveRequest
+    report: Report
     order: tuple[int, ...] = ()
     group: Group[int, Follower] = field(init=False)
     queue: MoveQueue = field(init=False)
@@ -179,6 +179,7 @@ class StepMoves:
         self.view.forget()
         # Read before anything is noted: when nobody answers, this is done once more.
         self.view.seen()
+        error.message = outcome.without_unchanged(error.message)
         wrong = targets or (entry.target or entry.move.target,)
         # The HA manager starts its guests itself.
         ran = entry.handle is not None and entry.handle["was_running"] and not entry.handle["ha"]
@@ -195,13 +196,14 @@ class StepMoves:
         # Nobody has started it again, or it has left its node and the one that it is on does not answer.
         status, node = error.details.get("status"), error.details.get("node")
         lost = (ran and status == "stopped") or (status == "unknown" and node != entry.move.source)
-        if lost or not self.queue.targets(entry):
+        if lost or error.details.get("retry") is False or not self.queue.targets(entry):
             self._give_up(entry, error.message)
 
     def _give_up(self, entry: MoveState, why: str) -> None:
-        row = {**entry.base(), "state": "failed", "msg": why, "tried": dict(entry.failed)}
+        row = {**entry.base(), "state": "failed", "msg": outcome.without_unchanged(why), "tried": dict(entry.failed)}
         self.state.change(entry, stage=FAILED, row=row, handle=None)
-        self._news.append(row)
+        # The cause of the last attempt has its own line.
+        self._news.append(row | ({"msg": "no further target is tried"} if why in entry.failed.values() else {}))
 
     def _postpone(self, entry: MoveState, why: str) -> None:
         """Postpone a move that cannot start now, for a reason that may pass."""
@@ -214,7 +216,7 @@ class StepMoves:
         elif now - entry.resting_since > PATIENCE:
             self._give_up(entry, why)
         else:
-            self._notices[entry.move.id].waiting_for(f"{entry.move.label}: {why.removesuffix(UNCHANGED)}")
+            self._notices[entry.move.id].waiting_for(f"{entry.move.label}: {outcome.without_unchanged(why)}")
 
     # ------------------------------------------------------------ guests that others move
 
@@ -376,6 +378,8 @@ class StepMoves:
                 return self._postpone(entry, "its replication runs")
             if decision.facts.ha is not None:
                 moving.since = decision.facts.ha.timestamp
+            new = (item for item in decision.findings if item.id not in {*entry.move.warnings, *self.request.accept})
+            self.report.findings(item.as_dict() for item in new)
             self.lease.check(FRESH_S)
             self.state.change(entry, target=moving.target, asked=True)
             try:
@@ -410,7 +414,7 @@ def _shortened(refusal: Blocked, guest: Guest, targets: tuple[str, ...]) -> Bloc
     """Return the refusal with its first cause only. In a large cluster, there is one for each of many targets."""
     causes = [item for item in refusal.details.get("findings", ()) if f"({item['id']})" in refusal.message]
     if len(targets) < 3 or not causes:
-        return Blocked(refusal.message.removesuffix(UNCHANGED), **refusal.details)
+        return refusal
     why = "{message} ({id}); {remedy}".format_map(causes[0])
     return Blocked(f"{guest.label} cannot move to {targets[0]}{and_more(len(targets) - 1)}: {why}.", **refusal.details)
 

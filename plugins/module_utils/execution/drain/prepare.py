@@ -5,18 +5,23 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from typing import Any
 
 from ...api.errors import Blocked, Invalid
 from ...api.session import Session
+from ...checks.finding import Finding, Severity
+from ...checks.ties import stops_controller
 from ...inputs.guests import select_guests
-from ...model.quantity import few
+from ...model.grouped import grouped
+from ...model.quantity import and_more, few
 from ...model.record import cordons, with_cordons
 from ...model.state import ClusterState
-from ...planning.drain import plan_drain
+from ...planning.drain import JudgedPlan, judge_drain
 from ...planning.placement.budgets import budget_problems
 from ...planning.placement.plan import Fate, Move, Plan, Step, StepKind
 from ...planning.placement.versions import one_way
 from ...work.report import Report
+from ..controller import is_controller
 from ..locate import read_resources
 from ..rights import Rights, read_rights, require
 from ..selector import Selector
@@ -35,6 +40,7 @@ class PreparedDrain:
     step: Step
     has_work: bool
     warnings: list[str]
+    findings: list[dict[str, Any]]
 
 
 def resolve_exclusions(session: Session, request: DrainRequest) -> DrainRequest:
@@ -53,12 +59,14 @@ def prepare(work: DrainRecord, request: DrainRequest, report: Report) -> Prepare
     session, plan = work.session, request.plan
     rights = read_rights(session)
     require(rights, ["drain"], "to plan the moves")
+    findings: list[Finding] = []
     if plan is None:
-        state = collect(session, SnapshotParts(EVERYTHING | {"history"}))
-        state = replace(state, nodes=with_cordons(state.nodes, cordons(work.records.all())))
-        # What an earlier run has shut down is started again where it is.
-        off = frozenset(guest.vmid for guest in work.record.stopped)
-        plan = plan_drain(state, request.node, replace(request.policy, off=off))
+        state, judged = _plan(work, request)
+        plan = judged.plan
+        staying = {stay.guest for stay in plan.stays}
+        findings += [
+            item for item in judged.findings if item.severity is not Severity.BLOCK and item.guest not in staying
+        ]
         step = request.step_of(plan)
     else:
         require_same_cluster(session, plan, "The plan")
@@ -73,8 +81,30 @@ def prepare(work: DrainRecord, request: DrainRequest, report: Report) -> Prepare
     if plan.problems and plan.kind == "drain":
         raise Blocked(f"{plan.refusal} Nothing was changed.", **check_mode_result(plan, step, work.path))
     _refuse_one_way(plan, step, state)
-    warnings = _warnings(plan, step, state)
-    return PreparedDrain(snapshot=state, plan=plan, step=step, has_work=bool(step.moves or stopping), warnings=warnings)
+    findings += [
+        stops_controller(stay.label) for stay in plan.stays if stay.guest in stopping and is_controller(stay.name)
+    ]
+    shown = grouped((item.id, item) for item in findings if item.id not in request.policy.judge.accept)
+    report.findings(
+        first.as_dict() | {"message": first.message + and_more(len({item.message for item in more} - {first.message}))}
+        for first, *more in (shown.values() if step.moves or stopping else ())
+    )
+    return PreparedDrain(
+        snapshot=state,
+        plan=plan,
+        step=step,
+        has_work=bool(step.moves or stopping),
+        warnings=_warnings(plan, step, state),
+        findings=[item.as_dict() for item in findings],
+    )
+
+
+def _plan(work: DrainRecord, request: DrainRequest) -> tuple[ClusterState, JudgedPlan]:
+    # What an earlier run has shut down is started again where it is.
+    policy = replace(request.policy, off=frozenset(guest.vmid for guest in work.record.stopped))
+    state = collect(work.session, SnapshotParts(EVERYTHING | {"history"}))
+    state = replace(state, nodes=with_cordons(state.nodes, cordons(work.records.all())))
+    return state, judge_drain(state, request.node, policy)
 
 
 def _require_policy_kept(session: Session, request: DrainRequest, plan: Plan, step: Step) -> None:

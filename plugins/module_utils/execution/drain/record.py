@@ -5,7 +5,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
@@ -162,6 +162,21 @@ class DrainRecord(ExitStack):
             return record
         options = {name: printable(str(value)) for name, value in state.options.items()}
         return replace(record, cordoned=state.nodes, data={"journal": _id_of(state), "options": options})
+
+
+def unrecorded_drains(session: Session, recorded: Iterable[WorkRecord]) -> list[WorkRecord]:
+    """Return the drains that releases without records have left in this machine's state folder."""
+    known = {record.subject for record in recorded if record.kind == KIND}
+    found = []
+    for path in sorted(default_journal(session, DrainRequest("any")).parent.glob("drain-*.jsonl")):
+        node = path.stem.removeprefix("drain-")
+        with suppress(Conflict, Invalid):
+            if node not in known and not node.endswith("-back"):
+                record = DrainRecord(session, DrainRequest(node)).record
+                found += (
+                    [replace(record, step="only in a journal of this machine")] if record.away or record.stopped else []
+                )
+    return found
 
 
 def _id_of(state: DrainState) -> str:

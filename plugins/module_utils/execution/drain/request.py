@@ -85,6 +85,7 @@ def from_options(options: Mapping[str, Any]) -> DrainRequest:
         stop_timeout=1,
         restart_timeout=1,
         timeout=0,
+        max_pause=0,
     )
     to = names(options.get("to"))
     if node in to:

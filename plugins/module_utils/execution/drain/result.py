@@ -9,9 +9,10 @@ from pathlib import Path
 from typing import Any
 
 from ...api.errors import MobilityError, TaskFailed
+from ...model.quantity import count, duration, few
 from ...planning.placement.plan import Fate, Move, Plan, Step
 from ...planning.placement.targets import EXCLUDED
-from ...work.report import Row
+from ...work.report import Row, label_of
 from .moves import StepMoves
 from .state import DONE, FAILED, MAINTENANCE, SYNCING, DrainState, cause
 from .stop import Shutdowns
@@ -133,6 +134,19 @@ def _left(state: DrainState, view: ClusterView, shutdowns: Shutdowns) -> list[di
     return found
 
 
+def closing_line(result: Mapping[str, Any]) -> str:
+    """``pve1 is empty: 7 guests moved in 2 min 3 s, 1 shut down``."""
+    moved = f"{count(result['summary']['moved'], 'guest')} moved"
+    took = f"in {duration(result['duration_s'])}"
+    if not result["node"]:
+        return f"{moved} back {took}"
+    running = [label_of(row) for row in result["left"] if row["vmid"] in result["running"]]
+    state = "is empty" if result["empty"] else f"still runs {few(running)}" if running else "is not empty"
+    return f"{result['node']} {state}: {moved} {took}" + (
+        f", {len(result['stopped'])} shut down" if result["stopped"] else ""
+    )
+
+
 def failure(state: DrainState, result: Mapping[str, Any]) -> MobilityError | None:
     """Return the error for work that is not complete, with everything that was done."""
     failed = [row for row in result["moves"] if row["state"] == "failed"]
@@ -145,8 +159,8 @@ def failure(state: DrainState, result: Mapping[str, Any]) -> MobilityError | Non
     if not failed and not held:
         return None
     first = failed[0]["msg"] if failed else f"{held[0]['vmid']} {held[0]['name']}: {held[0]['why']}"
-    count = len(failed) + len(held)
-    more = f" (and {count - 1} more {'guest' if count == 2 else 'guests'})" if count > 1 else ""
+    others = len(failed) + len(held) - 1
+    more = f" (and {count(others, 'more guest')})" if others else ""
     what = f"{state.node} is not empty" if result["left"] else "Some guests were not moved"
     moved = result["summary"]["moved"]
     return TaskFailed(

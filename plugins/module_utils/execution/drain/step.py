@@ -32,7 +32,14 @@ class DrainStep:
     """See :class:`Work`. The journal holds what is needed to resume it."""
 
     def __init__(
-        self, work: DrainRecord, request: DrainRequest, state: DrainState, *, view: ClusterView, other_runs: OtherRuns
+        self,
+        work: DrainRecord,
+        request: DrainRequest,
+        state: DrainState,
+        *,
+        view: ClusterView,
+        other_runs: OtherRuns,
+        report: Report,
     ) -> None:
         self.work, self.request, self.state, self.view = work, request, state, view
         self.session, self.lease = work.session, work.own()
@@ -49,6 +56,7 @@ class DrainStep:
             limits=state.plan.limits if state.plan is not None else request.policy.limits,
             request=request.move,
             order=request.order,
+            report=report,
         )
         self.moves.resume()
         resumed = state.journal.events[-1]["event"] == "resume"
@@ -72,11 +80,11 @@ class DrainStep:
     def rows(self) -> list[Row]:
         return [*self.moves.rows(), total(self.state, self.moves, self.session.clock.monotonic() - self.started)]
 
-    def run(self, report: Report, started: float) -> dict[str, Any]:
-        """Return the result, complete or not. :param started: clock at the start of the task. :raises TimedOut:"""
+    def run(self, started: float) -> dict[str, Any]:
+        """Return the result, complete or not. :param started: clock at the start of the task."""
         timeout = self.request.timeout
         # What moves does not need this run: it can wait for a while until the cluster answers again.
-        if not drive(self, self.session.clock, started + timeout if timeout else None, report, PATIENCE):
+        if not drive(self, self.session.clock, started + timeout if timeout else None, self.moves.report, PATIENCE):
             raise self.moves.timeout_error(timeout)
         self.view.forget()
         seconds = self.session.clock.monotonic() - started

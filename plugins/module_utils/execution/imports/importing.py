@@ -25,9 +25,11 @@ from ...model.foreign_vm import ForeignVm, ImportNote, NewDisk, NewVm, import_no
 from ...model.quantity import count
 from ...planning.imports import likely, worded
 from ...work.engine import OUTAGE
+from ...work.owner import require_controller
 from ...work.report import Report, Row
 from ...work.steps import ClusterSteps, Steps
 from ..failover.boot import POLL, Boot
+from ..node.cordon import require_in_service, require_uncordoned
 from .existing import ImportedVms, copied_disks, outdated
 from .prepare import ImportPlan
 from .sources import SourceCatalog
@@ -207,6 +209,9 @@ class VmImport:
     def _create(self, vm: NewVm, source: ForeignVm) -> Steps:
         """Create the VM, without disks unless it is to run meanwhile."""
         session, request = self.cluster.session, self.plan.request
+        require_controller()
+        yield from self.cluster.ask(require_uncordoned, session, self.plan.node)
+        yield from self.cluster.ask(require_in_service, session, self.plan.node)
         number = request.vmid or int((yield from self.cluster.ask(session.get, "/cluster/nextid")))
         self.row["vmid"] = None
         if twin := (yield from self._twin(source)):

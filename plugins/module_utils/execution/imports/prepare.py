@@ -19,9 +19,12 @@ from ...model.foreign_vm import ANY_ESXI, ForeignVm, ImportNote, NewVm
 from ...model.guest_config import MIB
 from ...model.meant import spelled
 from ...model.propstring import whole
+from ...model.record import cordons
 from ...model.storage import takes_disks
 from ...planning.imports import new_vm, without_identity
+from ...work.record import Records
 from ..locate import find_node, read_resources
+from ..node.cordon import require_in_service, require_uncordoned
 from .existing import ImportedVm, ImportedVms, outdated
 from .request import ImportRequest
 from .sources import FRESH, SourceCatalog, is_called, unreadable
@@ -65,6 +68,7 @@ class ImportPlanner:
         self._free = {
             node.name: node.maxmem - node.mem if node.maxmem else None for node in self.seen.nodes if node.online
         }
+        self._cordons = cordons(Records(session).all())
         self._taken: Counter[tuple[str, str]] = Counter()
         self._planned: dict[str, list[ImportPlan]] = {}
         self._claimed: dict[str | int | None, str] = {}
@@ -90,6 +94,9 @@ class ImportPlanner:
         if known is not None and known.note.vmid is None:
             return self._done(request, known)
         node = known.guest.node if known is not None else found[0][0]
+        if known is None and self._is_closed(node):
+            require_uncordoned(self.session, node)
+            require_in_service(self.session, node)
         return self._new(request, self._catalog.read(node, rows), node, known)
 
     def _with_host(self, request: ImportRequest) -> ImportRequest:
@@ -133,7 +140,10 @@ class ImportPlanner:
         able = [node for node in self._free if all(defined[name].on(node) for name in wanted)]
         if not able:
             raise NotFound(f"No node that is online has all of these storages: {', '.join(sorted(wanted))}.")
-        return sorted(able, key=lambda node: -(self._free[node] or 0))
+        return sorted(able, key=lambda node: (self._is_closed(node), -(self._free[node] or 0)))
+
+    def _is_closed(self, node: str) -> bool:
+        return node in self._cordons or find_node(self.seen, node).maintenance
 
     def _new(self, request: ImportRequest, source: ForeignVm, node: str, known: ImportedVm | None) -> ImportPlan:
         related = self.imported.made_from(source.source)

@@ -1,0 +1,152 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""``status``: the recorded work, what it still owes, and the command that finishes it."""
+
+from __future__ import annotations
+
+import contextlib
+import re
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from ..api.errors import PermissionDenied
+from ..api.session import Session
+from ..model.cluster import Guest
+from ..model.codec import plain
+from ..model.privileges import RECORDS
+from ..model.quantity import duration, few
+from ..model.record import EMPTIED, FORMAT, RecordedGuest, WorkRecord, printable, utc
+from ..work.record import Records
+from ..work.report import label_of
+from .drain.record import open_moves, unrecorded_drains
+from .locate import read_resources
+from .rights import read_rights
+
+OLD_UPGRADE_POOL = "pve-mobility-upgrade"
+LISTED = 12
+_PLAYBOOKS = {
+    "drain": "evacuate_node -e node={}",
+    "upgrade": "rolling_upgrade",
+    "recovery": "recover_node -e node={}",
+    "remote": "remote_migrate -e guests=GUESTS -e target_cluster=INVENTORY_HOST",
+}
+_FLAGS = {
+    EMPTIED: "Other drains avoid: {}",
+    "maintenance": "In HA maintenance mode: {}",
+    "noout": "Ceph's noout is set for: {}",
+    "onboot": "Start at boot is turned off for: {}",
+    "replication-held": "Disabled replication jobs: {}",
+    "detached": "Taken out of HA and replication: {}",
+}
+_DRAIN_VARIABLES = {
+    "pinned": ("pinned", "fail"),
+    "to": ("targets", "all nodes"),
+    "stopped": ("drain_node_stopped", "true"),
+    "exclude": ("exclude", "none"),
+    "max_down": ("max_down", "none"),
+}
+"""The variable and the default of each option that a drain has to be resumed with."""
+
+
+def run(session: Session) -> dict[str, Any]:
+    """Return the module's result."""
+    records = Records(session)
+    found = records.all()
+    guests = {guest.vmid: guest for guest in read_resources(session).guests}
+    # Journals are found by the cluster's name. A user who may not read it cannot have drained a node.
+    with contextlib.suppress(PermissionDenied):
+        found += unrecorded_drains(session, found)
+    work = [_row(records, record, guests) for record in found]
+    if (comment := records.pools.read().get(OLD_UPGRADE_POOL)) is not None:
+        step = f"an older version of pve.mobility has noted: {printable(comment)}"
+        work.append(_row(records, WorkRecord("upgrade", step=step), guests) | {"state": "unknown"})
+    lines = [line for row in work for line in _lines(row)]
+    complete = read_rights(session).may(f"{RECORDS}/record", "Pool.Audit")
+    if not complete:
+        lines.append(f"The work of other controllers is unknown: that needs Pool.Audit on {RECORDS}.")
+    return {"changed": False, "work": work, "complete": complete, "lines": lines or ["No work is in progress."]}
+
+
+def _row(records: Records, record: WorkRecord, guests: Mapping[int, Guest]) -> dict[str, Any]:
+    def describe(item: RecordedGuest) -> dict[str, Any]:
+        guest = guests.get(item.vmid) or Guest(item.vmid, "", "")
+        return {"vmid": item.vmid, "name": guest.name, "home": item.node, "node": guest.node, "status": guest.status}
+
+    running = records.is_running(record)
+    interrupted = bool(record.lease_until or (record.kind == "drain" and record.data))
+    away = [
+        item for item in record.away if item.vmid not in guests or guests[item.vmid].node not in (item.node, item.home)
+    ]
+    return {
+        "kind": record.kind,
+        "subject": record.subject,
+        "title": record.title,
+        "state": "unreadable"
+        if record.problem
+        else "running"
+        if running
+        else "interrupted"
+        if interrupted
+        else "waiting",
+        "owner": record.who,
+        "since": record.since,
+        "lease_s": max(0, record.lease_until - records.now()) if running else 0,
+        "step": record.problem or record.step or "starting",
+        "cordoned": list(record.cordoned),
+        "away": [describe(item) for item in away],
+        "stopped": [describe(item) for item in record.stopped],
+        "flags": plain(record.flags),
+        "command": _command(record, running),
+    }
+
+
+def _command(record: WorkRecord, running: bool) -> str:
+    """Return the command that resumes or finishes the work. Only validated words of the record get into it."""
+    if record.kind not in _PLAYBOOKS or record.format > FORMAT:
+        return ""
+    variables = []
+    if record.problem:
+        variables.append("state=abandoned")
+    elif record.kind == "drain" and (record.cordoned or record.settled):
+        for option, (name, default) in _DRAIN_VARIABLES.items():
+            value = open_moves(record).options.get(option, default)
+            if value != default and re.fullmatch(r"[\w.,=+-]+", value):
+                variables.append(f"{name}={value}")
+    elif record.kind == "recovery" and record.step.startswith("retiring"):
+        variables.append("state=retired")
+    elif record.kind == "drain" or (
+        record.kind == "recovery" and record.step.startswith(("waiting", "moving", "resuming"))
+    ):
+        variables.append("state=returned")
+    playbook = _PLAYBOOKS[record.kind].format(record.subject)
+    return " -e ".join(
+        [f"ansible-playbook pve.mobility.{playbook}", *variables, *(["take_over=true"] if running else [])]
+    )
+
+
+def _lines(row: Mapping[str, Any]) -> Iterator[str]:
+    state = {
+        "running": "is in progress",
+        "interrupted": "was interrupted",
+        "waiting": "is waiting to be finished",
+        "unreadable": "has a record that cannot be read",
+        "unknown": "may be in progress",
+    }[row["state"]]
+    yield f"The {row['title']} {state} ({row['step']})"
+    if row["since"]:
+        yield f"  Started: {utc(row['since'])}; latest run by {row['owner']}"
+    if row["cordoned"]:
+        yield f"  Takes no guests: {', '.join(row['cordoned'])}"
+    if row["stopped"]:
+        yield f"  Shut down: {few([label_of(guest) for guest in row['stopped']], LISTED)}"
+    if away := [f"{label_of(guest)} on {guest['node'] or 'an unknown node'}" for guest in row["away"]]:
+        yield f"  Away: {few(away, LISTED)}"
+    for kind in dict.fromkeys(flag["kind"] for flag in row["flags"]):
+        subjects = [flag["subject"] or "the cluster" for flag in row["flags"] if flag["kind"] == kind]
+        yield "  " + _FLAGS.get(kind, f"{kind} is set for: {{}}").format(few(subjects, LISTED))
+    if not row["command"]:
+        yield "  Update the collection to finish it."
+    elif row["state"] == "running":
+        yield f"  If that run is dead, its lease ends in {duration(row['lease_s'])}. To resume now: {row['command']}"
+    else:
+        yield f"  Next: {row['command']}"

@@ -1,0 +1,87 @@
+#!/usr/bin/python
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+# GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
+"""Lists the work in progress."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: status
+short_description: Show unfinished drains, upgrades and other work
+version_added: 1.0.0
+author: pve.mobility contributors (@pve-mobility)
+description:
+  - Lists the work that this collection has recorded in the cluster or in the state folder of this machine, with the
+    guests that are away or shut down, the flags that it has set, and the command that finishes it.
+notes:
+  - "Privileges: C(Pool.Audit) on C(/pool/pve-mobility) to see the records, and C(VM.Audit) to see where guests are."
+extends_documentation_fragment:
+  - pve.mobility.api
+  - pve.mobility.attributes.info
+  - pve.mobility.attributes
+seealso:
+  - module: pve.mobility.drain
+"""
+
+EXAMPLES = r"""
+- name: Read the work in progress
+  pve.mobility.status:
+  register: cluster_status
+
+- name: Show it
+  ansible.builtin.debug:
+    var: cluster_status.lines
+"""
+
+RETURN = r"""
+work:
+  description:
+    - One entry for each piece of work. C(kind) is V(drain), V(upgrade), V(recovery) or V(remote).
+    - C(state) is V(running), V(interrupted), V(waiting) (the last run has ended, and something is left), V(unreadable),
+      or V(unknown) for an upgrade of an older version. A run that died elsewhere is V(running) for C(lease_s) seconds.
+    - C(since) is a Unix time. C(cordoned) lists the nodes that take no guests. C(command) resumes or finishes the work.
+  returned: success
+  type: list
+  elements: dict
+  sample:
+    - kind: drain
+      subject: pve1
+      title: drain of pve1
+      state: waiting
+      owner: ops on laptop
+      since: 1795240800
+      lease_s: 0
+      step: drained
+      cordoned: []
+      away: [{vmid: 100, name: web, home: pve1, node: pve2, status: running}]
+      stopped: [{vmid: 120, name: gpu, home: pve1, node: pve1, status: stopped}]
+      flags: [{kind: maintenance, subject: pve1}]
+      command: ansible-playbook pve.mobility.evacuate_node -e node=pve1 -e state=returned
+complete:
+  description: Whether the user may see the records in the cluster.
+  returned: success
+  type: bool
+  sample: true
+lines:
+  description: The same as text.
+  returned: success
+  type: list
+  elements: str
+  sample: [No work is in progress.]
+"""
+
+from typing import Any
+
+from ..module_utils.execution.status import run
+from ..module_utils.surface import Call, main, spec
+
+SPEC = spec()
+
+
+def work(call: Call) -> dict[str, Any]:
+    return run(call.session)
+
+
+if __name__ == "__main__":
+    main(SPEC, work)
