@@ -10,12 +10,13 @@ import sys
 import time
 from pathlib import Path
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import from_json
+from ansible_collections.pve.mobility.plugins.module_utils.inputs.files import read_document
+from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import from_plain
 from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight.verdict import check_cluster, check_drain
 
 
 def main(path: Path) -> dict[str, float]:
-    state = from_json(path.read_text(encoding="utf-8"))
+    state = read_document(path, "snapshot", from_plain)
     fullest = max(state.nodes, key=lambda node: (node.online, len(state.guests_on(node.name))))
     began = time.process_time()
     check_drain(state, fullest.name)

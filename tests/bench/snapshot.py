@@ -11,7 +11,8 @@ import time
 from ansible_collections.pve.mobility.plugins.module_utils.api.connection import from_options
 from ansible_collections.pve.mobility.plugins.module_utils.api.session import Session
 from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.collect import SnapshotParts, collect
-from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import from_json, to_plain
+from ansible_collections.pve.mobility.plugins.module_utils.inputs.files import read_document
+from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import from_plain, to_plain
 from pve_lab.cluster_file.generate import generate
 from tests.integration.harness import Lab, running_lab
 from tools.area import AREA
@@ -48,7 +49,7 @@ def _read(lab: Lab) -> dict[str, float]:
     state = collect(session, SnapshotParts())
     read, worked = time.monotonic(), time.process_time()
     text = json.dumps(to_plain(state))
-    assert from_json(text) == state
+    assert read_document(text, "snapshot", from_plain) == state
     encoded = time.process_time()
     return {
         "requests": lab.control("GET", "/requests")["count"],

@@ -67,7 +67,7 @@ def broken_files(folder: Path) -> list[dict[str, Any]]:
     """Snapshots that are none, any more or yet."""
     texts = {
         "cut-off.json": ('{"schema": 1, "guests": [{"vmid": 10', "cut off"),
-        "newer.json": ('{"schema": 2}', "schema 2, and this release reads schemas up to 1"),
+        "newer.json": ('{"schema": 99}', "schema 99, and this release reads schemas up to"),
         "other.json": ("[1]", "not a snapshot of cluster_info"),
     }
     for name, (text, _words) in texts.items():

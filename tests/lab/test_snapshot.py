@@ -70,7 +70,7 @@ def test_memory_changes_as_fast_as_migrations_show() -> None:
         ('{"schema": 1, "parts": ["nod', "cut off"),
         ("[1, 2]", "not a snapshot"),
         ('{"nodes": ["pve1"]}', "not the result of cluster_info"),
-        (json.dumps({**SNAPSHOT, "schema": 2}), "install a newer pve-lab"),
+        (json.dumps({**SNAPSHOT, "schema": 99}), "install a newer pve-lab"),
         (json.dumps({**SNAPSHOT, "nodes": []}), "has no nodes"),
         (json.dumps({**SNAPSHOT, "guests": [{"vmid": "web"}]}), "guests[0].vmid: expected a whole number"),
     ],

@@ -15,6 +15,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from ansible_collections.pve.mobility.plugins.module_utils.inputs.files import read_document
 from ansible_collections.pve.mobility.plugins.module_utils.model.anonymize import REMOVED, anonymize
 from ansible_collections.pve.mobility.plugins.module_utils.model.backup import backup_job
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest, Node
@@ -31,7 +32,6 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.record import W
 from ansible_collections.pve.mobility.plugins.module_utils.model.replication import replication_job
 from ansible_collections.pve.mobility.plugins.module_utils.model.running import RunningTask, RunningVm
 from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import (
-    from_json,
     from_plain,
     to_plain,
 )
@@ -144,7 +144,7 @@ def test_the_stage_is_set_in_every_field() -> None:
 
 
 def test_there_and_back() -> None:
-    assert from_json(json.dumps(to_plain(state()))) == state()
+    assert read_document(json.dumps(to_plain(state())), "snapshot", from_plain) == state()
 
 
 def test_a_registered_result_is_a_snapshot() -> None:
@@ -162,8 +162,8 @@ def test_only_what_was_asked_for_is_there() -> None:
 @pytest.mark.parametrize("share", [0.1, 0.5, 0.99])
 def test_a_truncated_file_is_one_sentence(share: float) -> None:
     text = json.dumps(to_plain(state()))
-    with pytest.raises(Invalid, match=r"not valid JSON .* cut off\. Collect it again"):
-        from_json(text[: int(len(text) * share)])
+    with pytest.raises(Invalid, match=r"not valid JSON .* cut off\. Create it again"):
+        read_document(text[: int(len(text) * share)], "snapshot", from_plain)
 
 
 @pytest.mark.parametrize(
@@ -171,9 +171,9 @@ def test_a_truncated_file_is_one_sentence(share: float) -> None:
     [
         ([], "not a snapshot of cluster_info"),
         ({"ansible_facts": {}}, "it has no schema"),
-        ({"schema": "1"}, "its schema is '1', not a number"),
+        ({"schema": "1"}, "its schema is '1', not a whole number"),
         ({"schema": True}, "not a number"),
-        ({"schema": 2}, "has schema 2, and this release reads schemas up to 1"),
+        ({"schema": 99}, "has schema 99, and this release reads schemas up to"),
         ({"schema": 1, "guests": {}}, "damaged: guests is {}, not a list"),
         ({"schema": 1, "guests": [{"vmid": 1, "type": "qemu"}]}, r"damaged: guests\[0\]\.node is missing"),
         (
@@ -301,7 +301,7 @@ def test_networks_still_hold_their_addresses() -> None:
 def test_it_is_the_same_each_time_and_can_be_read_back() -> None:
     hidden = anonymize(state())
     assert anonymize(state()) == hidden
-    assert from_json(json.dumps(to_plain(hidden))) == hidden
+    assert read_document(json.dumps(to_plain(hidden)), "snapshot", from_plain) == hidden
 
 
 @given(st.ip_addresses(v=4), st.ip_addresses(v=4), st.integers(0, 32))

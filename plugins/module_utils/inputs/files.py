@@ -118,7 +118,7 @@ def parse_json(text: str, what: str) -> Any:
     except RecursionError:
         raise Invalid(too_deep) from None
     except json.JSONDecodeError as problem:
-        cut = problem.pos >= len(text.rstrip()) - len("false") or problem.msg.startswith("Unterminated")
+        cut = problem.pos >= len(text.rstrip()) or not text.rstrip().endswith(("}", "]"))
         raise Invalid(
             f"The {what} is not valid JSON (line {problem.lineno}, column {problem.colno}:"
             f" {problem.msg.removesuffix(' at').removesuffix(' starting')})"

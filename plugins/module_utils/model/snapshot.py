@@ -1,10 +1,9 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A snapshot as JSON, and back."""
+"""A snapshot as plain values, and back."""
 
 from __future__ import annotations
 
-import json
 from collections.abc import Mapping
 from typing import Any
 
@@ -39,25 +38,13 @@ def from_plain(value: Any) -> ClusterState:
         )
     schema = value["schema"]
     if not isinstance(schema, int) or isinstance(schema, bool) or schema < 1:
-        raise Invalid(f"This is not a snapshot of cluster_info: its schema is {schema!r}, not a number.")
+        raise Invalid(f"This is not a snapshot of cluster_info: its schema is {schema!r}, not a whole number.")
     if schema > SCHEMA:
         raise Invalid(
             f"The snapshot has schema {schema}, and this release reads schemas up to {SCHEMA}: use the release of"
             " pve.mobility that wrote it, or a newer one."
         )
     try:
-        return built(ClusterState, value)
+        return built(ClusterState, {**value, "schema": SCHEMA})
     except Malformed as problem:
         raise Invalid(f"The snapshot is damaged: {problem}. Collect it again with cluster_info.") from None
-
-
-def from_json(text: str) -> ClusterState:
-    """:raises Invalid: see :func:`from_plain`; also when the text was cut off."""
-    try:
-        value = json.loads(text)
-    except ValueError as problem:
-        raise Invalid(
-            f"The snapshot is not valid JSON ({problem}): the file may have been cut off. Collect it again with"
-            " cluster_info."
-        ) from None
-    return from_plain(value)

@@ -12,6 +12,7 @@ import os
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
+from ansible_collections.pve.mobility.plugins.module_utils.inputs.files import read_document
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import ClusterState
 from ansible_collections.pve.mobility.plugins.module_utils.planning.drain import plan_drain
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.plan import (
@@ -19,7 +20,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.pl
     How,
     Plan,
     StepKind,
-    plan_from_json,
+    plan_from,
 )
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Homing, Pinned, Policy
 from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.planner import plan_upgrade
@@ -80,7 +81,7 @@ def test_drain(seed: int, wish: Wish) -> None:
     assert plan.bounds.moves <= len(plan.moves)
     assert plan.bounds.bytes <= plan.bytes
     assert plan.bounds.seconds <= plan.moving_seconds + 0.01
-    assert plan_from_json(plan.as_json()) == plan
+    assert read_document(plan.as_json(), "plan", plan_from) == plan
     assert plan_drain(draw(seed, wish), node, policy).as_json() == plan.as_json()
 
 
@@ -99,7 +100,7 @@ def test_upgrade(seed: int, wish: Wish, pinned: Pinned, homing: Homing, stopped:
     assert plan.bounds.moves <= len(plan.moves)
     assert plan.bounds.bytes <= plan.bytes
     assert plan.bounds.seconds <= plan.moving_seconds + 0.01
-    assert plan_from_json(plan.as_json()) == plan
+    assert read_document(plan.as_json(), "plan", plan_from) == plan
     if homing is not Homing.NEVER and not plan.left:
         back = {move.guest: move.target for move in plan.moves}
         said = {stay.guest for stay in plan.stays}

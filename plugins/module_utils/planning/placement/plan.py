@@ -289,21 +289,13 @@ def plan_from(value: Any) -> Plan:
         raise Invalid("This is not a plan of upgrade_plan or drain: it has no fingerprint.")
     if value.get("version") not in range(1, VERSION + 1):
         raise Invalid(
-            f"This plan has version {value.get('version')}, and this release reads versions up to {VERSION}: update"
-            " pve.mobility, or create the plan again."
+            f"This plan has version {value.get('version')!r}, and this release reads the numbers 1 to {VERSION}:"
+            " update pve.mobility, or create the plan again."
         )
     try:
         return built(Plan, {**value, "version": VERSION})
     except Malformed as problem:
         raise Invalid(f"The plan cannot be read, {problem}: create it again.") from None
-
-
-def plan_from_json(text: str) -> Plan:
-    """:raises Invalid: it is not JSON, or not a plan."""
-    try:
-        return plan_from(json.loads(text))
-    except json.JSONDecodeError as problem:
-        raise Invalid(f"The plan is not valid JSON (line {problem.lineno}: {problem.msg}): recreate it.") from None
 
 
 def fingerprint(state: ClusterState) -> str:
