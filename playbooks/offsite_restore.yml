@@ -84,6 +84,18 @@
       pve.mobility.offsite_restore: *restore
       register: restore_result
 
+    - name: Publish the result
+      ansible.builtin.set_stats:
+        data:
+          pve_mobility: "{{ {inventory_hostname: {'offsite_restore': restore_published}} }}"
+      vars:
+        restore_published:
+          changed: "{{ restore_result.changed }}"
+          check_mode: "{{ ansible_check_mode }}"
+          vmid: "{{ restore_result.vmid }}"
+          node: "{{ restore_result.node }}"
+          summary: "{{ restore_result.summary }}"
+
     - name: Show what to do next
       ansible.builtin.debug:
         msg: "{{ restore_result.summary }}"

@@ -172,7 +172,7 @@ def test_a_truncated_file_is_one_sentence(share: float) -> None:
         ([], "not a snapshot of cluster_info"),
         ({"ansible_facts": {}}, "it has no schema"),
         ({"schema": "1"}, "its schema is '1', not a whole number"),
-        ({"schema": True}, "not a number"),
+        ({"schema": True}, "not a whole number"),
         ({"schema": 99}, "has schema 99, and this release reads schemas up to"),
         ({"schema": 1, "guests": {}}, "damaged: guests is {}, not a list"),
         ({"schema": 1, "guests": [{"vmid": 1, "type": "qemu"}]}, r"damaged: guests\[0\]\.node is missing"),

@@ -84,7 +84,7 @@ def test_a_plan_opens_whole_and_is_carried_out(stored, tmp_path):
     lab, path = stored("files"), tmp_path / "plan.json"
     saved = json.loads(path.read_bytes()) | {"version": VERSION}
     assert leaves(saved) <= leaves(read_document(path, "plan", plan_from).as_dict())
-    done(lab, "drain", DRAIN | {"plan": str(path)})
+    done(lab, "drain", {"node": "pve1", "plan": str(path)})
     assert "pve1" not in running(lab).values()
 
 
