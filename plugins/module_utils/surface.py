@@ -83,7 +83,7 @@ ONE_IMPORT: dict[str, dict[str, Any]] = {
     "vmid": {"type": "int"},
     "port_groups": {"type": "list", "elements": "str", "default": []},
     "cores": {"type": "int"},
-    "memory": {"type": "int"},
+    "memory": {"type": "raw"},
     **IMPORT,
 }
 GUESTS: dict[str, Any] = {

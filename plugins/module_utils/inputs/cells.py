@@ -12,7 +12,8 @@ _TRUE = "yes y true t on 1 1.0 x ja wahr oui vrai sí si verdadero vero waar sim
 _FALSE = "no n false f off 0 0.0 nein falsch non faux falso nee onwaar não falskt fałsz ложь"
 _BOOLEANS = {**dict.fromkeys(_TRUE.split(), True), **dict.fromkeys(_FALSE.split(), False)}
 _WHOLE = re.compile(r"(\d{1,12}|[1-9]\d{0,2}(?:[,. '\u2019]\d{3}){1,3})(?:[.,]00?)?", re.ASCII)
-_SIZE = re.compile(r"(\d[\d,. '\u2019]{0,20}?) ?(?:([MGT])(?:i?B)?)?", re.ASCII | re.IGNORECASE)
+_SCIENTIFIC = re.compile(r"(\d)(?:[.,]|(?=E))(\d*)E\+(\d\d)", re.ASCII)
+_SIZE = re.compile(r"(\d[\d,. '\u2019]{0,20}?(?:E\+\d\d)?) ?(?:([MGT])(?:i?B)?)?", re.ASCII | re.IGNORECASE)
 
 
 def boolean(text: str) -> bool:
@@ -26,6 +27,11 @@ def whole_number(text: str, least: int = 0, most: int = 999_999_999) -> int:
     """Read ``4096``, ``4096.0`` or ``4,096``. Only ``4,000`` could be two whole numbers."""
     if re.fullmatch(r"\d{1,3}[.,]000", text):
         raise ValueError(f"it is ambiguous, write {text[:-4]} or {text[:-4]}000")
+    if match := _SCIENTIFIC.fullmatch(text):
+        if len(match[2]) < int(match[3]):
+            raise ValueError("the spreadsheet may have rounded it, so write all its digits")
+        digits, rest = match[2][: int(match[3])], match[2][int(match[3]) :]
+        text = text if rest.strip("0") else match[1] + digits
     match = _WHOLE.fullmatch(text)
     if match is None or not least <= (number := int(re.sub(r"\D", "", match[1]))) <= most:
         raise ValueError(f"write a whole number from {least} to {most}")

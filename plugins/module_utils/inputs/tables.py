@@ -167,7 +167,7 @@ def _split(lines: list[str], separator: str, name: str) -> Lines:
         for number, line in enumerate(itertools.chain(lines, ["\n"]), 1):
             if not row:
                 comment = line[0] == "#" and line[1:2] != separator and not FORMULA_ERROR.match(line)
-                if comment or not line.strip(f"{separator} \n"):
+                if comment or line.startswith("```") or not line.strip(f"{separator} \n"):
                     continue
                 first, length = number, 0
             length += len(line)

@@ -19,8 +19,8 @@ from .tables import FORMULA_ERROR, UserTable, clean, column_key, read_table
 
 
 def _text(text: str) -> str:
-    if not text.isprintable():
-        raise ValueError("write it on one line")
+    if re.search(r"[\x00-\x1f\x7f-\x9f]", text):
+        raise ValueError("write it on one line, without tabs or control characters")
     return text
 
 
@@ -79,6 +79,7 @@ _KEYS = {
 _VM_NAME = ("vm", "vmname", "vinfovmname")
 _MEMORY = re.compile(r"(?:memory|mem|ram)(?:in)?(?:([mgt])(?:i?b)?)?")
 _NO_VM = ("template", "srmplaceholder")
+_TOTAL = re.compile(r"(?:Grand [Tt]otal|Totals?|TOTAL|Sum|Summe|Gesamt|Ergebnis):?")
 _CARDS = tuple(f"network{number}" for number in range(1, 11))
 _Column = tuple[str, Callable[[str], Any]]
 
@@ -97,10 +98,13 @@ def read_vm_table(path: str, networks: Any = None) -> VmList:
     table = read_table(path, needed=("source", "sources", *_VM_NAME), known=known, sheets=("vinfo", "tabvinfo"))
     columns, ignored = _columns(table)
     found, skipped = VmList(), []
+    at = next(at for at, column in columns.items() if column[0] == "source")
     for line, cells in table.rows():
+        if _TOTAL.fullmatch(clean("".join(cells[at : at + 1]))):
+            found.notes.append(f"{table.place(line)} is left out as a total.")
+            continue
         row = _values(table, line, cells, columns)
         if "source" not in row:
-            at = next(at for at, column in columns.items() if column[0] == "source")
             raise Invalid(f"{table.place(line, at)} is empty. Name the VM, or delete the row.")
         marks = [row.pop(name, False) for name in _NO_VM]
         if any(marks) or row["source"][0].startswith((f"{ANY_ESXI}:vCLS-", f"{ANY_ESXI}:vCLS (")):

@@ -87,7 +87,8 @@ def write_copies(path: str, result: Mapping[str, Any]) -> None:
         path,
         "Copies of guests",
         f"{count(len(copies), 'copy').replace('copys', 'copies')}: "
-        + (", ".join(f"{summary[state]} {state}" for state in _WORST if summary.get(state)) or "none"),
+        + (", ".join(f"{summary[state]} {state}" for state in _WORST if summary.get(state)) or "none")
+        + "".join(f"; offsite copies on {host} unknown" for host in result.get("offsite_unread") or ()),
         {
             "Copies": (("state", "label", "from", "to", "age", "schedule", "notes"), copies),
             **_offsite(result),
@@ -95,7 +96,8 @@ def write_copies(path: str, result: Mapping[str, Any]) -> None:
             "Not checked": _texts("what", result.get("unread")),
         },
         result,
-        good={result.get("worst"), *(row["state"] for row in result.get("offsite") or ())} <= {"ok", "pending"},
+        good={result.get("worst"), *(row["state"] for row in result.get("offsite") or ())} <= {"ok", "pending"}
+        and not result.get("offsite_unread"),
     )
 
 
@@ -180,6 +182,7 @@ def write_wave(path: str, result: Mapping[str, Any]) -> None:
             **row,
             "label": f"{row['vmid'] or ''} {row['name']}".strip(),
             "size": gib(row["size"]) if row["size"] else "",
+            "hardware": row.get("hardware") or "",
             "boot time": duration(row["boot_s"]) if row["boot_s"] is not None else "",
         }
         for row in sorted(result.get("vms") or (), key=lambda row: order.index(row["state"]))
@@ -190,7 +193,7 @@ def write_wave(path: str, result: Mapping[str, Any]) -> None:
         "Imported VMs",
         result.get("summary", ""),
         {
-            "VMs": (("state", "label", "node", "size", "boot time", "result", "source"), vms),
+            "VMs": (("state", "label", "node", "size", "hardware", "boot time", "result", "source"), vms),
             "Findings": (("severity", "label", "finding", "message", "remedy"), advice),
         },
         result,

@@ -16,6 +16,7 @@ from .made import VM, job, scope
 
 DATASET = "tank/data/vm-104-disk-0"
 DAILY = ForeignSnapshot(DATASET, "autosnap_2026-11-23_00:00:01_daily", "sanoid", vmid=104)
+OFFSITE = replace(DAILY, name="rep_off_site_2026-11-23_02:00:00", owner="pve-zsync")
 REPLICATED = {"replication_jobs": (job(),)}
 ON_ZFS = {"scsi0": "tank:vm-104-disk-0,size=8G"}
 
@@ -27,7 +28,15 @@ def told(node: str, *snapshots: ForeignSnapshot, tools: tuple[str, ...] = (), he
     return replace(known, zfs={node: ZfsFacts({"tank": health}, snapshots, tools)})
 
 
+def copied(node: str, source: str) -> Scope:
+    """A node with a snapshot of pve-zsync, and a job for a guest or a dataset."""
+    facts = ZfsFacts({}, (OFFSITE,), zsync_jobs=frozenset({(source, "off_site")}))
+    return replace(told(node, **REPLICATED), zfs={node: facts})
+
+
 FIXTURES = [
+    Fixture("zfs-foreign-snapshots", lambda: copied("pve1", "105"), lambda: copied("pve1", "104")),
+    Fixture("zfs-replica-snapshots", lambda: copied("pve2", DATASET), lambda: told("pve2", OFFSITE, **REPLICATED)),
     Fixture("zfs-foreign-snapshots", lambda: told("pve1", DAILY), lambda: told("pve1")),
     Fixture("zfs-foreign-snapshots", lambda: told("pve1", DAILY), lambda: told("pve2", DAILY)),
     Fixture(

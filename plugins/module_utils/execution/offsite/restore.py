@@ -175,7 +175,8 @@ class Restore:
             return
         server = self.copies.server
         send = server.words(["zfs", "send", f"{self.copies.dataset}/{item.source}@{snapshot}"])
-        line = f"{shlex.join(send)} | {shlex.join(['zfs', 'receive', dataset])}"
+        # A mounted dataset can be too busy to be renamed. Proxmox VE mounts it at the start.
+        line = f"{shlex.join(send)} | {shlex.join(['zfs', 'receive', '-u', dataset])}"
         code, output, errors = self.host.command(["bash", "-o", "pipefail", "-c", line])
         if code and re.search(FULL, output + errors):
             raise TaskFailed(f"{self.storage} on {self.node} is too full for {item.disk.key}. Choose another storage.")
