@@ -31,13 +31,6 @@
 - name: Start guests from their replicas
   hosts: "{{ pve_hosts | default('localhost') }}"
   gather_facts: false
-  module_defaults:
-    group/pve.mobility.api:
-      api_host: "{{ pve_api_host | default(omit) }}"
-      api_user: "{{ pve_api_user | default(omit) }}"
-      api_token_id: "{{ pve_api_token_id | default(omit) }}"
-      api_token_secret: "{{ pve_api_token_secret | default(omit) }}"
-      ca_path: "{{ pve_ca_path | default(omit) }}"
   tasks:
     - name: Read the variables
       pve.mobility.variables:

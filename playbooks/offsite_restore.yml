@@ -24,13 +24,6 @@
 - name: Restore a guest from its offsite copy
   hosts: "{{ node | default('localhost') }}"
   gather_facts: false
-  module_defaults:
-    group/pve.mobility.api:
-      api_host: "{{ pve_api_host | default(omit) }}"
-      api_user: "{{ pve_api_user | default(omit) }}"
-      api_token_id: "{{ pve_api_token_id | default(omit) }}"
-      api_token_secret: "{{ pve_api_token_secret | default(omit) }}"
-      ca_path: "{{ pve_ca_path | default(omit) }}"
   vars:
     restore_address: >-
       {{ variables.given.address or hostvars[variables.given.host].ansible_host | default(variables.given.host) }}

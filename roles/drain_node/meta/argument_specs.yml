@@ -10,7 +10,8 @@ argument_specs:
       - Shows where each guest of a node will go, moves the guests, and can then turn on HA maintenance mode. Guests
         under HA are moved before that, so that they do not come back by themselves.
       - Run it again to resume after an interruption.
-      - Set the connection in the environment, or in C(module_defaults) for the group C(pve.mobility.api).
+      - Set the connection in the environment, in variables such as C(pve_api_host), or in C(module_defaults) for
+        the group C(pve.mobility.api).
     options:
       drain_node_name:
         description: The node to empty.

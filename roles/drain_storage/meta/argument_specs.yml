@@ -10,7 +10,8 @@ argument_specs:
       - Finds everything on a storage, shows where it will go, and moves the disks of guests to other storages. At the
         end it lists what is left, why, and how to fix it.
       - Run it again to resume after an interruption.
-      - Set the connection in the environment, or in C(module_defaults) for the group C(pve.mobility.api).
+      - Set the connection in the environment, in variables such as C(pve_api_host), or in C(module_defaults) for
+        the group C(pve.mobility.api).
     options:
       drain_storage_storage:
         description: The storage to empty.

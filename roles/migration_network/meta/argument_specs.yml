@@ -11,7 +11,8 @@ argument_specs:
         the same everywhere and that links are fast enough. Then sets the type, network and bandwidth limits.
       - V(insecure) requires O(migration_network_isolated). The role shows the measured rates with it.
       - Changes to datacenter.cfg are always shown, even without C(--diff).
-      - Set the connection in the environment, or in C(module_defaults) for the group C(pve.mobility.api).
+      - Set the connection in the environment, in variables such as C(pve_api_host), or in C(module_defaults) for
+        the group C(pve.mobility.api).
     options:
       migration_network_network:
         description: The network, without host bits, such as V(10.10.0.0/24).

@@ -12,7 +12,8 @@ argument_specs:
       - Lists guests that cannot be replicated, why, and how to fix it.
       - Proposes HA rules that keep guests on nodes with copies, and creates them on request.
       - With C(--check), it only shows what it would change.
-      - Set the connection in the environment, or in C(module_defaults) for the group C(pve.mobility.api).
+      - Set the connection in the environment, in variables such as C(pve_api_host), or in C(module_defaults) for
+        the group C(pve.mobility.api).
     options:
       replication_rules:
         description: The policy. The first matching rule applies to a guest.

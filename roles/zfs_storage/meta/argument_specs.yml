@@ -10,7 +10,8 @@ argument_specs:
       - Checks that each storage of the standard uses the same dataset on every node, that pools are healthy and not
         full, and that all guest disks are on these storages. It repairs what is safe, and lists which disks to move.
       - It never takes a storage from a node or a guest, never removes a storage, and moves no disks.
-      - Set the connection in the environment, or in C(module_defaults) for the group C(pve.mobility.api).
+      - Set the connection in the environment, in variables such as C(pve_api_host), or in C(module_defaults) for
+        the group C(pve.mobility.api).
     options:
       zfs_storage_standard:
         description:
