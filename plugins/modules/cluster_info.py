@@ -35,7 +35,7 @@ options:
     type: list
     elements: str
     choices: [all, nodes, guests, cluster, node_facts, guest_configs, running, storages, replication, ha, options,
-              mappings, backup, network, tasks, history]
+              mappings, backup, network, tasks, ceph, history]
     default: [nodes, guests]
   history_limit:
     description: Number of logs of recent migrations to read on each node, for V(history) in O(subset).
@@ -318,6 +318,16 @@ work:
   sample:
     [{kind: drain, subject: pve1, updated: 1795240800, lease_until: 0, away: 7, stopped: 1, emptied: true,
     readable: true}]
+ceph:
+  description:
+    - The Ceph that the nodes run themselves, or null. C(health) is V(unknown) if it could not be read.
+    - C(recovering) counts the placement groups that lack a copy. C(domains) has the nodes of each failure domain.
+  returned: when V(ceph) is in O(subset)
+  type: dict
+  sample:
+    {health: HEALTH_OK, checks: [], recovering: 0,
+    daemons: [{kind: osd, id: "0", node: pve1, up: true, version: 19.2.3, standby: false}],
+    pools: [{name: vms, size: 3, min_size: 2, domain: host, domains: [[pve1], [pve2], [pve3]]}]}
 history:
   description:
     - Successful migrations, newest first. C(start) is a Unix time, C(bytes) what was sent, or V(0) if the log does not
@@ -354,7 +364,7 @@ SPEC = spec(
 
 def work(call: Call) -> dict[str, Any]:
     subset = set(call.params["subset"])
-    parts = frozenset(subset - {"all"}) | (EVERYTHING if "all" in subset else frozenset())
+    parts = frozenset(subset - {"all"}) | (EVERYTHING | {"ceph"} if "all" in subset else frozenset())
     guests = Selector.from_options(call.params["guests"])
     state = collect(call.session, SnapshotParts(parts, guests, max(0, call.params["history_limit"])))
     return to_plain(anonymize(state) if call.params["anonymize"] else state)

@@ -59,7 +59,7 @@ options:
     choices: [auto, always, never]
     default: auto
   timeout:
-    description: How long to wait for the installation. It continues after that.
+    description: Seconds to wait for the installation, or a duration such as V(90m). It continues after that.
     type: str
     default: 3h
 attributes:

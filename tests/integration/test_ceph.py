@@ -12,7 +12,11 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blocked, Invalid, from_answer
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node import noout
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.ready import from_options, run
+from ansible_collections.pve.mobility.plugins.module_utils.model.anonymize import anonymize
+from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import from_plain, to_plain
+from pve_lab.snapshot import document
 from tests.conformance.client import Lab
+from tests.integration.as_user import call
 from tests.integration.inprocess import LabSession
 from tests.integration.lab_host import LabHost
 
@@ -133,6 +137,19 @@ def test_an_accepted_check_does_not_end_the_wait_for_recovery():
     assert not objections(session, node="pve3", accept=accept, timeout=900)
     with pytest.raises(Invalid, match="unknown check quorom"):
         from_options({"accept": ["quorom"]})
+
+
+def test_a_snapshot_carries_ceph_into_a_rehearsal():
+    def read(lab):
+        return from_plain(call(lab, "cluster_info", {"subset": ["all"]}).result)
+
+    state = read(start(5, **RACKS, osds=2, checks=MUTED, flags=["noout"], metadata_servers=["pve4", "pve5"]))
+    assert len(state.ceph.daemons) == 18
+    assert read(Lab.from_dict(document(to_plain(state))[0])).ceph == state.ceph
+    hidden = to_plain(anonymize(state))
+    assert "pve" not in json.dumps(hidden["ceph"])
+    assert len(read(Lab.from_dict(document(hidden)[0])).ceph.daemons) == 18
+    assert read(Lab.from_dict({"nodes": ["pve1"]})).ceph is None
 
 
 def test_no_permission_is_unknown():

@@ -18,6 +18,7 @@ from .version import Machine
 PACKAGES = frozenset(
     {
         "libpve-common-perl",
+        "ceph",
         "libpve-guest-common-perl",
         "libpve-storage-perl",
         "proxmox-ve",
@@ -31,7 +32,7 @@ PACKAGES = frozenset(
         "zfsutils-linux",
     }
 )
-"""Those whose versions matter when a guest moves."""
+"""Those whose versions matter when a guest moves or a node restarts."""
 _KERNEL = re.compile(r"^proxmox-kernel-\d+\.\d+$")
 
 

@@ -11,6 +11,7 @@ from functools import cached_property
 from typing import Any, TypeVar
 
 from .backup import BackupJob
+from .ceph import Ceph
 from .cluster import Guest, Node
 from .grouped import grouped
 from .guest_config import GuestConfig
@@ -48,6 +49,7 @@ PARTS: dict[str, tuple[str, ...]] = {
     "backup": ("backup_jobs",),
     "network": ("vnets", "zones"),
     "tasks": ("tasks", "work"),
+    "ceph": ("ceph",),
     "history": ("history",),
 }
 """Parts of a snapshot, as users name them, and the fields of :class:`ClusterState` that each fills."""
@@ -166,6 +168,7 @@ class ClusterState:
     zones: tuple[Zone, ...] = ()
     tasks: tuple[RunningTask, ...] = ()
     work: tuple[WorkSummary, ...] = ()
+    ceph: Ceph | None = None
     history: tuple[ObservedMove, ...] = ()
     unknown: tuple[Unknown, ...] = ()
 

@@ -8,6 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.collect import EVERYTHING
 from ansible_collections.pve.mobility.plugins.module_utils.model.errors import Invalid
 from ansible_collections.pve.mobility.plugins.module_utils.model.ha_config import HaRule
 from ansible_collections.pve.mobility.plugins.module_utils.model.votes import Votes
@@ -41,7 +42,7 @@ def cluster(nodes, guests=(), **more):
     }
     rows = dict(enumerate(guests, 100))
     description = {"nodes": NAMES[:nodes], "node_defaults": {"memory": "64G"}, "storages": storages, "guests": rows}
-    return snapshot(Lab.from_dict(description | more), "pve1")
+    return snapshot(Lab.from_dict(description | more), "pve1", EVERYTHING | {"ceph"})
 
 
 def rounds(state, **changes):
@@ -83,6 +84,16 @@ def test_each_obstacle_is_named():
     assert obstacle(state, ["pve4", "pve5"], POLICY) == "101 web could not go to pve5, as its HA rule demands"
     assert "4 of 7 votes left, 4 needed" in obstacle(state, ["pve2", "pve4", "pve6"], POLICY)
     assert "unknown" in obstacle(replace(state, votes=None), ["pve2", "pve4"], POLICY)
+
+
+def test_ceph_keeps_a_round_within_one_failure_domain():
+    state = cluster(9, ceph={})
+    assert list(map(len, rounds(state))) == [1] * 9
+    assert obstacle(state, ["pve4", "pve5"], POLICY) == "Ceph pool vms could be left with 1 of 3 copies (min_size 2)"
+    racks = {f"rack{number}": NAMES[number:9:3] for number in range(3)}
+    found = rounds(cluster(9, ceph={"racks": racks, "pools": {"vms": {"domain": "rack"}}}))
+    assert len(found) <= 5
+    assert all(any(set(nodes) <= set(rack) for rack in racks.values()) for nodes in found)
 
 
 def test_no_guest_is_shut_down_to_make_a_round_larger():

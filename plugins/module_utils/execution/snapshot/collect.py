@@ -7,7 +7,7 @@ of them only where replicated guests are; 1 for each guest. Besides, once for ea
 machine versions, and the processes of a node only where their machine version can matter: where QEMU is newer than on
 another node, or a guest has a VNC clipboard. A local storage with cloud-init drives, or with hook scripts, is 1 more
 for each node, and so is one with unused disks or disks of stopped or HA guests, for their nodes. A guest with snapshots
-costs 1 more, and 1 for each snapshot. Nodes and guests alone are 1 request.
+costs 1 more, and 1 for each snapshot. Nodes and guests alone are 1 request. Ceph is 7 more where the nodes run it.
 
 A guest that moves while it is being read is looked up again, once; one that vanishes is left out.
 """
@@ -27,6 +27,7 @@ from ...model.state import PARTS, ClusterState
 from ...model.unknown import Unknown
 from ..locate import read_resources
 from ..selector import Selector
+from .ceph import ceph_part
 from .cluster import ClusterReading
 from .guests import GuestReading
 from .history import HistoryReading
@@ -37,7 +38,8 @@ from .volumes import VolumeReading
 FREE = frozenset({"nodes", "guests"})
 """Parts that the first request has already."""
 
-EVERYTHING = frozenset(PARTS) - {"history"}
+EVERYTHING = frozenset(PARTS) - {"history", "ceph"}
+"""What is needed to judge moves."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,6 +70,8 @@ def collect(session: Session, wanted: SnapshotParts, seen: Resources | None = No
             nodes = tuple(node for node in seen.nodes if wanted.nodes is None or node.name in wanted.nodes)
             fields |= _read(reader, wanted, nodes, chosen)
             fields["nodes"] = with_cordons(seen.nodes, fields["cordons"])
+            if "ceph" in wanted.parts:
+                fields["ceph"] = ceph_part(reader, [node.name for node in seen.nodes], fields["node_facts"])
             unknown = reader.unknown
     kept = {name for part in wanted.parts for name in PARTS[part]}
     return ClusterState(

@@ -202,6 +202,8 @@ def _together(replay: _Replay, nodes: Sequence[str]) -> None:
     state, without = replay.state, f"Without {joined(nodes)},"
     if state.spare_votes(nodes) < 1:
         replay.say(f"{without} no vote would be left to spare.")
+    if state.ceph is not None and (why := state.ceph.obstacle(nodes)):
+        replay.say(f"{without} {why}.")
     if all(name in nodes for name in replay.policy.api_nodes or (state.local,)):
         replay.say(f"{without} no API host would be left.")
     for vmid, holders in replay.data.items():
