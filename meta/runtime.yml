@@ -26,6 +26,7 @@ action_groups:
     - node_packages
     - node_restart
     - preflight
+    - recover_node
     - remote_migrate
     - replication_info
     - replication_job
@@ -52,6 +53,7 @@ plugin_routing:
     migration_network_info: *api
     move_disk: *api
     node_restart: {action_plugin: pve.mobility.node_maintenance}
+    recover_node: {action_plugin: pve.mobility.node_packages}
     replication_info: *api
     replication_job: *api
     replication_policy: *api

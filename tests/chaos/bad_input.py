@@ -43,6 +43,7 @@ GOOD: dict[str, dict[str, Any]] = {
     "drain_storage": {"storage": "nas", "targets": ["ceph"]},
     "failover_drill": {"guests": [101]},
     "failover_info": {},
+    "recover_node": {"node": "pve3", "state": "returned"},
     "follow": {"guests": []},
     "migrate": {"guest": 100, "target": "pve2"},
     "migration_network_info": {},

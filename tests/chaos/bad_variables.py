@@ -34,6 +34,7 @@ GOOD: dict[str, dict[str, Any]] = {
     "drain_storage": {"storage": "nas", "targets": "ceph"},
     "evacuate_node": {"node": "pve1"},
     "failover_drill": {"guests": "101"},
+    "recover_node": {"node": "pve3", "state": "returned"},
     "import_wave": {"vms": "esx:web1"},
     "migrate": {"guest": "100", "target": "pve2"},
     "move_disk": {"guest": "100", "disk": "scsi0", "storage": "nas"},

@@ -22,6 +22,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.connection import
 from ansible_collections.pve.mobility.plugins.module_utils.api.session import Session
 from tests.conformance.client import Lab
 from tests.integration.inprocess import LabSession, lab_shell, reading
+from tests.integration.lab_host import LabHost
 
 ACCOUNT = "mover@pve"
 TOKEN = f"{ACCOUNT}!t"
@@ -78,6 +79,7 @@ def call(lab: Lab, module: str, options: Mapping[str, Any], auth: str = "root-to
     said, program = io.StringIO(), importlib.import_module(f"{MODULES}.{module}")
     # Its action plugin always gives it a shell.
     work = partial(program.work, shell=lab_shell(lab)) if module == "failover_drill" else program.work
+    work = partial(work, host=LabHost(lab.cluster, "pve1")) if module == "recover_node" else work
     with (
         patch_module_args({**given, "_ansible_check_mode": check}),
         # Where an action plugin was imported before, warnings would go to the display of the controller.

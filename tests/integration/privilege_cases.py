@@ -9,9 +9,10 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.pve.mobility.plugins.module_utils.model.privileges import USES, Need, Use
+from ansible_collections.pve.mobility.plugins.module_utils.model.privileges import SHARED_USES, USES, Need, Use
 from tests.conformance.client import Lab
-from tests.integration.as_user import Grant
+from tests.integration.as_user import Grant, call
+from tests.integration.recovery_case import bring_back, kill
 
 CLUSTER: dict[str, Any] = {
     "name": "rights",
@@ -84,7 +85,7 @@ class Case:
         """Those of the use, and what its module needs in any case."""
         ids = {self.use.module, self.id, *self.besides, *self.use.like}
         ids |= {name for use in USES if use.id in ids for name in use.like}
-        needs = [need for use in USES if use.id in ids for need in use.needs]
+        needs = [need for use in (*USES, *SHARED_USES) if use.id in ids for need in use.needs]
         return sorted({right for need in needs for right in self.paths(need)})
 
     def paths(self, need: Need) -> list[Grant]:
@@ -93,6 +94,21 @@ class Case:
             return [(need.path, need.privilege)]
         name = tail.rstrip("}")
         return [(f"{head}{value}", need.privilege) for value in self.names.get(name, NAMES[name])]
+
+
+DEAD = {"node": "pve3", "powered_off": "pve3"}
+SHARED = {"node": "pve3", "agent": 1, "memory": "1G", "disk": "ceph:8G"}
+
+
+def _dies(lab: Lab) -> dict[str, Any]:
+    kill(lab, "pve3")
+    return {}
+
+
+def _returns(lab: Lab) -> dict[str, Any]:
+    call(lab, "recover_node", DEAD | _dies(lab))
+    bring_back(lab, "pve3")
+    return {"state": "returned"}
 
 
 def _moving(vmid: int) -> Callable[[Lab], Mapping[str, Any]]:
@@ -167,6 +183,23 @@ def cases(folder: Path) -> list[Case]:
             {"guests": "103", "proof": "true"},
             writes=True,
             cluster={"guests": {103: AGENT}},
+        ),
+        Case("recover_node", DEAD, besides=("record",), writes=True, before=_dies, cluster={"guests": {100: SHARED}}),
+        Case(
+            "recover_node.replicas",
+            DEAD,
+            besides=("record",),
+            writes=True,
+            before=_dies,
+            cluster={"guests": {100: AGENT | {"node": "pve3"}}},
+        ),
+        Case(
+            "recover_node.returned",
+            DEAD,
+            besides=("record",),
+            writes=True,
+            before=_returns,
+            cluster={"guests": {100: SHARED}},
         ),
         Case("import_vm", IMPORT, writes=True, cluster=IMPORTS),
         Case(

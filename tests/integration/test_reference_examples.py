@@ -70,6 +70,17 @@ BEFORE: dict[str, str] = {
   pve.mobility.cluster_info: {subset: [all, history]}
   register: snapshot
 """,
+    "recover_node": """
+- name: The node goes off
+  ansible.builtin.command: pvesh create /nodes/pve4/status --command shutdown
+  delegate_to: pve2
+- name: The others notice
+  pve.mobility.cluster_info: {subset: [nodes]}
+  register: left
+  until: left.nodes[3].status == 'offline'
+  retries: 60
+  delay: 1
+""",
     "upgrade_plan": """
 - name: A snapshot
   pve.mobility.cluster_info: {subset: [all, history]}

@@ -140,7 +140,7 @@ def test_the_failover_check_blocks_what_is_worse_than_allowed(lab: Lab) -> None:
         lab.control("POST", "/advance", {"seconds": 5})
     moved = playbook("failover_check", lab, node="pve3", rpo=864000, guests={"vmids": [106]})
     assert moved.code == 2, moved.text
-    assert "BLOCK  106 paused  pve3  no usable copy; you start it" in moved
+    assert "BLOCK  106 paused  pve3  no usable copy; HA does not start it" in moved
     assert "copy on pve2: it lacks scsi0" in moved
 
 

@@ -7,10 +7,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from ..model.quantity import count
+from ..model.recovery import dead_node_remedy
 from .finding import Finding, Kind, Severity
 from .scope import Scope
 
 QUORUM_LOST = Kind("quorum-lost", Severity.BLOCK, "bring back a majority of the nodes")
+NODE_DOWN = Kind("node-down", Severity.BLOCK, "bring it back, or remove it from the cluster")
+QDEVICE_DOWN = Kind("qdevice-down", Severity.WARN, "check corosync-qnetd on the QDevice, and the network to it")
 REBALANCE = Kind(
     "ha-auto-rebalance", Severity.WARN, "turn off ha-auto-rebalance in the crs datacenter option during the work"
 )
@@ -18,11 +21,23 @@ DISARMED = Kind("ha-off", Severity.WARN, "arm it again after the work (POST /clu
 
 
 def quorum(scope: Scope) -> Iterator[Finding]:
-    """Check the quorum, as seen by the node that answered. Without it, no guest can be moved."""
+    """Check who votes, as seen by the node that answered. Without a quorum, no guest can be moved."""
     if scope.state.quorate is False:
         offline = [node.name for node in scope.state.nodes if not node.online]
         yield QUORUM_LOST.found(
             f"the cluster has no quorum; offline: {', '.join(offline) or 'unknown'}", offline=offline
+        )
+    votes = scope.state.voting
+    if votes.qdevice is not None and not votes.qdevice.connected:
+        yield QDEVICE_DOWN.found(f"the cluster has {votes.tally(scope.state.offline)}", spare=scope.state.spare_votes())
+    # Work on other nodes goes on. Only the cluster as a whole is not in order.
+    for name in sorted(scope.state.offline) if scope.only_nodes is None else ():
+        guests = [guest.vmid for guest in scope.state.guests_on(name)]
+        yield NODE_DOWN.found(
+            f"{name} is offline, with {count(len(guests), 'guest')}" if guests else f"{name} is offline",
+            dead_node_remedy(name) if guests else None,
+            node=name,
+            guests=guests,
         )
 
 

@@ -7,15 +7,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from ..model.move import MoveFacts
+from ..model.recovery import dead_node_remedy
 from .finding import Finding, Kind, Severity
 from .scope import Scope
 
 OFFLINE = Kind("node-offline", Severity.BLOCK, "choose another target, or bring the node back")
-SOURCE_OFFLINE = Kind(
-    "source-offline",
-    Severity.BLOCK,
-    "bring the node back; the HA manager recovers HA services once it has fenced the node",
-)
+SOURCE_OFFLINE = Kind("source-offline", Severity.BLOCK)
 MAINTENANCE = Kind("node-maintenance", Severity.BLOCK)
 CORDONED = Kind("node-cordoned", Severity.BLOCK, "choose another target, or finish that work (see pve.mobility.status)")
 UNREPORTED = "restart pvestatd there (systemctl restart pvestatd), because the node runs but does not report its state"
@@ -48,7 +45,7 @@ def source_is_there(move: MoveFacts) -> Iterator[Finding]:
     """Report an offline source. Its guests keep their last status for minutes after a failure."""
     node = move.state.node(move.guest.node)
     if node is not None and not node.online:
-        remedy = UNREPORTED if node.status == "unknown" else None
+        remedy = UNREPORTED if node.status == "unknown" else dead_node_remedy(node.name)
         yield SOURCE_OFFLINE.found(
             f"{move.guest.label} is on {node.name}, which is {node.status}", remedy, node=node.name, status=node.status
         )

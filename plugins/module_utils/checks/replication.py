@@ -10,6 +10,7 @@ from typing import Any
 from ..model.cluster import Guest
 from ..model.disk import Disk, DiskKind
 from ..model.move import MoveFacts
+from ..model.recovery import command, holder
 from ..model.replication import ReplicationJob
 from ..model.schedule import longest_gap
 from ..model.state import ClusterState
@@ -24,6 +25,7 @@ FAILING = Kind("replica-failing", Severity.WARN)
 NEVER = Kind("replica-never", Severity.WARN, "wait for the first run, or start it: pvesr schedule-now")
 STALE = Kind("replica-stale", Severity.WARN, "check the log of the job, and the other replication jobs of the node")
 DISABLED = Kind("replica-disabled", Severity.WARN, "enable the job, or remove it")
+HELD = Kind("replica-held", Severity.BLOCK)
 
 ZFS = "zfspool"
 
@@ -42,6 +44,8 @@ def target_is_replica(move: MoveFacts) -> Iterator[Finding]:
                 node=move.target.name,
                 job=job.id,
             )
+        elif job.disabled and holder(job):
+            yield _held(move.guest, job, Severity.BLOCK)
         else:
             yield from _impossible(move, job)
             yield from health(move.guest, job, move.state.collected_at or 0, move.thresholds)
@@ -91,6 +95,18 @@ def exclusion(state: ClusterState, vmid: int, disk: Disk) -> str:
     return f"delete snapshot {held}, then {fix}" if held else fix
 
 
+def _held(guest: Guest, job: ReplicationJob, severity: Severity) -> Finding:
+    """A migration runs the job to its target, disabled or not."""
+    return HELD.found(
+        f"the recovery of {holder(job)} holds replication of {guest.label}, which would overwrite data on {job.target}",
+        f"end the recovery: {command(holder(job), 'returned')}",
+        severity=severity,
+        guest=guest.vmid,
+        node=job.target,
+        job=job.id,
+    )
+
+
 def replicated(state: ClusterState, vmid: int) -> list[Disk]:
     """Return the disks that a replication job copies, including unused ones."""
     config = state.config(vmid)
@@ -130,6 +146,9 @@ def health(guest: Guest, job: ReplicationJob, now: int, thresholds: Thresholds) 
     """Report problems of a job. :param now: Unix time by the cluster's clock, 0 if it is unknown."""
     facts: dict[str, Any] = {"guest": guest.vmid, "node": job.target, "job": job.id}
     what = f"replication job {job.id} to {job.target}"
+    if job.disabled and holder(job):
+        yield _held(guest, job, Severity.WARN)
+        return
     if job.disabled:
         yield DISABLED.found(f"{what} of {guest.label} is disabled", **facts)
     if not job.seen:

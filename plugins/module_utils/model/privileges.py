@@ -144,6 +144,14 @@ USES: tuple[Use, ...] = (
     Use("failover_drill", "proof", when="with ``proof`` for VMs", needs=(
         Need("VM.GuestAgent.Unrestricted", GUESTS),
     )),
+    Use("recover_node", needs=(
+        *_SIGHT,
+        Need("VM.PowerMgmt", GUESTS),
+        _less("VM.GuestAgent.Audit", GUESTS, "the boot of VMs is not proven"),
+        _less("VM.GuestAgent.Unrestricted", GUESTS, "``proof`` cannot run in VMs"),
+    )),
+    Use("recover_node", "replicas", "guests are replicated", needs=(REPLICATE,)),
+    Use("recover_node", "returned", "guests move home", needs=(Need("VM.Migrate", GUESTS),)),
     Use("import_vm", needs=(
         SEE_ALL,
         Need("VM.Allocate", GUESTS),
@@ -259,6 +267,7 @@ FEATURES: dict[str, tuple[str, ...]] = {
     "drain_storage": ("drain_storage", "move_disk"),
     "replication": ("replication_job", "replication_policy", "replication_policy.ha", "replication_info"),
     "drill": ("failover_drill", "failover_drill.agent", "failover_drill.proof"),
+    "recovery": ("recover_node", "recover_node.replicas", "recover_node.returned", "record"),
     "import": ("import_vm", "import_vm.esxi", "import_vm.start", "import_vm.proof", "import_wave", "record.read"),
     "ha": ("replication_policy.ha_create", "drain.stop_ha"),
     "backups": ("failover_info.backups",),

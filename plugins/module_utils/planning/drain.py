@@ -12,6 +12,7 @@ from ..checks.nodes import UNREPORTED
 from ..checks.pinned import PINNED, UNPROVEN, no_target, pinned
 from ..model.condition import Condition
 from ..model.move import MoveFacts
+from ..model.recovery import dead_node_remedy
 from ..model.state import ClusterState
 from .placement.affinity import Affinity, is_running
 from .placement.bounds import least_of, seconds_at_least
@@ -65,7 +66,7 @@ def judge_drain(state: ClusterState, node: str, policy: Policy) -> JudgedPlan:
         around = [item for item in around if not item.id.startswith("network-")]
     problems = sentences(options.blocking(around))
     if placing.held and not source.online:
-        why = UNREPORTED if source.status == "unknown" else "guests on a node that is not online cannot be moved"
+        why = UNREPORTED if source.status == "unknown" else dead_node_remedy(node)
         problems.append(f"{node} is {source.status}: {why}.")
     findings = [finding for item in placing.placed.values() for finding in item.judged.findings] + around
     held = []

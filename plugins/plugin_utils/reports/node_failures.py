@@ -8,26 +8,35 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from ...module_utils.model.quantity import count, duration
+from ...module_utils.model.propstring import natural
+from ...module_utils.model.quantity import count, duration, few
 
-HEADS = ("If it fails", "Start on", "By hand", "Do not start", "Work lost")
-MOST = 6
+HEADS = ("If it fails", "Its guests start", "Started by hand", "Stay down", "Work lost")
+MOST = 4
 """Nodes that are named on which guests of another would start; more are counted."""
-_MISSING = {"cannot_start": "cannot", "no_room": "no room", "unknown": "unknown"}
+_MISSING = {"cannot_start": "cannot start elsewhere", "no_room": "for lack of memory", "unknown": "not judged"}
 
 
 def answer(failures: Sequence[Mapping[str, Any]]) -> str:
     """Return the result in one sentence; empty if no node was judged."""
     if not failures:
         return ""
-    bad = [row["node"] for row in failures if _mood(row) != "good"]
-    if not bad:
+    down = [row for row in failures if row["cannot_start"] or row["no_room"]]
+    unsure = [row for row in failures if _mood(row) != "good"]
+    if not unsure:
         return "Any node can fail: all running guests start again on others."
-    return f"Not every guest is known to start again if {' or '.join(bad[:5])}{' …' if bad[5:] else ''} fails."
+    names = sorted((row["node"] for row in down or unsure), key=natural)
+    which = " or ".join(names) if len(names) < 3 else f"one of {len(names)} nodes ({few(names, 3)})"
+    which = "any node" if 1 < len(names) == len(failures) else which
+    if not down:
+        return f"It is unknown whether all guests would start again if {which} fails."
+    most = max(row["cannot_start"] + row["no_room"] for row in down)
+    return f"If {which} fails, {'up to ' * (len(down) > 1)}{count(most, 'guest')} would stay down."
 
 
 def table(failures: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
     """Return the ``cells`` of each node by their headings, with its ``mood``."""
+    failures = sorted(failures, key=lambda row: natural(row["node"]))
     return [{"cells": dict(zip(HEADS, _cells(row), strict=True)), "mood": _mood(row)} for row in failures]
 
 
@@ -57,14 +66,14 @@ def _cells(row: Mapping[str, Any]) -> Iterator[str]:
         yield from ("no running guests", "", "", "")
         return
     if row["quorate"] is False:
-        yield from ("no quorum, so nothing can start", "", count(len(row["guests"]), "guest"), "")
+        yield from ("nowhere: no quorum", "", count(len(row["guests"]), "guest"), "")
         return
     targets = Counter(guest["target"] for guest in row["guests"] if guest["state"] == "starts")
-    places = ", ".join(f"{number} on {node}" for node, number in sorted(targets.items()))
+    places = ", ".join(f"{targets[node]} on {node}" for node in sorted(targets, key=natural))
     if len(targets) > MOST:
-        places = count(len(targets), "node")
-    yield (places or "–") + (" (with a QDevice)" if row["quorate"] is None and places else "")
-    yield str(row["by_hand"] or "")
+        places = f"{targets.total()} on {len(targets)} nodes"
+    yield (places or "nowhere") + (" (if there is a QDevice)" if row["quorate"] is None and places else "")
+    yield count(row["by_hand"], "guest") if row["by_hand"] else ""
     yield ", ".join(f"{row[key]} {word}" for key, word in _MISSING.items() if row[key])
     # What cannot start can be lost as a whole, so "none" would be wrong beside it.
     nothing = "none" if targets and not row["cannot_start"] else ""

@@ -23,7 +23,7 @@ argument_specs:
         type: list
         elements: str
         choices: [audit, migrate, target_storage, sync, move_disk, stop, drain, maintenance, drain_storage, replication,
-                  drill, import, ha, backups, remote_source, remote_target, remote_backup, standards, upgrade]
+                  drill, recovery, import, ha, backups, remote_source, remote_target, remote_backup, standards, upgrade]
         default: []
       api_access_user:
         description: The user name with its realm.

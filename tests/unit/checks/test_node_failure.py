@@ -130,8 +130,8 @@ def test_the_table_says_it_in_a_line_per_node() -> None:
     state = several({1: "nfs", 2: "nfs", 3: "tank"})
     result = preflight_result.result(state, check_cluster(state), {})
     lines = [text for text, _colour in node_failures.lines(result["node_failures"])]
-    assert lines[1] == "Not every guest is known to start again if pve1 fails."
-    assert lines[3].split() == ["pve1", "pve2", "1,", "pve3", "1", "2", "1", "cannot"]
+    assert lines[1] == "If pve1 fails, 1 guest would stay down."
+    assert " ".join(lines[3].split()) == "pve1 1 on pve2, 1 on pve3 2 guests 1 cannot start elsewhere"
     assert lines[4].split() == ["pve2", "no", "running", "guests"]
 
 
@@ -139,4 +139,4 @@ def test_the_table_of_a_large_cluster_counts_the_nodes() -> None:
     guests = [{"target": f"pve{number}", "state": "starts"} for number in range(2, 33)]
     failed = dict.fromkeys(("cannot_start", "no_room", "unknown", "by_hand", "loss_s"), 0)
     rows = node_failures.table([{**failed, "node": "pve1", "quorate": True, "guests": guests}])
-    assert rows[0]["cells"]["Start on"] == "31 nodes"
+    assert rows[0]["cells"]["Its guests start"] == "31 on 31 nodes"

@@ -16,7 +16,7 @@ from typing import Any
 from ...api.errors import Invalid
 from ...api.session import Session
 from ...model.guest_config import guest_config
-from ...model.quantity import duration
+from ...model.quantity import count, duration
 from ...model.state import ClusterState
 from ...planning.failover.copies import Starts
 from ...planning.failover.loss import Copy, Demands, Outlook, Outlooks, newest_snapshots
@@ -26,6 +26,7 @@ from ..replication.info import earlier_jobs, facts_by_host, offsite_rows, read, 
 from ..rights import hidden, read_rights
 from ..selector import Selector
 from ..snapshot.reader import Reader
+from .last_seen import died_at
 
 BACKUP = "backup"
 
@@ -86,6 +87,7 @@ def run(session: Session, request: FailoverRequest) -> dict[str, Any]:
         starts=Starts(state),
         demands=request.demands,
         contents=look.contents,
+        died={node: died_at(session, state, node) for node in state.offline},
         snapshots=newest_snapshots(request.node_facts),
         previous={key: last for key, (last, _runs) in earlier_jobs(request.previous).items() if last},
     )
@@ -184,10 +186,15 @@ def _summary(request: FailoverRequest, rows: list[dict[str, Any]]) -> str:
     where = request.node or "the cluster"
     failing = sum(not row["ok"] for row in rows)
     loss = max((row["expected_loss_s"] or 0 for row in rows if row["ok"]), default=0)
-    others = f" {'The others' if failing else 'They'} would lose {duration(loss)} of work at most." if loss else ""
+    others = (
+        f" {'The others' if failing else 'They' if rows[1:] else 'It'} would lose {duration(loss)} of work at most."
+        if loss
+        else ""
+    )
     if not rows:
         return f"There are no guests on {where}."
     if not failing:
-        return f"All {len(rows)} guests of {where} can start elsewhere.{others}"
-    what = f"{failing} of {len(rows)} guests of {where}"
+        everyone = f"All {len(rows)} guests" if len(rows) > 1 else "The only guest"
+        return f"{everyone} of {where} can start elsewhere.{others}"
+    what = f"{failing} of {count(len(rows), 'guest')} of {where}"
     return f"{what} cannot start elsewhere within the requirements, or cannot be judged.{others}"

@@ -37,6 +37,7 @@ from ...model.ha_config import HaRule, group_rules, ha_resource, ha_rule
 from ...model.move import Mode, MoveFacts
 from ...model.precondition import Precondition, precondition
 from ...model.quantity import and_more
+from ...model.recovery import dead_node_remedy
 from ...model.release import parse_version
 from ...model.replication import ReplicationJob
 from ...model.state import ClusterState
@@ -148,8 +149,8 @@ def _decide(session: Session, request: MoveRequest, around: Around, guest: Guest
     home = seen.node(guest.node)
     if home is not None and home.status == "offline":
         raise NodeUnreachable(
-            f"{guest.label} is on {guest.node}, which is offline, so it cannot be moved. Bring the node back online."
-            " Nothing was changed.",
+            f"{guest.label} is on {guest.node}, which is offline, so it cannot be moved:"
+            f" {dead_node_remedy(guest.node)}. Nothing was changed.",
             node=guest.node,
         )
     if guest.lock is not None:

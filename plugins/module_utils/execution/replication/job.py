@@ -153,6 +153,8 @@ def _decide(session: Session, request: ReplicationRequest) -> GuestPlan:
         _refuse_impossible(state, todo)
         cloned = any(config.bases for config in state.guest_configs)
         todo = with_gaps(state, todo, replication_jobs(session) if cloned else ())
+    if (request.sync_now or request.wait_for_sync) and (held := [job for job in todo.held if job in todo.kept]):
+        raise Conflict(f"Job {held[0].id} cannot run while a recovery holds it. See pve.mobility.status.")
     _refuse_unreachable(todo, request)
     return todo
 

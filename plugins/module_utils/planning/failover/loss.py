@@ -148,7 +148,7 @@ class Outlooks:
 
     :ivar contents: of the copies that jobs have made, by job. :ivar snapshots: from :func:`newest_snapshots`.
     :ivar previous: Unix time of the copy by guest and node, from an earlier look. Both help where the guest's node
-        does not answer.
+        does not answer. :ivar died: when offline nodes were last heard of; no work is lost after that.
     """
 
     state: ClusterState
@@ -158,6 +158,7 @@ class Outlooks:
     demands: Demands = field(default_factory=Demands)
     snapshots: Mapping[tuple[int, str], Mapping[str, int]] = field(default_factory=dict)
     previous: Mapping[tuple[int, str], int] = field(default_factory=dict)
+    died: Mapping[str, int | None] = field(default_factory=dict)
 
     def of(self, guest: Guest, backup: int | None) -> Outlook:
         """Judge one guest. :param backup: Unix time of the newest visible one."""
@@ -274,12 +275,14 @@ class Outlooks:
         item.best = best.node if best is not None else None
         if best is None or item.lost:
             return
+        died = self.died.get(item.guest.node)
         if self.now is not None:
-            item.loss = max(0, self.now - (best.last_sync or 0))
+            item.loss = max(0, min(self.now, died or self.now) - (best.last_sync or 0))
         if item.rpo is not None and item.loss is None:
             item.complain(f"the age of the copy on {best.node} is unknown: no node reports the time")
         elif item.rpo is not None and item.loss is not None and item.loss > item.rpo:
-            item.complain(f"the copy on {best.node} is {duration(item.loss)} old, more than {duration(item.rpo)}")
+            age = f"was {duration(item.loss)} old when its node died" if died else f"is {duration(item.loss)} old"
+            item.complain(f"the copy on {best.node} {age}, more than {duration(item.rpo)}")
 
     def _about_the_rest(self, item: Outlook) -> None:
         for copy in item.copies:

@@ -126,7 +126,8 @@ def check_cluster(state: ClusterState, options: Options = _USUAL) -> PreflightVe
     movers = Movers(state, options)
     findings = judge_around(state, options, None, None)
     nodes = sorted((node for node in state.nodes if node.online), key=lambda node: node.mem - node.maxmem)
-    for guest in state.guests:
+    # One finding stands for all guests of an offline node.
+    for guest in (guest for guest in state.guests if guest.node not in state.offline):
         # Where its data is and where there is memory, the first look mostly is enough.
         replicas = {job.target for job in state.jobs_of(guest.vmid)}
         others = sorted((node for node in nodes if node.name != guest.node), key=lambda node: node.name not in replicas)

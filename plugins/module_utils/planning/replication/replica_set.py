@@ -14,6 +14,8 @@ from dataclasses import dataclass, replace
 from typing import cast
 
 from ...model.cluster import Guest, Node
+from ...model.quantity import few
+from ...model.recovery import command, holder
 from ...model.replication import ReplicationJob
 from ...model.schedule import same
 
@@ -77,6 +79,11 @@ class GuestPlan:
     def kept(self) -> list[ReplicationJob]:
         """Existing jobs to declared nodes."""
         return [job for job in self.before.values() if job.target in self.targets]
+
+    @property
+    def held(self) -> list[ReplicationJob]:
+        """Jobs that the recovery of a node keeps disabled."""
+        return [job for job in self.before.values() if job.disabled and holder(job) and not job.removing]
 
     @property
     def superfluous(self) -> list[ReplicationJob]:
@@ -161,6 +168,8 @@ def plan(
         for job in before.values()
         if job.target in found.targets or (remove is not None and job.target not in remove)
     }
+    # A run or a removal would destroy data that exists nowhere else.
+    after |= {job.id: job for job in found.held}
     present = {job.target for job in before.values()}
     taken = {job.number for job in before.values()}
     # Whether a guest can be frozen does not depend on the target.
@@ -213,8 +222,11 @@ def warnings(plans: Iterable[GuestPlan]) -> list[str]:
     """Return what users should know: what is special about guests, and what has to wait."""
     found: list[str] = []
     late: dict[str, list[str]] = {}
+    held: dict[str, list[str]] = {}
     for item in plans:
         guest = item.guest
+        for job in item.held:
+            held.setdefault(holder(job), []).append(job.id)
         found += item.gaps
         if item.replicas and guest.node not in item.replicas:
             found.append(
@@ -231,6 +243,10 @@ def warnings(plans: Iterable[GuestPlan]) -> list[str]:
         for job in item.created:
             if not item.online(job.target):
                 late.setdefault(f"{job.target} is {item.nodes[job.target].status}", []).append(guest.label)
+    for node, ids in held.items():
+        found.append(
+            f"The recovery of {node} keeps replication disabled ({few(ids)}). End it: {command(node, 'returned')}"
+        )
     for why, labels in late.items():
         whose = labels[0] if len(labels) == 1 else f"{len(labels)} guests"
         found.append(

@@ -1,0 +1,143 @@
+---
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+#
+# Start the guests of a dead node on the other nodes, from their replicas or from shared storage. With --check, show what
+# each would lose. Nothing starts without proof that the node is off: set powered_off, or fence.
+#
+#   ansible-playbook pve.mobility.recover_node -e node=pve1 --check
+#   ansible-playbook pve.mobility.recover_node -e node=pve1 -e powered_off=pve1
+#   ansible-playbook pve.mobility.recover_node -e node=pve1 -e state=returned
+#
+# Set the connection in PROXMOX_HOST, PROXMOX_USER, PROXMOX_TOKEN_ID, PROXMOX_TOKEN_SECRET and PROXMOX_CA_PATH, or
+# in the variables pve_api_host, pve_api_user, pve_api_token_id, pve_api_token_secret and pve_ca_path, for example in
+# an inventory with one host per cluster.
+#
+# Variables, with defaults in parentheses (lists can be separated by commas):
+#   node: the node that has died
+#   state (recovered): recovered; returned when it is back; retired if it is lost; abandoned to only remove the record
+#   powered_off: your statement that this node has no power (list)
+#   fence: a file with your tasks that cut the power of fence_node, and fail if they cannot
+#   lower_expected_votes (false): go on although the remaining nodes have no quorum, as with two nodes
+#   node_host (the first other host in the group pve_nodes): a surviving node, to which Ansible connects as root
+#   guests (all): IDs or names, or a selector such as tags=db
+#   exclude: guests to leave alone
+#   to (all): the only nodes that get guests and new replicas (list)
+#   accept: missing-disk, missing-device, mixed-times, no-room or may-not-start (list)
+#   discard: guests, or all, whose data beyond the recovered copy is not kept
+#   start (auto): auto for the guests that ran; all; or none
+#   boot_order (as a node starts them): tags; guests with the first one boot first (list)
+#   proof: port or command that proves that a guest has booted (by default as in failover_drill)
+#   proof_by_tag: the same for guests with a tag (dictionary)
+#   boot_timeout (5m): how long to wait for the proof of each guest
+#   parallel (4): how many starts, or moves home, run at the same time
+#   restore_redundancy (false): replace the replicas on the dead node by new ones on the remaining nodes
+#   move_home (true): with state=returned, whether the guests move back
+#   take_over (false): resume at once although another run seems to be at work
+#   record (cluster): where the work is recorded: cluster or file
+#   offsite_hosts (the group pve_offsite, if it exists): inventory hosts with offsite copies, to list them, over SSH as root
+#   pve_notify_url: webhook for a message about the result (Slack, Mattermost, Gotify, ntfy and others)
+#   pve_notify_fields: more fields for it, such as the topic of ntfy or the chat_id of Telegram (dictionary)
+#   pve_hosts (localhost): inventory hosts that represent clusters
+- name: Recover a dead node
+  hosts: "{{ pve_hosts | default('localhost') }}"
+  gather_facts: false
+  vars:
+    recovery_survivors: >-
+      {{ groups['pve_nodes'] | default([]) | reject('match', '(?i)' ~ variables.given.node | regex_escape ~ '([.]|$)') }}
+    recovery_host: "{{ variables.given.node_host or recovery_survivors | first | default('localhost') }}"
+  module_defaults:
+    pve.mobility.recover_node:
+      node: "{{ variables.given.node }}"
+      state: "{{ variables.given.state }}"
+      lower_expected_votes: "{{ variables.given.lower_expected_votes }}"
+      guests: "{{ variables.given.guests }}"
+      exclude: "{{ variables.given.exclude }}"
+      to: "{{ variables.given.to }}"
+      accept: "{{ variables.given.accept }}"
+      discard: "{{ variables.given.discard }}"
+      start: "{{ variables.given.start }}"
+      boot_order: "{{ variables.given.boot_order }}"
+      proof: "{{ variables.given.proof }}"
+      proof_by_tag: "{{ variables.given.proof_by_tag }}"
+      boot_timeout: "{{ variables.given.boot_timeout }}"
+      parallel: "{{ variables.given.parallel }}"
+      restore_redundancy: "{{ variables.given.restore_redundancy }}"
+      move_home: "{{ variables.given.move_home }}"
+      take_over: "{{ variables.given.take_over }}"
+      record: "{{ variables.given.record or omit }}"
+  tasks:
+    - name: Read the variables
+      pve.mobility.variables:
+        needs: [node]
+        takes:
+          node: ""
+          state: recovered
+          powered_off: []
+          fence: ""
+          lower_expected_votes: false
+          node_host: ""
+          guests:
+          exclude:
+          to: []
+          accept: []
+          discard:
+          start: auto
+          boot_order: []
+          proof: ""
+          proof_by_tag: {}
+          boot_timeout: 5m
+          parallel: 4
+          restore_redundancy: false
+          move_home: true
+          take_over: false
+          record: ""
+          offsite_hosts: "{{ groups['pve_offsite'] | default([]) }}"
+      register: variables
+
+    - name: Read offsite copies
+      pve.mobility.zfs_info:
+        snapshots: all
+      delegate_to: "{{ item }}"
+      loop: "{{ variables.given.offsite_hosts if variables.given.state == 'recovered' else [] }}"
+      register: recovery_offsite
+      ignore_unreachable: true
+      failed_when: false
+
+    - name: Find out whether the node has to be fenced
+      pve.mobility.recover_node:
+      delegate_to: "{{ recovery_host }}"
+      check_mode: true
+      diff: false
+      changed_when: false
+      register: recovery_plan
+      when: variables.given.fence != '' and not ansible_check_mode
+
+    - name: Fence the node
+      ansible.builtin.import_tasks: tasks/fence.yml
+      vars:
+        fence_node: "{{ recovery_plan.node if recovery_plan.needs_proof | default(false) else '' }}"
+
+    - name: Carry out the recovery
+      pve.mobility.recover_node:
+        powered_off: "{{ variables.given.powered_off + ([recovery_plan.node] if recovery_plan.needs_proof | default(false) else []) }}"
+        offsite: "{{ dict(recovery_offsite.results | map(attribute='item') | zip(recovery_offsite.results)) }}"
+      delegate_to: "{{ recovery_host }}"
+      register: recovery
+      failed_when: recovery.lines is not defined
+
+    - name: Show the result
+      ansible.builtin.debug:
+        msg: "{{ recovery.lines }}"
+
+    - name: Send a notification about the result
+      ansible.builtin.import_tasks: tasks/notify.yml
+      vars:
+        notify_text: "{{ ([recovery.summary] + recovery.problems) | join('\n') }}"
+      when: not ansible_check_mode
+
+    - name: Make sure that nothing is left to do
+      ansible.builtin.assert:
+        that: ansible_check_mode or recovery.problems | length == 0
+        fail_msg: The recovery is not complete. Fix what is listed above, and run this again.
+        quiet: true

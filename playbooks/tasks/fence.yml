@@ -1,0 +1,18 @@
+---
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+#
+# Runs the user's tasks in variables.given.fence, which cut the power of fence_node. Nothing runs if that is empty.
+- name: Check the tasks that fence a node
+  ansible.builtin.assert:
+    that:
+      - variables.given.fence | expanduser is file
+      # Ansible would run an empty file without a complaint, and that would pass for a proof.
+      - lookup('ansible.builtin.file', variables.given.fence | expanduser | realpath) is search('(?m)^ *(- |\[\s*{)')
+    fail_msg: "fence must be a file with tasks that cut the power of a node, and {{ variables.given.fence | expanduser | realpath }} is not."
+    quiet: true
+  when: variables.given.fence != ''
+
+- name: Run your tasks that cut the power of the node
+  ansible.builtin.include_tasks: "{{ variables.given.fence | expanduser | realpath }}"
+  when: fence_node != '' and not ansible_check_mode

@@ -1,0 +1,82 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""For guests without a replica: the newest backup or offsite copy, and the command that restores it."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import Any
+
+from ...checks.replication import ZFS
+from ...model.record import utc
+from ...model.storage import DISK_CONTENT, Storage, takes_disks
+from ...planning.offsite.copies import offsite_copies, unread_servers
+from ...planning.recovery.plan import Casualty
+from ..offsite.hosts import config_path
+from .context import Recovery
+
+
+def name_backups(run: Recovery, items: Sequence[Casualty]) -> None:
+    """Add them to the result."""
+    if not items:
+        return
+    unread = list(unread_servers(run.request.offsite))
+    backups = list(_backups(run, unread))
+    state = replace(run.state, guest_configs=tuple(item.config for item in items))
+    copies = [copy for copy in offsite_copies(run.request.offsite, state) if copy.last]
+    for item in items:
+        guest, row = item.guest, run.result.of(item.guest)
+        found = [
+            (int(backup.get("ctime") or 0), "backup", f" on {node}", _restore(run, item, node, backup["volid"]))
+            for node, backup in backups
+            if str(backup.get("vmid")) == str(guest.vmid)
+        ]
+        for copy in (copy for copy in copies if copy.guest.vmid == guest.vmid):
+            places = ((node, one.id) for node in _online(run) for one in _storages(run, item, node) if one.type == ZFS)
+            node, storage = next(places, ("NODE", "STORAGE"))
+            values = {"guest": guest.vmid, "node": node, "storage": storage, "host": copy.host, "dataset": copy.dataset}
+            values |= {"job": copy.name, "powered_off": run.node}
+            words = " ".join(f"-e {shlex.quote(f'{key}={value}')}" for key, value in values.items())
+            found.append((copy.last, "offsite copy", "", f"ansible-playbook pve.mobility.offsite_restore {words}"))
+        if found:
+            time, kind, where, row.restore = max(found)
+            row.notes.append(f"its newest {kind} is of {utc(time)}; once {run.node} is off, run{where}: {row.restore}")
+        else:
+            row.notes.append("no backup or offsite copy of it was found")
+    if unread:
+        run.result.notes.append(f"There may be newer backups on {', '.join(unread)}, which could not be read.")
+
+
+def _online(run: Recovery) -> list[str]:
+    """Return the nodes with the most free memory first."""
+    return [node.name for node in sorted(run.state.nodes, key=lambda node: node.mem - node.maxmem) if node.online]
+
+
+def _backups(run: Recovery, unread: list[str]) -> Iterator[tuple[str, dict[str, Any]]]:
+    """The API would hide them from a token that may not also create backups."""
+    for storage in (item for item in run.state.storages if "backup" in item.content):
+        nodes = [node for node in _online(run) if storage.on(node)]
+        for node in nodes[:1] if storage.shared else nodes:
+            rows = run.shell.api(f"/nodes/{node}/storage/{storage.id}/content", "--content", "backup")
+            if rows is None:
+                unread.append(f"{storage.id} of {node}")
+            yield from ((node, row) for row in rows or ())
+
+
+def _storages(run: Recovery, item: Casualty, node: str) -> list[Storage]:
+    """Return those that can take its disks, its own first."""
+    kind = DISK_CONTENT[item.guest.type]
+    usable = [storage for storage in run.state.storages if storage.on(node) and kind in takes_disks(storage.content)]
+    return sorted(usable, key=lambda storage: storage.id not in item.config.storages)
+
+
+def _restore(run: Recovery, item: Casualty, node: str, volid: str) -> str:
+    guest = item.guest
+    path = config_path(guest.node, guest.type, guest.vmid)
+    words = (
+        ["qmrestore", volid, str(guest.vmid)] if guest.type == "qemu" else ["pct", "restore", str(guest.vmid), volid]
+    )
+    storage = next((storage.id for storage in _storages(run, item, node)), "STORAGE")
+    return f"mv {path} {path}.lost && {shlex.join([*words, '--storage', storage])}"

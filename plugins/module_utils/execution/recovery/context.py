@@ -1,0 +1,138 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What the steps of one run of ``recover_node`` share: the cluster, the record, and the result so far."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+from contextlib import ExitStack
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+from ...api import read
+from ...api.errors import Conflict, Lost
+from ...api.session import Session
+from ...inputs.guests import select_guests
+from ...model.cluster import Guest
+from ...model.codec import plain
+from ...model.record import RecordedGuest, RecordFlag, WorkRecord
+from ...model.recovery import HELD, KIND
+from ...model.state import ClusterState
+from ...planning.recovery.plan import Casualty, casualty
+from ...work.record import Lease, Records
+from ...work.report import Report, Row
+from ..offsite.hosts import config_path
+from ..snapshot.collect import SnapshotParts, collect
+from .request import RecoveryRequest
+from .result import RecoveryResult
+from .shell import ClusterShell
+
+_PARTS = frozenset({"nodes", "guests", "cluster", "node_facts", "storages", "network", "mappings", "ha"})
+
+
+def read_state(session: Session, *more: str) -> ClusterState:
+    """Read the cluster. Jobs come without their state, which nodes do not report without a quorum."""
+
+    def look() -> ClusterState:
+        state = collect(session, SnapshotParts(_PARTS.union(more)))
+        return replace(state, replication_jobs=read.replication_jobs(session))
+
+    state = session.insist(look)
+    for item in state.unknown:
+        if item.node is None and item.part in ("cluster", "storages", "ha"):
+            raise Lost(f"The cluster cannot be read ({item.part}: {item.why.rstrip('.')}). Run this again.")
+    return state
+
+
+@dataclass(kw_only=True)
+class Recovery(Report):
+    """As the report of long work, it renews the lease. The record is acquired with the first change."""
+
+    session: Session
+    request: RecoveryRequest
+    shell: ClusterShell
+    report: Report
+    check: bool
+    state: ClusterState
+    records: Records
+    record: WorkRecord
+    stack: ExitStack
+    result: RecoveryResult = field(default_factory=RecoveryResult)
+    lease: Lease | None = None
+
+    @property
+    def node(self) -> str:
+        return self.request.node
+
+    def say(self, text: str, colour: str | None = None) -> None:
+        self.report.say(text, colour)
+
+    def show(self, rows: Iterable[Row]) -> None:
+        if self.lease is not None:
+            self.lease.keep_alive()
+        self.report.show(rows)
+
+    def own(self) -> Lease:
+        """Call this before each action. :raises Conflict: another run is at work, or was since the plan was made."""
+        if self.lease is None:
+            lease = self.records.acquire(KIND, self.node, take_over=self.request.take_over)
+            self.lease = self.stack.enter_context(lease)
+            self.result.warnings += lease.warnings
+            if _debts(lease.record) != _debts(self.record):
+                raise Conflict(f"Another run has worked on the {self.record.title} meanwhile. Run this again.")
+        self.session.insist(self.lease.check)
+        return self.lease
+
+    def save(
+        self, *, held: Collection[str] | None = None, unsaved: Collection[RecordedGuest] | None = None, **changes: Any
+    ) -> None:
+        """Change the record, in check mode only here. The node takes no guests while it has unsaved data."""
+        if held is not None:
+            changes["flags"] = tuple(RecordFlag(HELD, job) for job in sorted(held))
+        if unsaved is not None:
+            changes["data"] = {"unsaved": plain(_sorted(unsaved))} if unsaved else {}
+            changes["cordoned"] = (self.node,) if any(copy.node == self.node for copy in unsaved) else ()
+        changes |= {name: _sorted(changes[name]) for name in ("away", "stopped") if name in changes}
+        record = replace(self.record, **changes)
+        if _debts(record) != _debts(self.record):
+            if not self.check:
+                self.own().save(**changes)
+            self.record, self.result.changed = record, True
+
+    def is_back(self) -> bool:
+        """Whether the node is a member of the cluster at this moment."""
+        rows = self.session.insist(lambda: self.session.get("/cluster/status"))
+        return any(row["type"] == "node" and row["name"] == self.node and row.get("online") for row in rows)
+
+    def chosen(self) -> frozenset[int]:
+        """Return the guests of the whole cluster that ``guests`` and ``exclude`` select."""
+        everyone = self.state.guests
+        wanted = {guest.vmid for guest in select_guests(self.request.guests, everyone) or everyone}
+        return frozenset(wanted - {guest.vmid for guest in select_guests(self.request.exclude, everyone, "exclude")})
+
+    def discarded(self) -> frozenset[int]:
+        typed, guests = self.request.discard, self.state.guests
+        if str(typed).lower() not in ("true", "yes", "all"):
+            guests = () if str(typed).lower() in ("false", "no") else select_guests(typed, guests, "discard")
+        return frozenset(guest.vmid for guest in guests)
+
+    def read_configs(self, guests: Iterable[Guest]) -> list[Casualty]:
+        """Read configurations from /etc/pve: the API only has those of nodes that answer."""
+        wanted = list(guests)
+        commands = [("cat", config_path(guest.node, guest.type, guest.vmid)) for guest in wanted]
+        found = []
+        for guest, output in zip(wanted, self.shell.run(self.shell.here, *commands) if wanted else (), strict=True):
+            if not output.rc:
+                found.append(casualty(guest, output.text, self.request.boot_order))
+            # The HA manager may have taken it just now.
+            elif not self.state.managed(guest):
+                raise Lost(f"The configuration of {guest.label} cannot be read: {output.reason}. Run this again.")
+        return found
+
+
+def _sorted(guests: Iterable[RecordedGuest]) -> tuple[RecordedGuest, ...]:
+    return tuple(sorted(set(guests), key=lambda item: (item.vmid, item.node)))
+
+
+def _debts(record: WorkRecord) -> tuple[object, ...]:
+    return record.away, record.stopped, record.flags, record.cordoned, record.data

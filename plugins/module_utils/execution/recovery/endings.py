@@ -1,0 +1,147 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""How a recovery ends: the node has returned, or it is retired."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from functools import partial
+
+from ...api import read
+from ...api.errors import ApiError, Blocked
+from ...model.cluster import Guest
+from ...model.quantity import are, count, few
+from ...model.recovery import held_jobs, holder, unsaved_copies
+from ...planning.recovery.leftovers import leftovers
+from ...work.engine import wait
+from ..move.request import MoveRequest
+from ..move.several import migrate_all
+from ..node.ceph import read_ceph_of
+from . import holds
+from .context import Recovery
+from .redundancy import restore_redundancy
+from .starts import Starter, owed_starts
+
+REMOVAL_S = 300.0
+"""Time for the nodes to remove jobs, which they do at a full minute."""
+
+
+def returned(run: Recovery) -> None:
+    """Keep what the node wrote last, resume replication, and move the guests home. :raises Blocked: not yet."""
+    node, chosen = run.node, run.chosen()
+    online = {item.name for item in run.state.nodes if item.online}
+    if node not in online:
+        raise Blocked(f"{node} is not back yet. Run this again when it is online, or use state=retired if it is lost.")
+    if run.record.settled and (marked := [job.id for job in run.state.replication_jobs if holder(job) == node]):
+        raise Blocked(
+            f"A recovery of {node} holds replication ({few(marked)}), but its record cannot be seen from here. Run this"
+            " with the token and on the controller that started it, or give it up with state=abandoned."
+        )
+    if run.record.settled:
+        run.result.headline = f"No recovery of {node} is recorded, so nothing is known to be held or away."
+        return
+    run.result.headline = f"{node} is back."
+    starter = Starter(run)
+    starter.start(sorted(owed_starts(run, chosen), key=lambda item: item.turn))
+    starter.finish()
+    guests = list(filter(None, (run.state.guest(debt.vmid) for debt in run.record.away)))
+    away = [guest for guest in guests if guest.node != node]
+    if twins := sorted(
+        run.shell.running_on(node, (one.vmid for one in run.state.guests if one.node != node and not one.lock))
+    ):
+        raise Blocked(
+            f"{few([str(vmid) for vmid in twins])} still {are(twins, 'runs', 'run')} on {node} too: it was never off."
+            f" Restart {node} now, check the disks on shared storage, and run this again."
+        )
+    resumed = holds.release(run, online)
+    going = [guest for guest in away if guest.vmid in chosen]
+    jobs = [job for guest in going for job in holds.jobs_of(run, guest) if job.target == node]
+    held = {job.guest for job in jobs if job.id in held_jobs(run.record)}
+    waiting = held | holds.await_copies(run, [*resumed, *jobs])
+    for guest in going:
+        row = run.result.of(guest)
+        row.state = "away"
+        if run.request.move_home and (run.record.cordoned or guest.vmid in waiting):
+            row.problem = f"replication to {node} has to work first"
+    if run.request.move_home:
+        _move_home(run, [guest for guest in going if not run.record.cordoned and guest.vmid not in waiting])
+    left = {guest.vmid for guest in away if guest.vmid not in chosen or run.result.of(guest).problem}
+    run.save(
+        away=[debt for debt in run.record.away if debt.vmid in left],
+        stopped=[debt for debt in run.record.stopped if run.state.guest(debt.vmid)],
+        step=f"moving guests back to {node}",
+    )
+    if any(row["kept_as"] for row in run.result.old_disks):
+        run.result.notes.append(
+            "Kept datasets stay until you remove them (zfs destroy -r), and their disks are replicated in full."
+            + (" With discard=all, only changes are sent, and that data is lost." if run.check else "")
+        )
+    _say_what_is_held(run)
+
+
+def _move_home(run: Recovery, guests: Sequence[Guest]) -> None:
+    for guest in guests:
+        row = run.result.of(guest)
+        row.state, row.target, row.problem = "returning", run.node, None
+        row.notes += (
+            ["a container restarts when it moves"] if run.check and guest.type == "lxc" and guest.running else []
+        )
+    if run.check or not guests:
+        return
+    run.own()
+    request = MoveRequest("", (run.node,), sync_first=False, timeout=run.request.timeout)
+    moves = migrate_all(run.session, request, run, [str(guest.vmid) for guest in guests], run.request.parallel, False)
+    for guest, move in zip(guests, moves["guests"], strict=True):
+        row = run.result.of(guest)
+        row.state, row.problem = ("away", move["msg"].rstrip(".")) if move.get("failed") else ("home", None)
+
+
+def retired(run: Recovery) -> None:
+    """Move replica sets to other nodes, and list what still names the node. Its disks are not touched."""
+    node, session, result = run.node, run.session, run.result
+    if run.state.node(node) is not None and node not in run.state.offline and run.state.guests_on(node):
+        raise Blocked(f"{node} is online and has guests. Move them with pve.mobility.evacuate_node first.")
+    starter = Starter(run)
+    starter.start(owed_starts(run, run.chosen()))
+    starter.finish()
+    removed = restore_redundancy(run)
+    for job in removed:
+        holds.change_job(run, job, None)
+    if not run.check:
+
+        def gone() -> bool:
+            run.show(())
+            run.state = replace(run.state, replication_jobs=read.replication_jobs(session))
+            return not any(job.removing and job.target == node for job in run.state.replication_jobs)
+
+        wait(gone, session.clock, session.clock.monotonic() + REMOVAL_S, 5.0, f"the removal of the jobs to {node}")
+    jobs = [job for guest in run.state.guests if guest.node != node for job in holds.jobs_of(run, guest)]
+    copies = {(job.guest, job.target) for job in jobs}
+    run.save(
+        held=held_jobs(run.record) & {job.id for job in run.state.replication_jobs if job.removing is None},
+        unsaved=[copy for copy in unsaved_copies(run.record) if (copy.vmid, copy.node) in copies],
+        away=(),
+        stopped=[debt for debt in run.record.stopped if (one := run.state.guest(debt.vmid)) and one.node != node],
+        step=f"retiring {node}",
+    )
+    done = f"{'Would remove' if run.check else 'Removed'} {count(len(removed), 'replication job')} to {node}."
+    result.headline = done if removed else f"No replication job to {node} was removed."
+    _say_what_is_held(run)
+    kinds = sorted({mapping.kind for mapping in run.state.mappings})
+    mappings = {kind: session.insist(partial(session.get, f"/cluster/mapping/{kind}")) for kind in kinds}
+    try:
+        ceph = read_ceph_of(session, [item.name for item in run.state.nodes if item.online])
+    except ApiError as error:
+        ceph = None
+        result.warnings.append(f"It is unknown whether {node} has Ceph daemons: {error.message}")
+    result.leftovers += leftovers(run.state, node, run.shell.api("/access/acl") or (), mappings, ceph)
+    if removed:
+        result.notes.append(f"If the rules of the role replication name {node}, change them too.")
+
+
+def _say_what_is_held(run: Recovery) -> None:
+    if (held := sorted(held_jobs(run.record))) and not run.result.failures:
+        run.result.notes.append(
+            f"Replication stays held ({few(held)}). Run this again when all nodes of those jobs are online."
+        )

@@ -1,0 +1,82 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Before a guest is taken from a node: the proof that the node is off, and a quorum without it."""
+
+from __future__ import annotations
+
+from functools import partial
+
+from ...api.errors import Blocked, NoQuorum
+from ...model.quantity import are, joined
+from ...work.engine import wait
+from ..node.life import sign_of_life, still_alive
+from .context import Recovery
+
+WITNESSES = 2
+"""Nodes that look for signs of life. Each takes some seconds to find none."""
+
+
+def require_off(run: Recovery) -> None:
+    """:raises Blocked: nobody has said that the node is off, or it is not. Check mode needs no statement."""
+    node, session = run.node, run.session
+    how = f"cut its power and set powered_off={node}, or give the playbook tasks that do it with fence=FILE"
+    if not run.request.powered_off:
+        if not run.check:
+            raise Blocked(
+                f"There is no proof that {node} is off. If it is only cut off, its guests would run twice. To recover"
+                f" them, {how}. Nothing was changed."
+            )
+        run.result.notes.append(f"To recover the guests of {node}, {how}.")
+        return
+    status = session.insist(lambda: session.get("/cluster/status"))
+    corosync = session.insist(lambda: session.get("/cluster/config/nodes"))
+    online = [item.name for item in run.state.nodes if item.online]
+    for witness in list(dict.fromkeys([run.shell.here, *online]))[:WITNESSES]:
+        # An error of the connection to the witness would look like an answer of the dead node.
+        if witness != run.shell.here and run.shell.run(witness, ["uname"])[0].rc:
+            continue
+        for name in run.request.powered_off:
+            if sign := sign_of_life(partial(run.shell.run, witness), name, status, corosync):
+                raise still_alive(name, f"{sign}, as seen from {witness}")
+
+
+def require_quorum(run: Recovery) -> None:
+    """Lower the expected votes if that is needed and allowed. :raises NoQuorum: /etc/pve cannot be written."""
+    state, session, votes = run.state, run.session, run.state.voting
+    if state.quorate is not False:
+        return
+    if obstacle := _obstacle(run):
+        text = f"The remaining nodes have no quorum ({votes.tally(state.offline)}). {obstacle}"
+        if not run.check or run.request.powered_off:
+            raise NoQuorum(f"{text} Nothing was changed.")
+        run.result.failures.append(text)
+        return
+    left = votes.left(state.offline)
+    if not run.check:
+        (output,) = run.shell.run(run.shell.here, ("pvecm", "expected", str(left)))
+
+        def quorate() -> bool:
+            return any(row.get("quorate") for row in session.get("/cluster/status"))
+
+        if output.rc or not wait(quorate, session.clock, session.clock.monotonic() + 30, 1.0, "the quorum"):
+            raise NoQuorum(
+                f"pvecm expected {left} gave {run.shell.here} no quorum ({output.reason}). See pvecm status."
+            )
+    run.result.changed = True
+    run.result.notes.append(
+        f"The expected votes {'would be' if run.check else 'are'} lowered to {left} until {run.node} joins again or"
+        " corosync restarts. Do not add or remove nodes meanwhile."
+    )
+
+
+def _obstacle(run: Recovery) -> str:
+    offline = run.state.offline
+    if others := sorted(offline - {run.node, *run.request.powered_off}):
+        return (
+            f"{joined(others)} {are(others)} missing too, and may have a quorum with {run.node}. Bring a node back, or"
+            f" cut their power and set powered_off={','.join(sorted(offline))} and lower_expected_votes=true."
+        )
+    votes = run.state.voting
+    if votes.qdevice is not None and votes.left(offline) <= votes.qdevice.votes:
+        return "Bring the QDevice back: corosync cannot be told to do without its votes."
+    return "" if run.request.lower_expected_votes else "To go on without one, set lower_expected_votes=true."

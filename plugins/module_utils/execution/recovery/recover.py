@@ -1,0 +1,257 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""``state=recovered``: take the guests from a dead node, and start them.
+
+The order makes every interruption safe: record, hold replication, set the disks back, move the configuration, start.
+So a guest that has left the node has disks of one time, and replication cannot reach its old disks.
+"""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Sequence
+from dataclasses import replace
+
+from ...api.errors import Blocked, Conflict, Lost
+from ...model.grouped import grouped
+from ...model.quantity import count, few, gib, joined
+from ...model.record import RecordedGuest, utc
+from ...model.recovery import command, held_jobs, unsaved_copies
+from ...planning.recovery.datasets import OldDisk, align_commands
+from ...planning.recovery.plan import Casualty, Rescue, RescuePlanner, RescuePolicy
+from ..failover.last_seen import died_at, was_running
+from ..locate import read_resources
+from ..offsite.hosts import config_path
+from . import holds
+from .backups import name_backups
+from .context import Recovery
+from .proof import require_off, require_quorum
+from .redundancy import restore_redundancy
+from .starts import Starter, owed_starts
+
+COPY_LEASE_S = 6 * 3600
+"""The lease cannot be renewed while a command copies a disk."""
+
+
+def recover(run: Recovery) -> None:
+    """:raises MobilityError: the node is not proven to be off, or has returned."""
+    node, result = run.node, run.result
+    dead = node in run.state.offline
+    if not dead and run.record.settled:
+        raise Blocked(
+            f"{node} is online, so there is nothing to recover. Move its guests with pve.mobility.evacuate_node, or see"
+            " what its failure would cost with pve.mobility.failover_check."
+        )
+    result.died_at = died_at(run.session, run.state, node) if dead else None
+    since = f" since {utc(result.died_at)}" if result.died_at else ""
+    result.headline = f"{node} is offline{since}." if dead else f"{node} is online again."
+    rescues, owed = _plan(run, run.read_configs(run.state.guests_on(node) if dead else ()))
+    if not rescues and not owed:
+        result.headline += f" No {'selected ' * bool(run.request.guests)}guest is left to recover."
+    planned = [rescue for rescue in rescues if rescue.state == "planned"]
+    # Without a quorum, the HA manager waits too.
+    result.needs_proof = dead and bool(planned or owed or (rescues and run.state.quorate is False))
+    if result.needs_proof:
+        require_off(run)
+        require_quorum(run)
+    _record(run, planned)
+    if dead:
+        holds.hold(run, [hold for rescue in rescues for hold in holds.holds_for(run, rescue)])
+    _start_in_rounds(run, planned, owed)
+    if dead:
+        _refresh(run, planned)
+        holds.hold(run, holds.holds_for_others(run))
+    # Last, because a backup server that died with the node takes long not to answer.
+    name_backups(
+        run, [rescue.item for rescue in rescues if rescue.state in ("no_copy", "blocked") and not rescue.target]
+    )
+    if dead and run.request.restore_redundancy:
+        restore_redundancy(run)
+    _say_what_is_next(run)
+
+
+def _plan(run: Recovery, items: list[Casualty]) -> tuple[list[Rescue], list[Casualty]]:
+    """Return the plans, and the guests that only have to be started."""
+    named = {item.guest.vmid: item.guest for item in items}
+    state = run.state = replace(run.state, guests=tuple(named.get(one.vmid, one) for one in run.state.guests))
+    chosen = run.chosen()
+    owed = owed_starts(run, chosen)
+    items = [replace(item, start=_is_to_run(run, item)) for item in items]
+    holders = {name for vmid in named for job in state.jobs_of(vmid) for name in (job.source, job.target)}
+    # A cloud-init drive may have to be created on any node.
+    everywhere = any(disk.volid.endswith("-cloudinit") for item in items for disk in item.config.disks)
+    datasets, unread = {}, {}
+    for name in (node.name for node in state.nodes if node.online and (everywhere or node.name in holders)):
+        try:
+            datasets[name] = run.shell.datasets(state, name)
+        except Lost as error:
+            unread[name] = error.message.rstrip(".")
+    starting = {item.guest.vmid: replace(item.guest, status="running") for item in owed}
+    planner = RescuePlanner(
+        state=replace(state, guests=tuple(starting.get(guest.vmid, guest) for guest in state.guests)),
+        datasets=datasets,
+        unread=unread,
+        policy=RescuePolicy(to=run.request.to, accept=frozenset(run.request.accept), discard=run.discarded()),
+    )
+    rescues = planner.plan(items, chosen)
+    for rescue in rescues:
+        _describe(run, rescue)
+    return rescues, owed
+
+
+def _is_to_run(run: Recovery, item: Casualty) -> bool:
+    if item.config.template or run.request.start != "auto":
+        return run.request.start == "all" and not item.config.template
+    ran = was_running(run.session, item.guest)
+    return item.config.onboot if ran is None else ran
+
+
+def _describe(run: Recovery, rescue: Rescue) -> None:
+    row, hook = run.result.of(rescue.guest), rescue.item.config.hookscript
+    row.state, row.problem, row.start = rescue.state, rescue.problem, rescue.item.start
+    if rescue.target:
+        row.target, row.missing, row.data, row.loss_s = rescue.target, list(rescue.missing), "shared", 0
+    if rescue.snapshot is not None:
+        end = min(filter(None, (run.result.died_at, run.state.collected_at)), default=0)
+        row.data, row.data_time = "replica", rescue.snapshot.time
+        row.loss_s = max(1, end - row.data_time) if end else None
+    if rescue.state == "ha" and len(holds.jobs_of(run, rescue.guest)) > 1:
+        row.notes.append(f"run this again when HA has moved it, to hold its replication to {run.node}")
+    if rescue.state != "planned":
+        return
+    if rescue.stale_lock:
+        row.notes.append(f"its stale lock ({rescue.stale_lock}) {'would be' if run.check else 'is'} removed")
+    if rescue.keep and run.check:
+        size = gib(sum(disk.used for disk in rescue.keep))
+        row.notes.append(
+            f"it waits for a copy of {size}, which keeps newer but incomplete data; discard={row.vmid} skips it"
+        )
+    if rescue.newer_on:
+        row.notes.append(f"{joined(rescue.newer_on)} may have newer data of it, so replication to there is held too")
+    if hook and run.check:
+        row.notes.append(f"it only starts if {rescue.target} has its hook script {hook}")
+
+
+def _record(run: Recovery, planned: Sequence[Rescue]) -> None:
+    record = run.record
+    debts = {RecordedGuest(rescue.guest.vmid, run.node): rescue for rescue in planned}
+    run.save(
+        away={*record.away, *debts},
+        stopped=set(record.stopped) - debts.keys() | {debt for debt, rescue in debts.items() if rescue.item.start},
+        unsaved={
+            *unsaved_copies(record),
+            *(debt for debt, one in debts.items() if one.disks or one.missing or one.create),
+        },
+        step=f"waiting for {run.node} to return or to be retired",
+    )
+
+
+def _start_in_rounds(run: Recovery, planned: Sequence[Rescue], owed: Sequence[Casualty]) -> None:
+    starter = Starter(run)
+    running = [rescue for rescue in planned if rescue.item.start]
+    rounds = sorted(grouped((item.turn, item) for item in (*owed, *(rescue.item for rescue in running))).items())
+    for number, (turn, items) in enumerate(rounds, 1):
+        for item in items:
+            run.result.of(item.guest).start_order = number
+        own = [rescue for rescue in running if rescue.item.turn == turn]
+        ready = [item for item in owed if item.turn == turn]
+        starter.start(ready + _take(run, [rescue for rescue in own if not rescue.keep]))
+        for rescue in (rescue for rescue in own if rescue.keep):
+            starter.start(_take(run, [rescue]))
+        if number < len(rounds):
+            starter.end_round(items)
+    _take(run, [rescue for rescue in planned if not rescue.item.start])
+    starter.finish()
+
+
+def _take(run: Recovery, rescues: Sequence[Rescue]) -> list[Casualty]:
+    """Move guests to their targets, and return those that have arrived."""
+    taken = []
+    for target, group in grouped((rescue.target, rescue) for rescue in rescues).items():
+        now = run.records.now()
+        for rescue in group if run.check else _move(run, target, group, now):
+            taken.append(replace(rescue.item, guest=replace(rescue.guest, node=target)))
+            for disk in rescue.disks:
+                if rescue.snapshot and (beyond := disk.beyond(rescue.snapshot.name)) != 0:
+                    name = disk.kept_name(now) if disk in rescue.keep else None
+                    old = OldDisk(dataset=disk.name, beyond=beyond, since=rescue.snapshot.time, kept_as=name)
+                    run.result.add_disk(rescue.guest.vmid, target, old)
+    return taken
+
+
+def _move(run: Recovery, target: str, rescues: Sequence[Rescue], now: int) -> list[Rescue]:
+    lease = run.own()
+    if run.is_back():
+        raise Conflict(f"{run.node} is back, so no more guests are taken from it. Run: {command(run.node, 'returned')}")
+    for rescue in rescues:
+        if rescue.keep:
+            run.say(f"  {rescue.guest.label}  copying newer but incomplete data on {target}, to keep it")
+            lease.save(lease_s=COPY_LEASE_S)
+        if rescue.stale_lock == "migrate" and rescue.guest.type == "qemu":
+            # The target of the migration still has a process that waits for the VM, with its disks open.
+            for node in (node.name for node in run.state.nodes if node.online):
+                run.shell.run(node, ("qm", "stop", str(rescue.guest.vmid), "--skiplock", "--migratedfrom", run.node))
+    outputs = run.shell.run(target, *(("sh", "-c", takeover_line(rescue, now)) for rescue in rescues))
+    run.own()
+    if any(rescue.keep for rescue in rescues):
+        lease.save(lease_s=lease.lease_s)
+    for rescue, output in zip(rescues, outputs, strict=True):
+        row = run.result.of(rescue.guest)
+        if output.rc:
+            row.fail(f"it could not be taken over on {target}: {output.reason}")
+        else:
+            row.state, run.result.changed = "stopped", True
+    return [rescue for rescue, output in zip(rescues, outputs, strict=True) if not output.rc]
+
+
+def takeover_line(rescue: Rescue, now: int) -> str:
+    """Return the line for the shell of the target. It changes no disk of a guest that another run has taken."""
+    guest = rescue.guest
+    old, new = (config_path(node, guest.type, guest.vmid) for node in (guest.node, rescue.target))
+    untaken = shlex.join(["realpath", "-e", old])
+    lines = []
+    if rescue.snapshot is not None:
+        lines += [
+            f"{untaken} && {line}" for line in align_commands(rescue.disks, rescue.snapshot.name, rescue.keep, now)
+        ]
+    # Proxmox VE would create them too, but only after it has waited 300 s for their devices.
+    lines += [shlex.join(["zfs", "create", "-V", "4M", name]) for name in rescue.create]
+    lines.append(shlex.join(["mv", old, new]))
+    # A line that becomes a comment shows in the notes of the guest. Snapshots follow the first bracket.
+    scripts = [f"1,/^\\[/s/^({'|'.join(rescue.missing)}):/#recover_node removed \\1:/"] if rescue.missing else []
+    scripts += ["/^lock:/d"] if rescue.stale_lock else []
+    if scripts:
+        lines.append(shlex.join(["sed", "-i", "-E", *(word for script in scripts for word in ("-e", script)), new]))
+    return " && ".join(lines)
+
+
+def _refresh(run: Recovery, planned: Sequence[Rescue]) -> None:
+    """Put the guests of ``run.state`` where they are now, or would be."""
+    if run.check:
+        places = {rescue.guest.vmid: rescue.target for rescue in planned}
+    else:
+        places = {guest.vmid: guest.node for guest in run.session.insist(lambda: read_resources(run.session)).guests}
+    guests = tuple(replace(guest, node=places.get(guest.vmid, guest.node)) for guest in run.state.guests)
+    run.state = replace(run.state, guests=guests)
+
+
+def _say_what_is_next(run: Recovery) -> None:
+    node, notes = run.node, run.result.notes
+    if held := sorted(held_jobs(run.record)):
+        jobs = f"{count(len(held), 'job')}: {few(held)}"
+        notes.append(f"Replication {'would be' if run.check else 'is'} held, to keep what {node} wrote last ({jobs}).")
+    if run.check or run.record.settled:
+        return
+    if node not in run.state.offline:
+        notes.append(f"To end the recovery: {command(node, 'returned')}")
+        return
+    if run.state.voting.nodes.get(node, 0) >= run.state.voting.needed or (
+        run.state.quorate and run.state.spare_votes() < 0
+    ):
+        notes.append(
+            f"Only switch {node} on when it can reach the others: with a quorum of its own, it would start its guests."
+        )
+    notes += [
+        f"When {node} is back: {command(node, 'returned')}",
+        f"If it is lost for good: {command(node, 'retired')}",
+    ]

@@ -1,0 +1,56 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What a user asks of ``recover_node``."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from ...api.errors import Invalid
+from ...inputs.guests import parse_guests
+from ..accepting import check_minimum, names, requested
+from ..replication.info import facts_by_host
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RecoveryRequest:
+    """The options of the module; durations in seconds."""
+
+    node: str
+    state: str = "recovered"
+    powered_off: tuple[str, ...] = ()
+    lower_expected_votes: bool = False
+    guests: Any = None
+    exclude: Any = None
+    discard: Any = None
+    to: tuple[str, ...] = ()
+    accept: tuple[str, ...] = ()
+    start: str = "auto"
+    boot_order: tuple[str, ...] = ()
+    proof: str = ""
+    proof_by_tag: Mapping[str, Any] = field(default_factory=dict)
+    boot_timeout: float = 300.0
+    parallel: int = 4
+    restore_redundancy: bool = False
+    move_home: bool = True
+    timeout: float = 0.0
+    offsite: Mapping[str, Any] = field(default_factory=dict)
+    record: str | None = None
+    take_over: bool = False
+
+
+def from_options(options: Mapping[str, Any]) -> RecoveryRequest:
+    """:raises Invalid: a value that cannot be right."""
+    check_minimum(options, parallel=1, boot_timeout=0, timeout=0)
+    node = str(options["node"]).strip()
+    if not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9-]{0,62}", node):
+        raise Invalid(f"node must be the name of one node, such as pve1, not {node!r}.")
+    if options.get("guests") is not None and not parse_guests(options["guests"]):
+        raise Invalid("guests is empty. Omit it to take all guests of the node.")
+    lists = {name: names(options.get(name)) for name in ("powered_off", "to", "accept", "boot_order")}
+    if lists["powered_off"] and node.lower() not in map(str.lower, lists["powered_off"]):
+        raise Invalid(f"powered_off must name the node that has died. If {node} is off, set powered_off={node}.")
+    return requested(RecoveryRequest, options, node=node, offsite=facts_by_host("offsite", options), **lists)

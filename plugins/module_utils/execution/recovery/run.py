@@ -1,0 +1,114 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""``recover_node`` from beginning to end."""
+
+from __future__ import annotations
+
+from contextlib import ExitStack
+from dataclasses import replace
+from typing import Any
+
+from ...api.errors import Invalid, MobilityError, TaskFailed
+from ...api.session import Session
+from ...model.cluster import Resources
+from ...model.meant import spelled
+from ...model.quantity import and_more, few
+from ...model.record import WorkRecord
+from ...model.recovery import KIND, held_jobs, holder, with_holder
+from ...planning.replication.replica_set import JobChange
+from ...work.record import Records
+from ...work.report import SILENT, Report
+from ..locate import find_node
+from ..node.host import Host
+from ..replication.read import check_rights
+from ..replication.writes import write
+from ..rights import read_rights, require
+from .context import Recovery, read_state
+from .endings import retired, returned
+from .recover import recover
+from .request import RecoveryRequest
+from .shell import ClusterShell
+
+
+def run(
+    session: Session, request: RecoveryRequest, host: Host | None, report: Report = SILENT, check: bool = False
+) -> dict[str, Any]:
+    """Return the module's result, also if some guests have failed. :param host: any surviving node."""
+    if host is None:
+        raise Invalid("recover_node needs api_host (or PROXMOX_HOST), also when it runs on a node.")
+    uses = ["recover_node", *(["recover_node.returned"] if request.state == "returned" and request.move_home else [])]
+    require(read_rights(session), uses, "to recover a node")
+    state = read_state(session, *(["backup"] if request.state == "retired" else []))
+    seen, records = Resources(state.guests, state.nodes), Records(session, place=request.record)
+    node = spelled(request.node, [item.name for item in state.nodes])
+    record = session.insist(lambda: records.find(KIND, node))
+    jobs = [job for job in state.replication_jobs if node in (job.source, job.target)]
+    # The administrator may have removed it from the cluster already.
+    if request.state in ("recovered", "returned") or not (record or jobs):
+        find_node(seen, node)
+    request = replace(
+        request,
+        node=node,
+        to=tuple(find_node(seen, name).name for name in request.to),
+        powered_off=tuple(find_node(seen, name).name for name in request.powered_off),
+    )
+    records.require_available(record, take_over=request.take_over, discard=request.state == "abandoned")
+    if replicated := list(filter(None, {state.guest(job.guest) for job in jobs})):
+        check_rights(session, replicated)
+    with ExitStack() as stack:
+        recovery = Recovery(
+            session=session,
+            request=request,
+            shell=ClusterShell(session, host),
+            report=report,
+            check=check,
+            state=state,
+            records=records,
+            record=record or WorkRecord(KIND, node),
+            stack=stack,
+        )
+        try:
+            {"recovered": recover, "returned": returned, "retired": retired, "abandoned": _abandon}[request.state](
+                recovery
+            )
+            if record is not None and recovery.record.settled and not check and request.state != "abandoned":
+                # Releasing removes an empty record that an interrupted run has left.
+                recovery.own()
+        except MobilityError as error:
+            if recovery.result.changed and not check:
+                error.details |= {"changed": True, "guests": recovery.result.as_dict(check)["guests"]}
+            raise
+    result = recovery.result.as_dict(check) | {"node": node, "held": sorted(held_jobs(recovery.record))}
+    if result["problems"] and not check:
+        first, *more = result["problems"]
+        result |= {
+            "failed": True,
+            "msg": f"{first.rstrip('.')}{and_more(len(more))}.",
+            "failure": TaskFailed(first).failure(),
+        }
+    return result
+
+
+def _abandon(recovery: Recovery) -> None:
+    """Remove the record. No job is enabled, because that would overwrite what the node wrote last."""
+    record, result, node = recovery.record, recovery.result, recovery.node
+    result.headline = f"No recovery of {node} is recorded."
+    jobs = [job for job in recovery.state.replication_jobs if holder(job) == node]
+    if not (record.since or record.problem or jobs):
+        return
+    if not recovery.check:
+        with recovery.records.acquire(KIND, node, take_over=recovery.request.take_over, discard=True) as lease:
+            for job in jobs:
+                write(recovery.session, JobChange(job, with_holder(job, "")))
+            lease.close()
+    result.changed, recovery.record = True, WorkRecord(KIND, node)
+    result.headline = (
+        f"The {record.title} {'would be' if recovery.check else 'is'} abandoned. Guests stay where they are."
+    )
+    if disabled := [job.id for job in jobs if job.disabled]:
+        result.notes.append(
+            f"These replication jobs stay disabled: {', '.join(disabled)}. Enabling one (pvesr enable ID, or the role"
+            f" replication), or moving its guest to {node}, overwrites what {node} wrote last."
+        )
+    if record.stopped:
+        result.notes.append(f"These guests were not started: {few([str(debt.vmid) for debt in record.stopped], 100)}.")

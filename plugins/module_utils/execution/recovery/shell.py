@@ -1,0 +1,68 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Commands on all surviving nodes, through the shell of one of them."""
+
+from __future__ import annotations
+
+import json
+import re
+import shlex
+from collections.abc import Iterable
+from dataclasses import dataclass
+from typing import Any
+
+from ...api.errors import Lost, MobilityError
+from ...api.session import Session
+from ...checks.replication import ZFS
+from ...model.state import ClusterState
+from ...planning.recovery.datasets import Dataset, listing, parse_datasets
+from ..node.host import Argv, Host, Output
+from ..node.shell import between_nodes
+
+BATCH = 20
+"""Commands in one round trip. A script has to fit into one argument."""
+_GUEST_PROCESS = "(kvm -id |lxc-start -F -n |:qmstart:|:vzstart:)([0-9]+)"
+
+
+@dataclass(frozen=True, slots=True)
+class ClusterShell:
+    """The host has to prove that it is a node of the cluster before anything runs. Nodes know each other's keys."""
+
+    session: Session
+    host: Host
+
+    @property
+    def here(self) -> str:
+        try:
+            return self.host.prove(self.session, None)
+        except MobilityError as error:
+            error.message += " A recovery needs the shell of a surviving node (node_host, or delegate_to in a task)."
+            raise
+
+    def run(self, node: str, *commands: Argv) -> list[Output]:
+        if commands and node != self.here:
+            commands = tuple(between_nodes(self.session, node, shlex.join(command)) for command in commands)
+        batches = (commands[start : start + BATCH] for start in range(0, len(commands), BATCH))
+        return [output for batch in batches for output in self.host.run(*batch)]
+
+    def api(self, path: str, *options: str) -> list[dict[str, Any]] | None:
+        """Return a list that the API shortens for anyone but root; None if it cannot be read."""
+        (output,) = self.run(self.here, ("timeout", "30", "pvesh", "get", path, *options, "--output-format", "json"))
+        rows = re.search(r"^\[(\{.*\})?\]$", output.text, re.M)
+        return list(json.loads(rows[0])) if rows else None
+
+    def datasets(self, state: ClusterState, node: str) -> dict[str, Dataset]:
+        """Return the datasets of the node's ZFS storages, without pools that it lacks. :raises Lost: no answer."""
+        pools = sorted({item.where for item in state.storages if item.type == ZFS and item.where and item.on(node)})
+        outputs = self.run(node, *(command for pool in pools for command in listing(pool)))
+        for output in outputs[::2]:
+            if output.rc and not re.search("does not exist|not found", output.text):
+                raise Lost(f"The datasets of {node} cannot be read from {self.here}: {output.reason}.")
+        return parse_datasets("\n".join(output.text for output in outputs))
+
+    def running_on(self, node: str, vmids: Iterable[int]) -> set[int]:
+        """Return those of the guests that run or start on a node. The API only shows guests that belong there."""
+        (output,) = self.run(node, ("pgrep", "-af", _GUEST_PROCESS))
+        if output.rc not in (0, 1):
+            raise Lost(f"It is unknown which guests run on {node}: {output.reason}. Run this again when it answers.")
+        return {int(vmid) for _program, vmid in re.findall(_GUEST_PROCESS, output.text)} & set(vmids)

@@ -1,0 +1,164 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Starting recovered guests, and proving that they have booted."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, field, replace
+
+from ...api import read
+from ...api.errors import MaybeSent, MobilityError, PermissionDenied, TaskFailed
+from ...model.cluster import Guest
+from ...planning.recovery.plan import Casualty
+from ...work.engine import Group, drive, wait
+from ...work.report import Row
+from ...work.steps import ClusterSteps, Lane, Steps
+from ..failover.boot import Boot
+from ..locate import read_resources
+from ..offsite.hosts import config_path
+from .context import Recovery
+
+LOST_ANSWER_S = 10.0
+"""Time for a start whose answer was lost."""
+
+
+@dataclass(slots=True, kw_only=True)
+class GuestLanes:
+    """Steps for each guest, ``parallel`` at a time. One that fails does not stop the others. See :class:`Work`."""
+
+    run: Recovery
+    queue: list[tuple[Guest, Steps]]
+    parallel: int
+    group: Group[Guest, Lane]
+    doing: str
+
+    @property
+    def over(self) -> bool:
+        return not self.queue and not self.group.items
+
+    def poll(self) -> None:
+        for guest, _lane, error in self.group.poll():
+            if error is not None:
+                self.run.result.of(guest).fail(f"it is on {guest.node}, but does not run: {error.message}")
+        if self.queue and len(self.group.items) < self.parallel:
+            self.run.own()
+        while self.queue and len(self.group.items) < self.parallel:
+            guest, steps = self.queue.pop(0)
+            self.group.add(guest, Lane(steps))
+
+    def pause(self) -> float:
+        return self.group.pause(1.0)
+
+    def rows(self) -> Iterable[Row]:
+        for guest in self.group.items if self.doing else ():
+            yield {"vmid": guest.vmid, "name": guest.name, "state": "booting", "doing": f"{self.doing} {guest.node}"}
+
+
+@dataclass(slots=True)
+class Starter:
+    """:ivar started: guests whose boot has not been judged yet, with the clock at their start."""
+
+    run: Recovery
+    started: dict[int, tuple[Casualty, float]] = field(default_factory=dict)
+
+    def start(self, items: Sequence[Casualty]) -> None:
+        """Start guests that are on their new nodes. A start stays in the record until it has succeeded."""
+        run = self.run
+        if run.check:
+            for item in items:
+                row = run.result.of(item.guest)
+                row.target, row.start, row.start_order = item.guest.node, True, row.start_order or 1
+                run.result.changed = True
+            return
+        taken = [item.guest.vmid for item in items if item.guest.node != run.node]
+        # A node that joins after this look finds their configurations gone, and cannot start them any more.
+        twins = run.shell.running_on(run.node, taken) if taken and run.is_back() else set()
+        back = {item.guest.vmid for item in items if item.guest.vmid in twins and self._give_back(item.guest)}
+        queue = [(item.guest, self._start(item)) for item in items if item.guest.vmid not in twins]
+        self._drive(queue, run.request.parallel, "starting on")
+        run.save(stopped=[debt for debt in run.record.stopped if debt.vmid not in {*self.started, *back}])
+
+    def end_round(self, items: Iterable[Casualty]) -> None:
+        """Wait for the guests that can prove their boot, and for the delay in their startup option."""
+        clock = self.run.session.clock
+        own = [self.started[item.guest.vmid] for item in items if item.guest.vmid in self.started]
+        self._judge(
+            [item for item, _began in own if self._proof(item) or item.config.agent or item.guest.type == "lxc"]
+        )
+        until = max((began + item.delay_s for item, began in own), default=0.0)
+        wait(lambda: self.run.show(()), clock, until, 5.0, "the startup delay of the guests before")
+
+    def finish(self) -> None:
+        self._judge([item for item, _began in self.started.values()])
+
+    def _judge(self, items: Sequence[Casualty]) -> None:
+        self._drive([(item.guest, self._watch(*self.started.pop(item.guest.vmid))) for item in items], len(items), "")
+
+    def _drive(self, queue: list[tuple[Guest, Steps]], parallel: int, doing: str) -> None:
+        run, clock = self.run, self.run.session.clock
+        drive(GuestLanes(run=run, queue=queue, parallel=parallel, group=Group(clock), doing=doing), clock, None, run)
+
+    def _give_back(self, guest: Guest) -> bool:
+        """The node has returned and started the guest just before it was taken. That one has the newer data."""
+        run, row = self.run, self.run.result.of(guest)
+        run.own()
+        paths = [config_path(node, guest.type, guest.vmid) for node in (guest.node, run.node)]
+        if read.is_running(run.session, guest) or run.shell.run(run.shell.here, ("mv", *paths))[0].rc:
+            row.fail(f"it belongs to {guest.node}, but runs on {run.node}: restart {run.node} now")
+            return False
+        row.state, row.target, row.data, row.data_time, row.loss_s = "home", run.node, None, None, None
+        run.state = replace(run.state, guests=read_resources(run.session).guests)
+        return True
+
+    def _start(self, item: Casualty) -> Steps:
+        session, guest = self.run.session, item.guest
+        cluster, began = ClusterSteps(session), session.clock.monotonic()
+        row = self.run.result.of(guest)
+        row.target, row.start = guest.node, True
+        if not (yield from cluster.ask(read.is_running, session, guest)):
+            try:
+                yield from cluster.task(session.post, f"{guest.path}/status/start")
+            except MobilityError as error:
+                # An interrupted run may have asked for it too.
+                yield LOST_ANSWER_S if isinstance(error, MaybeSent) else 0.0
+                if not (yield from cluster.ask(read.is_running, session, guest)):
+                    raise
+        row.state, row.proof = "started", "not checked"
+        self.started[guest.vmid] = item, began
+
+    def _proof(self, item: Casualty) -> str:
+        by_tag = self.run.request.proof_by_tag
+        return str(next((by_tag[tag] for tag in item.guest.tags if tag in by_tag), self.run.request.proof))
+
+    def _watch(self, item: Casualty, began: float) -> Steps:
+        run, guest = self.run, item.guest
+
+        def inside(command: str) -> None:
+            words = ("timeout", "10", "pct", "exec", str(guest.vmid), "--", "sh", "-c", command)
+            if (output := run.shell.run(guest.node, words)[0]).rc:
+                raise TaskFailed(output.reason)
+
+        boot = Boot(
+            cluster=ClusterSteps(run.session),
+            path=guest.path,
+            proof=self._proof(item),
+            timeout=run.request.boot_timeout,
+            agent=item.config.agent,
+            windows=(item.config.ostype or "").startswith("w"),
+            inside=inside if guest.type == "lxc" else None,
+        )
+        row = run.result.of(guest)
+        try:
+            seen = yield from boot.watch(began)
+        except PermissionDenied as refusal:
+            row.proof = refusal.message.rstrip(".")
+        else:
+            row.state, row.proof, row.problem, row.boot_s = seen.state, seen.proof, seen.problem, seen.seconds
+
+
+def owed_starts(run: Recovery, chosen: frozenset[int]) -> list[Casualty]:
+    """Return the guests that an earlier run was to start, as far as their nodes are online."""
+    guests = filter(None, (run.state.guest(debt.vmid) for debt in run.record.stopped if debt.vmid in chosen))
+    wanted = [guest for guest in guests if guest.node not in run.state.offline and run.request.start != "none"]
+    return [replace(item, start=True) for item in run.read_configs(wanted)]

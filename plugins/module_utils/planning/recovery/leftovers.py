@@ -1,0 +1,97 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What still names a node that is to leave the cluster, each with the command that changes it."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any
+
+from ...model.ceph import Ceph
+from ...model.ha_config import HaRule
+from ...model.propstring import properties
+from ...model.recovery import command
+from ...model.state import ClusterState
+
+Leftover = tuple[str, str]
+Rows = Iterable[Mapping[str, Any]]
+
+
+def leftovers(
+    state: ClusterState, node: str, acl: Rows, mappings: Mapping[str, Rows], ceph: Ceph | None
+) -> Iterator[Leftover]:
+    """Return them in the order in which to deal with them. :param mappings: rows of the API by kind."""
+    for guest in state.guests_on(node):
+        yield f"guest {guest.label}", command(node)
+    for job in state.replication_jobs:
+        owner = state.guest(job.guest)
+        if node in (job.target, owner.node if owner else job.source):
+            yield f"replication job {job.id}", _line("pvesr delete", job.id, "--force", "1")
+    for rule in state.ha_rules:
+        if node in rule.nodes:
+            yield f"HA {'group' if rule.group else 'rule'} {rule.id}", _rule_command(state, rule, node)
+    for storage in state.storages:
+        if node in (storage.nodes or ()):
+            yield f"storage {storage.id}", _without(f"/storage/{storage.id}", storage.nodes or (), node)
+    for zone in state.zones:
+        if node in (zone.nodes or ()):
+            yield f"SDN zone {zone.name}", _without(f"/cluster/sdn/zones/{zone.name}", zone.nodes or (), node)
+    for kind, rows in mappings.items():
+        for row in rows:
+            rest = [text for text in row.get("map", ()) if properties(text).get("node") != node]
+            if len(rest) != len(row.get("map", ())):
+                words = [f"/cluster/mapping/{kind}/{row['id']}", *(word for text in rest for word in ("--map", text))]
+                yield f"{kind} mapping {row['id']}", _line("pvesh set" if rest else "pvesh delete", *words)
+    for backup in state.backup_jobs:
+        if backup.node == node:
+            yield f"backup job {backup.id}", _line("pvesh set", f"/cluster/backup/{backup.id}", "--delete", "node")
+    for row in acl:
+        if row["path"] == f"/nodes/{node}":
+            words = [row["path"], "--roles", row["roleid"], f"--{row['type']}s", row["ugid"]]
+            yield f"permission of {row['ugid']}", _line("pveum acl delete", *words)
+    yield from _ceph(ceph, node)
+    if state.voting.qdevice is not None:
+        yield "the QDevice (set it up again afterwards)", "pvecm qdevice remove"
+    if state.node(node) is not None:
+        yield "its membership (it may only return reinstalled)", _line("pvecm delnode", node)
+    yield "its SSH key", _line("sed -i", f"/ root@{node}$/d", "/etc/pve/priv/authorized_keys")
+    if not state.guests_on(node):
+        yield "its folder", _line("rm -r", f"/etc/pve/nodes/{node}")
+
+
+def _line(program: str, *words: str) -> str:
+    return f"{program} {shlex.join(words)}"
+
+
+def _without(path: str, nodes: Iterable[str], node: str) -> str:
+    rest = ",".join(name for name in nodes if name != node)
+    return _line("pvesh set", path, "--nodes", rest) if rest else _line("pvesh delete", path)
+
+
+def _rule_command(state: ClusterState, rule: HaRule, node: str) -> str:
+    """A node that has replicas of all guests of the rule takes the place of the old one."""
+    nodes = dict(rule.nodes)
+    replicas = [state.replicas_of(guest) for guest in filter(None, map(state.guest_of, rule.sids))]
+    if rule.positive and replicas:
+        nodes = dict.fromkeys(frozenset.intersection(*replicas), 0) | nodes
+    rest = ",".join(f"{name}:{rank}" if rank else name for name, rank in sorted(nodes.items()) if name != node)
+    if not rest:
+        return _line("ha-manager groupremove" if rule.group else "ha-manager rules remove", rule.id)
+    return _line(
+        "ha-manager groupset" if rule.group else "ha-manager rules set node-affinity", rule.id, "--nodes", rest
+    )
+
+
+def _ceph(ceph: Ceph | None, node: str) -> Iterator[Leftover]:
+    daemons = [daemon for daemon in ceph.daemons if daemon.node == node] if ceph is not None else []
+    for daemon in daemons:
+        if daemon.kind == "osd":
+            safe = _line("ceph osd safe-to-destroy", daemon.id)
+            yield f"Ceph OSD {daemon.id}", f"{safe} && {_line('ceph osd purge', daemon.id, '--yes-i-really-mean-it')}"
+        elif daemon.kind == "mon":
+            yield f"Ceph monitor {daemon.id} (also in /etc/pve/ceph.conf)", _line("ceph mon remove", daemon.id)
+        else:
+            yield f"Ceph {daemon.kind} {daemon.id}", _line("ceph auth del", f"{daemon.kind}.{daemon.id}")
+    if any(daemon.kind == "osd" for daemon in daemons):
+        yield "its place in Ceph's CRUSH map", _line("ceph osd crush remove", node)

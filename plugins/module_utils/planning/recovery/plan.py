@@ -1,0 +1,290 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Where each guest of a dead node can start, from which data, and in which order."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+
+from ...checks.replication import ZFS
+from ...model.cluster import Guest, Node
+from ...model.disk import Disk, DiskKind
+from ...model.guest_config import GuestConfig, guest_config
+from ...model.propstring import properties, whole
+from ...model.quantity import gib, joined, several
+from ...model.recovery import KIND
+from ...model.state import ClusterState
+from ...model.thresholds import Thresholds
+from ..failover.copies import Starts
+from ..failover.drill import LAST
+from ..placement.capacity import Ledger, ResourceNeed
+from .datasets import Dataset, DatasetSnapshot, NodeDatasets, lacking_space, newest_common
+
+RISKS = ("missing-disk", "missing-device", "mixed-times", "no-room", "may-not-start")
+"""What keeps a guest from being recovered until the user accepts it."""
+_NO_DATA = (DiskKind.CDROM, DiskKind.CLOUDINIT, DiskKind.UNUSED)
+_MAPPINGS = {"hostpci": "pci", "usb": "usb", "virtiofs": "dir"}
+_UNFINISHED = {"create": "created", "destroyed": "destroyed"}
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Casualty:
+    """A guest of the dead node.
+
+    :ivar start: it is to run. :ivar turn: lower ones start first. :ivar delay_s: until the next turn.
+    """
+
+    guest: Guest
+    config: GuestConfig
+    start: bool = False
+    turn: tuple[int, int] = (0, LAST)
+    delay_s: int = 0
+
+
+def casualty(guest: Guest, text: str, boot_order: Sequence[str] = ()) -> Casualty:
+    """Read a guest's configuration file. :param boot_order: tags whose guests start first."""
+    # Snapshots and pending changes follow in sections of their own.
+    lines = (line.partition(":") for line in text.partition("\n[")[0].splitlines() if not line.startswith("#"))
+    row = {key: value.strip() for key, colon, value in lines if colon}
+    config = guest_config(guest.vmid, guest.type, guest.node, row)
+    startup = properties(row.get("startup", ""), "order")
+    rank = next((number for number, tag in enumerate(boot_order) if tag in guest.tags), len(boot_order))
+    return Casualty(
+        guest=replace(guest, name=config.name or guest.name, maxmem=config.memory, template=config.template),
+        config=config,
+        turn=(rank, whole(startup, "order", LAST)),
+        delay_s=whole(startup, "up"),
+    )
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Rescue:
+    """The plan for a guest.
+
+    :ivar state: ``planned``, ``blocked``, ``no_copy``, or ``ha`` if it is left to the HA manager.
+    :ivar snapshot: to which ``disks`` are set back; None on shared storage. :ivar keep: disks to copy before that.
+    :ivar missing: keys of the configuration that it has to do without. :ivar create: cloud-init datasets.
+    :ivar newer_on: other nodes that have, or may have, data that the target lacks.
+    """
+
+    item: Casualty
+    state: str
+    problem: str | None = None
+    target: str = ""
+    snapshot: DatasetSnapshot | None = None
+    disks: tuple[Dataset, ...] = ()
+    keep: tuple[Dataset, ...] = ()
+    missing: tuple[str, ...] = ()
+    create: tuple[str, ...] = ()
+    newer_on: tuple[str, ...] = ()
+
+    @property
+    def guest(self) -> Guest:
+        return self.item.guest
+
+    @property
+    def stale_lock(self) -> str | None:
+        """The lock of a task that died with the node. That of a hibernated VM stays with its saved memory."""
+        lock = self.item.config.lock
+        return None if lock == "suspended" and "vmstate" not in self.missing else lock
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RescuePolicy:
+    """:ivar to: the only targets; empty for all. :ivar discard: guests whose newer, incomplete data may be lost."""
+
+    to: tuple[str, ...] = ()
+    accept: frozenset[str] = frozenset()
+    discard: frozenset[int] = frozenset()
+
+
+def dataset_name(state: ClusterState, disk: Disk) -> str:
+    """Return the dataset of a disk on local ZFS, otherwise nothing."""
+    storage = state.storage(disk.storage or "")
+    if storage is None or storage.type != ZFS or storage.shared:
+        return ""
+    return f"{storage.where}/{disk.volid.partition(':')[2].rpartition('/')[2]}"
+
+
+def is_shared(state: ClusterState, disk: Disk) -> bool:
+    storage = state.storage(disk.storage or "")
+    return storage.shared if storage is not None else disk.shared
+
+
+@dataclass(slots=True, kw_only=True)
+class RescuePlanner:
+    """:ivar datasets: of the surviving nodes. :ivar unread: why those of a node could not be read."""
+
+    state: ClusterState
+    datasets: Mapping[str, NodeDatasets]
+    unread: Mapping[str, str] = field(default_factory=dict)
+    policy: RescuePolicy = field(default_factory=RescuePolicy)
+
+    def plan(self, casualties: Iterable[Casualty], chosen: frozenset[int]) -> list[Rescue]:
+        """Return the plans in the order of their start. Those that start first get memory first."""
+        items = list(casualties)
+        starts = Starts(replace(self.state, guest_configs=tuple(self._portable(item.config) for item in items)))
+        ledger = replace(Ledger.of(self.state, Thresholds()), relaxed=True)
+        found = []
+        for item in sorted(items, key=self._precedence):
+            managed = self.state.managed(item.guest)
+            if not managed and item.guest.vmid not in chosen:
+                continue
+            rescue = self._best(item, starts, ledger)
+            # Guests of the HA manager need memory too, wherever it puts them.
+            if rescue.state == "planned" and item.start:
+                ledger.take(rescue.target, ResourceNeed(item.guest.maxmem))
+            if item.guest.vmid in chosen:
+                found.append(self._left_to_ha(rescue) if managed else rescue)
+        return sorted(found, key=lambda rescue: (rescue.item.turn, rescue.guest.vmid))
+
+    def _precedence(self, item: Casualty) -> tuple[bool, tuple[int, int], bool, int, int]:
+        guest = item.guest
+        return not self.state.managed(guest), item.turn, not self.state.jobs_of(guest.vmid), -guest.maxmem, guest.vmid
+
+    def _portable(self, config: GuestConfig) -> GuestConfig:
+        """Return what is left for the general checks of a start."""
+        disks = tuple(
+            disk
+            for disk in config.disks
+            if disk.kind is DiskKind.CLOUDINIT or (disk.kind is not DiskKind.UNUSED and is_shared(self.state, disk))
+        )
+        return replace(config, disks=disks, devices=(), hookscript=None, lock=None)
+
+    def _left_to_ha(self, rescue: Rescue) -> Rescue:
+        guest, ha = rescue.guest, self.state.ha
+        why = "HA is disarmed" if ha is not None and ha.disarm_mode else ""
+        why = why or ("its HA state is error" if guest.hastate == "error" else "")
+        why = why or ("no other node has its disks" if rescue.state == "no_copy" else "")
+        if not why:
+            return Rescue(item=rescue.item, state="ha")
+        problem = f"HA cannot recover it, because {why}: run ha-manager remove {guest.sid}, and then this again"
+        return Rescue(item=rescue.item, state="blocked", problem=problem)
+
+    def _best(self, item: Casualty, starts: Starts, ledger: Ledger) -> Rescue:
+        guest, need = item.guest, ResourceNeed(item.guest.maxmem * item.start)
+        data = [disk for disk in item.config.disks if disk.kind not in _NO_DATA]
+        if item.config.lock in _UNFINISHED:
+            return Rescue(item=item, state="no_copy", problem=f"it was being {_UNFINISHED[item.config.lock]}")
+        jobs = [job for job in self.state.jobs_of(guest.vmid) if job.removing is None]
+        holders = {name for job in jobs for name in (job.source, job.target)} - {"", guest.node}
+        offers, reasons = [], []
+        for node in self.state.nodes:
+            useful = node.name in holders or not data or any(is_shared(self.state, disk) for disk in data)
+            if node.name == guest.node or not useful:
+                continue
+            if why := self._unavailable(node):
+                reasons.append(why)
+            elif offer := self._offer(item, node.name, data, copied=node.name in holders):
+                offers.append(offer)
+        if not offers:
+            absent = f"the copy on {joined(sorted(holders))} is not complete" if holders else "it has no replica"
+            return Rescue(item=item, state="blocked" if reasons else "no_copy", problem=several(reasons) or absent)
+        offers.sort(
+            key=lambda offer: (
+                len(offer.missing),
+                not ledger.fits(offer.target, need),
+                -(offer.snapshot.time if offer.snapshot else 0),
+                ledger.load(offer.target, need),
+            )
+        )
+        problems = []
+        for offer in offers:
+            problems.append("; ".join(self._obstacles(offer, data, starts, ledger)))
+            if not problems[-1]:
+                others = sorted(holders - {offer.target})
+                return replace(offer, newer_on=tuple(name for name in others if self._has_newer(name, offer)))
+        return replace(offers[0], state="blocked", problem=several([problems[0], *reasons]))
+
+    def _unavailable(self, node: Node) -> str:
+        if not node.online:
+            return f"{node.name} is {node.status}"
+        if self.policy.to and node.name not in self.policy.to:
+            return f"{node.name} is not among the nodes of to"
+        # The cordon of a recovery protects old disks, and those are copied before they are set back.
+        if node.maintenance or node.cordon not in ("", KIND):
+            return f"{node.name} is in maintenance (pve.mobility.status shows how to end it)"
+        return self.unread.get(node.name, "")
+
+    def _offer(self, item: Casualty, node: str, data: Sequence[Disk], *, copied: bool) -> Rescue | None:
+        """Return what the guest would have on a node; None if that is no system to start."""
+        state, there, config = self.state, self.datasets.get(node, {}), item.config
+        local = [disk for disk in data if not is_shared(state, disk)]
+        found = {disk.key: there.get(dataset_name(state, disk)) for disk in local if copied and disk.replicable}
+        held = {key: dataset for key, dataset in found.items() if dataset and newest_common([dataset])}
+        snapshot = newest_common(list(held.values())) if held else None
+        if held and snapshot is None:
+            # The interrupted run was the first for a new disk. The older disks are complete without it.
+            oldest = min(held.values(), key=lambda dataset: min(one.time for one in dataset.snapshots if one.time))
+            held = {key: dataset for key, dataset in held.items() if newest_common([oldest, dataset])}
+            snapshot = newest_common(list(held.values()))
+        lacking = [disk.key for disk in local if disk.key not in held]
+        system = {disk.key for disk in data if disk.kind in (DiskKind.DISK, DiskKind.DEVICE, DiskKind.ROOTFS)}
+        if (system and system <= set(lacking)) or (held and snapshot is None):
+            return None
+        if config.lock == "suspending" and config.disk("vmstate") and "vmstate" not in lacking:
+            lacking.append("vmstate")
+        media = [
+            disk.key
+            for disk in config.disks
+            if disk.kind is DiskKind.CDROM and not disk.empty and not is_shared(state, disk)
+        ]
+        drives = (dataset_name(state, disk) for disk in config.disks if disk.kind is DiskKind.CLOUDINIT)
+        newer = [dataset for dataset in held.values() if snapshot and dataset.beyond(snapshot.name) != 0]
+        return Rescue(
+            item=item,
+            state="planned",
+            target=node,
+            snapshot=snapshot,
+            disks=tuple(held.values()),
+            keep=() if config.vmid in self.policy.discard else tuple(newer),
+            missing=(*lacking, *self._missing_devices(config, node), *media),
+            create=tuple(name for name in drives if name and name not in there),
+        )
+
+    def _missing_devices(self, config: GuestConfig, node: str) -> Iterator[str]:
+        """The address of a device means another one on another node. Paths such as /dev/net/tun mean the same."""
+        for device in config.devices:
+            mapping = self.state.mapping(_MAPPINGS.get(device.kind, ""), device.mapping or "")
+            if device.bound and device.kind not in ("dev", "ivshmem") and not (mapping and mapping.on(node)):
+                yield device.key
+
+    def _obstacles(self, offer: Rescue, data: Sequence[Disk], starts: Starts, ledger: Ledger) -> Iterator[str]:
+        for risk, text in self._risks(offer, data, starts, ledger):
+            if risk not in self.policy.accept:
+                yield f"{text} (to recover it anyway: accept={risk})"
+        if lack := lacking_space(offer.keep, self.datasets.get(offer.target, {})):
+            yield (
+                f"{offer.target} lacks {gib(lack)} to keep the data of an interrupted replication (to drop that data:"
+                f" discard={offer.guest.vmid})"
+            )
+
+    def _risks(self, offer: Rescue, data: Sequence[Disk], starts: Starts, ledger: Ledger) -> Iterator[tuple[str, str]]:
+        item, node = offer.item, offer.target
+        if keys := [disk.key for disk in data if disk.key in offer.missing]:
+            yield "missing-disk", f"{node} has no copy of {joined(keys)}"
+        if keys := [device.key for device in item.config.devices if device.key in offer.missing]:
+            yield "missing-device", f"{node} does not have {joined(keys)}"
+        shared = [disk.key for disk in data if disk.storage and is_shared(self.state, disk)]
+        if shared and offer.disks:
+            yield "mixed-times", f"its replica is older than {joined(shared)} on shared storage"
+        elif shared and item.config.lock == "rollback":
+            yield "mixed-times", "a rollback of its disks was interrupted"
+        if item.start and not ledger.fits(node, ResourceNeed(item.guest.maxmem)):
+            left = max(0, ledger.limit(node) - ledger.memory.get(node, 0))
+            yield "no-room", f"it needs {gib(item.guest.maxmem)} of memory, but {node} has only {gib(left)} left"
+        if hindrances := starts.on(item.guest, node).hindrances:
+            yield "may-not-start", several(hindrances)
+
+    def _has_newer(self, node: str, offer: Rescue) -> bool:
+        if node not in self.datasets:
+            return True
+        ours = {disk.name: disk for disk in offer.disks}
+        for disk in offer.item.config.disks:
+            theirs = self.datasets[node].get(dataset_name(self.state, disk))
+            if theirs is not None and disk.kind not in _NO_DATA:
+                base = theirs.shared_with(ours.get(theirs.name))
+                if not base or not offer.snapshot or base.time > offer.snapshot.time or theirs.beyond(base.name) != 0:
+                    return True
+        return False
