@@ -19,6 +19,8 @@ sections:
       - failover_drills
       - first_drain
       - rolling_upgrade
+      - packages
+      - ceph
       - rehearsal
       - preflight
       - standards
