@@ -32,6 +32,9 @@ notes:
 extends_documentation_fragment:
   - pve.mobility.api
   - pve.mobility.attributes
+  - pve.mobility.deprecated
+  - pve.mobility.deprecated.for_seconds
+  - pve.mobility.deprecated.wait
   - pve.mobility.options.judging
   - pve.mobility.options.moving
   - pve.mobility.options.report
@@ -284,6 +287,22 @@ warnings:
   type: list
   elements: str
   sample: []
+follow:
+  description: Deprecated. The value for O(follow).
+  returned: when the work has not ended
+  type: dict
+  sample: {work: node}
+progress:
+  description: Deprecated. The progress of the work.
+  returned: when the work has not ended
+  type: list
+  elements: dict
+  sample: [{vmid: 104, state: running}]
+totals:
+  description: Deprecated. The progress of the whole drain.
+  returned: when the work has not ended
+  type: dict
+  sample: {guests: 8, done: 3, moving: 4}
 failure:
   description: All values of a successful run except the plan, and C(kind), which is one of
     R(these errors, ansible_collections.pve.mobility.docsite.errors).
@@ -294,6 +313,7 @@ failure:
 
 from typing import Any
 
+from ..module_utils.compat.short_calls import FOLLOW, FOR_SECONDS, WAIT, short_calls
 from ..module_utils.execution.drain.drain import run as drain
 from ..module_utils.execution.drain.request import from_options
 from ..module_utils.execution.drain.restore import abandon, bring_back, restore
@@ -337,9 +357,13 @@ SPEC = spec(
     journal={"type": "path"},
     timeout={"type": "str", "default": "0"},
     **RECORD_OPTIONS,
+    **FOLLOW,
+    **FOR_SECONDS,
+    **WAIT,
 )
 
 
+@short_calls("node")
 def work(call: Call) -> dict[str, Any]:
     params = call.params
     request = from_options({**params, **(params["policy"] or {})})

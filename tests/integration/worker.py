@@ -16,7 +16,12 @@ from ansible.playbook.task import Task
 from ansible.plugins.loader import action_loader, connection_loader, init_plugin_loader, module_loader
 from ansible.template import Templar
 
-_VARIABLES = {"inventory_hostname": "localhost", "ansible_python_interpreter": sys.executable, "ansible_facts": {}}
+_VARIABLES = {
+    "inventory_hostname": "localhost",
+    "ansible_python_interpreter": sys.executable,
+    "ansible_facts": {},
+    "hostvars": {},
+}
 
 
 @functools.cache

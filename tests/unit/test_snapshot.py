@@ -18,6 +18,7 @@ from hypothesis import strategies as st
 from ansible_collections.pve.mobility.plugins.module_utils.inputs.files import read_document
 from ansible_collections.pve.mobility.plugins.module_utils.model.anonymize import REMOVED, anonymize
 from ansible_collections.pve.mobility.plugins.module_utils.model.backup import backup_job
+from ansible_collections.pve.mobility.plugins.module_utils.model.ceph import Ceph, CephCheck, CephDaemon, CephPool
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest, Node
 from ansible_collections.pve.mobility.plugins.module_utils.model.errors import Invalid
 from ansible_collections.pve.mobility.plugins.module_utils.model.guest_config import guest_config
@@ -84,6 +85,12 @@ def state() -> ClusterState:
         parts=tuple(PARTS),
         name="acme",
         quorate=True,
+        ceph=Ceph(
+            "HEALTH_WARN",
+            (CephCheck("MON_DOWN", "HEALTH_WARN", "1/3 mons down, quorum acme-n2"),),
+            daemons=(CephDaemon("mon", "acme-n2", "acme-n2"),),
+            pools=(CephPool("acmepool", 3, 2, domains=(frozenset({"acme-n2"}),)),),
+        ),
         votes=Votes({"acme-n1": 2, "acme-n2": 1}, QDevice()),
         version="9.2.11",
         collected_at=1795413600,

@@ -31,8 +31,11 @@ from .storage import SeenVolume, Storage, StorageStatus
 from .unknown import Unknown
 from .votes import Votes
 
-SCHEMA = 1
-"""Version of the shape. It grows when a reader of the old shape would misunderstand the new one."""
+SCHEMA = 2
+"""Version of the shape. It grows when a reader of the old shape would misunderstand the new one.
+
+Schema 1 lacks only fields that have defaults.
+"""
 
 PARTS: dict[str, tuple[str, ...]] = {
     "nodes": ("nodes",),

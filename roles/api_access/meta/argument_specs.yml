@@ -11,7 +11,8 @@ argument_specs:
         repairs differences. C(--check --diff) shows them.
       - Run it as an administrator, and use the token for everything else.
       - The secret of the token is only written to a file with mode C(0600).
-      - Set the connection in the environment, or in C(module_defaults) for the group C(pve.mobility.api).
+      - Set the connection in the environment, in variables such as C(pve_api_host), or in C(module_defaults) for
+        the group C(pve.mobility.api).
     options:
       api_access_state:
         description: V(absent) removes the token, ACL entries and roles. The user stays, without rights.
