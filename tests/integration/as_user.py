@@ -80,6 +80,8 @@ def call(lab: Lab, module: str, options: Mapping[str, Any], auth: str = "root-to
     # Its action plugin always gives it a shell.
     work = partial(program.work, shell=lab_shell(lab)) if module == "failover_drill" else program.work
     work = partial(work, host=LabHost(lab.cluster, "pve1")) if module == "recover_node" else work
+    if module == "node_packages":
+        work = partial(work, host=LabHost(lab.cluster, options["node"]))
     with (
         patch_module_args({**given, "_ansible_check_mode": check}),
         # Where an action plugin was imported before, warnings would go to the display of the controller.

@@ -254,6 +254,7 @@ def cases(folder: Path) -> list[Case]:
         Case("cluster_ready.replication", {"checks": ["replication"]}),
         Case("node_maintenance", {"node": "pve1", "state": "inactive"}),
         Case("node_maintenance.api", {"node": "pve1"}, writes=True, cluster={"node_defaults": {"version": "9.3.1"}}),
+        Case("node_packages", {"node": "pve1"}, cluster={"ceph": {}}),
         Case("node_restart", {"node": "pve2"}, {"node": ("pve2",)}, True, besides=("node_restart.api",)),
         Case("node_restart.api", {"node": "pve2"}, {"node": ("pve2",)}, True),
         Case("cluster_options", {"max_workers": 3}, writes=True),

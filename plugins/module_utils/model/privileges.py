@@ -210,6 +210,7 @@ USES: tuple[Use, ...] = (
     Use("cluster_ready", "replication", "with the check ``replication``", needs=(SEE_ALL,)),
     Use("node_maintenance", needs=(CLUSTER,)),
     Use("node_maintenance", "api", "changing the mode without a shell", needs=(Need("Sys.Modify", "/"),)),
+    Use("node_packages", needs=(CLUSTER,)),
     Use("node_restart", needs=(SEE_ALL,)),
     Use("node_restart", "api", "restarting without a shell", needs=(Need("Sys.PowerMgmt", "/nodes/{node}"),)),
     Use("cluster_options", needs=(CLUSTER, Need("Sys.Modify", "/"))),
@@ -280,7 +281,7 @@ FEATURES: dict[str, tuple[str, ...]] = {
     ),
     "upgrade": (
         "upgrade_plan", "preflight", "cluster_info", *_READY, "drain", *_MOVE, "record",
-        "node_maintenance", "node_maintenance.api", "node_restart", "node_restart.api",
+        "node_maintenance", "node_maintenance.api", "node_packages", "node_restart", "node_restart.api",
     ),
 }  # fmt: skip
 """What an account may be for, and the uses in it. The page of privileges says what a stolen token could do."""
