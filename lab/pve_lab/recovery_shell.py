@@ -40,13 +40,6 @@ def pgrep(cluster: Cluster, node: Node, words: list[str]) -> str:
     return found
 
 
-@shell_command("qm stop")
-def qm_stop(_cluster: Cluster, node: Node, words: list[str]) -> None:
-    if "--migratedfrom" not in words:
-        raise Die("400 only 'qm stop <vmid> --skiplock --migratedfrom <node>' is known here")
-    node.running.pop(int(words[0]), None)
-
-
 # ---------------------------------------------------------------- /etc/pve
 
 

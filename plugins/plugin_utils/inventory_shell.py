@@ -8,7 +8,6 @@ import contextlib
 from itertools import chain
 from typing import Any
 
-from ansible import constants as C
 from ansible.context import CLIARGS
 from ansible.errors import AnsibleError
 from ansible.module_utils.parsing.convert_bool import boolean
@@ -68,7 +67,7 @@ class InventoryShell:
         task.delegate_to, task.environment = None, []
         context = PlayContext()
         context.remote_addr = variables["ansible_host"]
-        transport = variables.get("ansible_connection", CLIARGS.get("connection") or C.DEFAULT_TRANSPORT)
+        transport = variables.get("ansible_connection", CLIARGS.get("connection") or "ssh")
         connection: Any = connection_loader.get(transport, context)
         if connection is None:
             raise NotFound(f"{host} has the unknown connection {transport}")

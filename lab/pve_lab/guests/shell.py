@@ -93,7 +93,10 @@ def pvesm_free(cluster: Cluster, node: Node, arguments: list[str]) -> None:
 
 @shell_command("qm stop")
 def qm_stop(cluster: Cluster, node: Node, arguments: list[str]) -> None:
-    node.running.pop(_guest(cluster, node, "qemu", arguments)[0].vmid, None)
+    """With ``--migratedfrom``, the configuration may be on another node."""
+    if "--migratedfrom" not in arguments:
+        _guest(cluster, node, "qemu", arguments)
+    node.running.pop(_vmid(arguments[:1]), None)
 
 
 @shell_command("pvesr delete")

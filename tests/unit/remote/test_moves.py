@@ -11,11 +11,13 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.api.tasks import TaskLog
 from ansible_collections.pve.mobility.plugins.module_utils.api.upid import Upid
 from ansible_collections.pve.mobility.plugins.module_utils.execution.remote.attempt import Attempt
+from ansible_collections.pve.mobility.plugins.module_utils.model.record import RecordOwner
+from ansible_collections.pve.mobility.plugins.module_utils.work.record import Records
 from tests.bench.remote import requests_per_guest
 from tests.chaos.remote import campaign
 from tests.chaos.two_clusters import TwoClusters, running, shipped
 from tests.conformance.test_remote import recorded
-from tests.integration.inprocess import Killed
+from tests.integration.inprocess import Killed, LabSession
 
 SMALL = {"memory": "1G", "disk": "tank:1G"}
 
@@ -173,6 +175,44 @@ def test_moves_in_progress_are_adopted(lab):
         ("moved", True, 5),
         ("moved", True, 1),
     ]
+
+
+def test_the_time_limit_leaves_no_guest_detached_without_a_task(lab):
+    before = ties(lab, 100)
+    assert one(lab.migrate(guests=100, timeout=10))["state"] == "stayed"
+    lab.advance(180)
+    assert ties(lab, 100) == before and not records(lab)
+
+
+def test_a_run_that_lost_the_record_starts_nothing(lab):
+    def take_over():
+        if ("DELETE", "/cluster/ha/resources/vm:100", 200) in lab.sent and not taken:
+            taken.append(Records(LabSession(lab)).acquire("remote", owner=RecordOwner("2", "ops"), take_over=True))
+
+    taken = []
+    assert "taken over by ops" in lab.migrate(guests=100, step=take_over)["msg"]
+    assert not [row for row in lab.sent if "remote_migrate" in row[1]]
+    assert one(lab.migrate(guests=100, take_over=True))["state"] == "moved" and all(ties(lab.target, 100).values())
+
+
+def test_a_standalone_source_sends_a_template_and_a_paused_vm():
+    guests = {100: {"node": "pve1", "template": True, **SMALL}, 101: {"node": "pve1", **SMALL}}
+    lab = TwoClusters(shipped({"nodes": ["new1"]}, guests=guests, nodes=["pve1"]))
+    lab.cluster.nodes["pve1"].running[101].qmpstatus = "paused"
+    assert lab.migrate(guests="100-101")["summary"] == "2 guests moved to new1."
+    assert lab.target.get("/nodes/new1/qemu/101/status/current")["qmpstatus"] == "paused"
+
+
+def test_a_group_of_release_8_is_restored_or_joins_the_rule_of_its_name():
+    rule = {"type": "node-affinity", "resources": ["vm:200"], "nodes": ["new1"]}
+    remote = {"guests": {200: {"node": "new1", "ha": True}}, "ha": {"settled": True, "rules": {"left": rule}}}
+    guests = {100: {"node": "pve1", "ha": {"group": "left", "max_restart": 3}, **SMALL}}
+    ha = {"settled": True, "groups": {"left": {"nodes": ["pve1"]}}}
+    lab = TwoClusters(shipped(remote, guests=guests, ha=ha, node_defaults={"release": "8.4"}))
+    lab.cluster.faults.add({"task": "qmigrate", "effect": "fail", "count": 1})
+    assert lab.migrate(guests=100)["failed"] and lab.get("/cluster/ha/resources/vm:100")["group"] == "left"
+    assert one(lab.migrate(guests=100))["target"] == "new1" and ties(lab.target, 100)["rules"] == [["new1"]]
+    assert lab.target.get("/cluster/ha/resources/vm:100")["max_restart"] == 3
 
 
 def test_abandoning_restores_what_was_detached(lab):

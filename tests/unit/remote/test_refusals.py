@@ -35,10 +35,10 @@ def refused(lab, **options):
     return answer.status != 200 or lab.wait_task(answer.data) != "OK"
 
 
-def least_token(lab, *features):
+def least_token(lab, *features, **scope):
     options = {"features": list(features), "user": "mover@pve", "token": "move", "secret_file": "secret"}
     with scratch():
-        made = call(lab, "api_access", options)
+        made = call(lab, "api_access", options | scope)
     assert not made.failed, made.result["msg"]
     return "mover@pve!move"
 
@@ -140,7 +140,7 @@ def test_the_features_of_api_access_are_enough():
     lab.token = least_token(lab, "remote_source", "ha", "remote_backup")
     lab.target_token = least_token(lab.target, "remote_target")
     assert blocks(lab) == {"remote-cannot-rebuild"}
-    least_token(lab.target, "remote_target", "ha", "remote_backup")
+    least_token(lab.target, "remote_target", "ha", "remote_backup", guests=[100, 1200], storages=["fast", "nas"])
     result = lab.migrate(guests="web,dns", target_vmid="200:1200")
     assert [(len(row["rebuilt"]), row["notes"]) for row in result["guests"]] == [(5, []), (1, [])], result["printed"]
     assert not result["warnings"] and not [row for row in lab.sent if row[2] == 403]

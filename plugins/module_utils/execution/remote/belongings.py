@@ -65,7 +65,7 @@ def attach(side: Side, guest: Guest, wanted: Belongings, source: Side) -> Steps:
         for rule in wanted.rules:
             if not rule.group:
                 yield f"HA rule {rule.id}", _join_rule, [rule, wanted.comments.get(rule.id)]
-        if wanted.pool and not guest.pool:
+        if wanted.pool:
             yield f"pool {wanted.pool}", _join_pool, [wanted.pool]
         yield from ((f"backup job {name}", _join_backup, [name, wanted.pool, source]) for name in wanted.backups)
 
@@ -75,8 +75,8 @@ def attach(side: Side, guest: Guest, wanted: Belongings, source: Side) -> Steps:
 def retire(side: Side, guest: Guest, had: Belongings) -> Steps:
     """Take the kept source out of its pool and its backup jobs, which fail on a locked guest. Returns as ``attach``."""
     changes: list[_Change] = [(f"backup job {name}", _leave_backup, [name]) for name in had.backups]
-    if guest.pool:
-        changes.append((f"pool {guest.pool}", _leave_pool, []))
+    if had.pool:
+        changes.append((f"pool {had.pool}", _leave_pool, [had.pool]))
     return _apply(side, guest, changes)
 
 
@@ -84,8 +84,8 @@ def _apply(side: Side, guest: Guest, changes: list[_Change]) -> Steps:
     done, problems = [], {}
     for name, change, arguments in changes:
         try:
-            postponed = yield from side.ensure(change, guest, *arguments)
-            done += [] if postponed else [name]
+            skipped = yield from side.ensure(change, guest, *arguments)
+            done += [] if skipped else [name]
         except (ApiError, Raced) as error:
             problems[name] = error.message.rstrip(".")
     return done, problems
@@ -121,6 +121,7 @@ def _add_job(side: Side, guest: Guest, job: ReplicationJob) -> None:
         # A removal that has started ends all the same, so look again.
         raise Raced(f"Replication job {present.id} is still being removed.")
     elif any(item.running for item in read.replication_jobs(side.session, guest) if item.id == present.id):
+        # This run may be such a removal.
         side.session.clock.sleep(10.0)
         if present.id not in {item.id for item in _jobs(side, guest)}:
             raise Raced(f"Replication job {present.id} was removed.")
@@ -175,13 +176,19 @@ def _join_rule(side: Side, guest: Guest, rule: HaRule, comment: str | None) -> b
     return False
 
 
-def _join_pool(side: Side, guest: Guest, pool: str) -> None:
+def _join_pool(side: Side, guest: Guest, pool: str) -> bool:
+    """Return whether it is left in another pool, which somebody has chosen meanwhile."""
     with _unless("already a pool member"):
         try:
             side.write(side.session.put, "/pools", {"poolid": pool, "vms": guest.vmid})
         except NotFound:
             _create_pool(side, pool)
             side.write(side.session.put, "/pools", {"poolid": pool, "vms": guest.vmid})
+        except ApiError as error:
+            if "belongs already to pool" not in error.reason:
+                raise
+            return True
+    return False
 
 
 def _create_pool(side: Side, pool: str) -> None:
@@ -193,9 +200,9 @@ def _create_pool(side: Side, pool: str) -> None:
             side.write(side.session.post, "/pools", {"poolid": pool})
 
 
-def _leave_pool(side: Side, guest: Guest) -> None:
+def _leave_pool(side: Side, guest: Guest, pool: str) -> None:
     with _unless("not a pool member"):
-        side.write(side.session.put, "/pools", {"poolid": guest.pool, "vms": guest.vmid, "delete": True})
+        side.write(side.session.put, "/pools", {"poolid": pool, "vms": guest.vmid, "delete": True})
 
 
 def _backup_row(side: Side, name: str) -> dict[str, Any]:
@@ -208,7 +215,7 @@ def _listed(vmids: frozenset[int]) -> str:
 
 def _join_backup(side: Side, guest: Guest, name: str, pool: str | None, source: Side) -> None:
     job = backup_job(_backup_row(side, name))
-    if job.covers(guest.vmid, guest.node, guest.pool or pool):
+    if job.covers(guest.vmid, guest.node, pool):
         return
     if job.vmids:
         side.write(side.session.put, f"{BACKUPS}/{name}", {"vmid": _listed(job.vmids | {guest.vmid})})

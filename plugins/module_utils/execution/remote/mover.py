@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from dataclasses import replace
 from typing import Any
 
-from ...api.errors import Conflict, MaybeSent, MobilityError
+from ...api.errors import Conflict, MaybeSent, MobilityError, TimedOut
 from ...api.progress import Progress
 from ...api.tasks import TaskLog
 from ...api.upid import Upid
@@ -16,6 +16,7 @@ from ...model.remote import Departure, Transfer
 from ...work.owner import NotOwner
 from ...work.report import Row
 from ...work.steps import Lane, Steps
+from ..locate import read_resources
 from ..node.cordon import require_uncordoned
 from . import belongings
 from .attempt import Attempt, newest_attempt
@@ -47,6 +48,7 @@ class RemoteMover(Lane):
         )
         self.progress: Progress | None = None
         self.doing = ""
+        self.expired = False
         super().__init__(self._move(departure) if departure is not None else self._resume(check))
 
     def row(self, state: str, **values: Any) -> Row:
@@ -71,7 +73,10 @@ class RemoteMover(Lane):
             replicated = bool(self.survey.here.state.jobs_of(guest.vmid))
             parts = ["replication"] * replicated + ["HA"] * (had.ha is not None)
             self.doing = f"removing {' and '.join(parts)} on the source" if parts else ""
-            yield from belongings.detach(source, guest, had, replicated)
+            for pause in belongings.detach(source, guest, had, replicated):
+                yield pause
+                if self.expired:
+                    raise TimedOut("the time limit was reached")
             attempt = yield from self._start(departure, endpoint)
         except NotOwner:
             raise
@@ -91,6 +96,8 @@ class RemoteMover(Lane):
         self.result.runs_on = "source" if now.guest.status == "running" else "nowhere"
         if (now.config.digest, now.guest.status) != (departure.copy.config.digest, departure.guest.status):
             raise Conflict("Its configuration or status has changed since it was checked. Run this again.")
+        if (yield from target.ask(read_resources, target.session)).guest(transfer.target_vmid) is not None:
+            raise Conflict(f"The ID {transfer.target_vmid} is taken in cluster {target.name}. Set target_vmid.")
         yield from target.ask(require_uncordoned, target.session, transfer.target)
         endpoint = yield from target.ask(self.survey.endpoint, transfer.target)
         earlier = yield from source.ask(newest_attempt, source.session, departure.guest)

@@ -78,6 +78,8 @@ class TransferResult:
         fate = "deleted" if self.source_copy == "deleted" else "kept, locked"
         if self.state == "planned":
             lines = [f"Would move from {self.source} to {there}. The source would be {fate}."]
+        elif self.state == "running":
+            lines = [f"Is still moving from {self.source} to {there}."]
         elif self.state in GOOD:
             where = f"Runs on {there}" if self.runs_on == "target" else f"Is on {there}, not running"
             lines = [f"{where}. The source on {self.source} is {fate}."]

@@ -198,14 +198,19 @@ class RemoteMoves:
     def _drive(self, movers: Iterable[RemoteMover]) -> None:
         self.queue.extend(movers)
         if not drive(self, self.clock, self.until, self.report):
+            # No guest is left detached without a task.
+            self.queue.clear()
             for mover in self.group.items.values():
-                mover.result.state = "running" if mover.progress is not None else "unfinished"
+                mover.expired = True
+            drive(self, self.clock, None, self.report)
+            for mover in self.group.items.values():
+                mover.result.state = "running"
             self.debts.save()
             raise TimedOut("The time limit was reached. Started moves continue. Run this again to finish them.")
 
     @property
     def over(self) -> bool:
-        return not self.queue and not self.group.items
+        return not self.queue and all(item.expired and item.progress is not None for item in self.group.items.values())
 
     def pause(self) -> float:
         return self.group.pause(0.0)

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from ...api import read
-from ...api.errors import Locked, MaybeSent, MobilityError, Modified, NotFound
+from ...api.errors import Locked, MaybeSent, MobilityError, Modified, NodeUnreachable, NotFound
 from ...api.session import Session
 from ...model.cluster import Guest
 from ...model.condition import guest_status
@@ -78,9 +78,7 @@ class Side:
 
     def find(self, expected: Guest) -> GuestCopy | None:
         """Return whatever has this number now, on any node."""
+        with contextlib.suppress(NodeUnreachable, NotFound):
+            return self.read_copy(expected)
         guest = read_resources(self.session).guest(expected.vmid)
-        try:
-            return self.read_copy(guest) if guest is not None else None
-        except NotFound:
-            guest = read_resources(self.session).guest(expected.vmid)
-            return self.read_copy(guest) if guest is not None else None
+        return self.read_copy(guest) if guest is not None else None

@@ -93,7 +93,7 @@ class Survey:
     def candidates(self) -> list[Node]:
         """Return the nodes that may take guests. One whose facts are missing counts as offline."""
         state, wanted = self.there.state, {name.lower() for name in self.request.target}
-        parts = ("node_facts.interfaces", "node_facts.packages", "storages")
+        parts = ("node_facts.interfaces", "node_facts.packages", "node_facts.machines", "storages")
         return [
             node if all(state.knows(part, node.name) for part in parts) else replace(node, status="not answering")
             for node in state.nodes
@@ -118,6 +118,9 @@ class Survey:
 
     def departure(self, guest: Guest, target_vmid: int) -> Departure:
         copy, get, request = self.copy(guest), self.source.get, self.request
+        if not self.here.state.knows("node_facts.packages", guest.node):
+            raise NodeUnreachable(f"The processor and versions of {guest.node} could not be read. Run this again.")
+        paths = (f"/vms/{guest.vmid}", f"/pool/{guest.pool}")
         storages = sorted({disk.storage or "" for disk in copy.volumes})
         changes = [row for row in get(f"{guest.path}/pending") if "pending" in row or row.get("delete")]
         return Departure(
@@ -132,7 +135,7 @@ class Survey:
             stored=ChainMap(*(self._volumes(guest.node, name) for name in storages)),
             twins=tuple(self.twins(copy)),
             cpu_models=self._cpu_models(copy),
-            acl=None if self._acl is None else tuple(self._acl.get(f"/vms/{guest.vmid}", ())),
+            acl=None if self._acl is None else tuple(entry for path in paths for entry in self._acl.get(path, ())),
         )
 
     def belongings(self, guest: Guest) -> Belongings:
