@@ -146,9 +146,9 @@ class Run:
         except Hung:
             self.outcome.hung.append(f"{name} {options} has not ended after {self.lab.now - began:.0f} s.")
             raise
-        # A run of replication changes nothing that anybody would miss.
+        # A run of replication changes nothing that anybody would miss, and neither does the record of work.
         writes = [entry for entry in self.lab.gateway.log.since(last) if entry.write and entry.status == 200]
-        wrote = any(not entry.path.endswith("/schedule_now") for entry in writes)
+        wrote = any(not entry.path.endswith(("/schedule_now", "/pools")) for entry in writes)
         said = result["msg"] if result.get("failed") else "ok" if result["changed"] else "ok, unchanged"
         self.say(f"{name} {options}: {said}")
         if self.case.rival is None:

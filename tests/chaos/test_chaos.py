@@ -12,6 +12,7 @@ from pathlib import Path
 
 from tests.chaos.bad_input import MODULES, tried
 from tests.chaos.bad_variables import tried as tried_variables
+from tests.chaos.controllers import Controllers
 from tests.chaos.draw import draw
 from tests.chaos.judge import Judge, run_twice
 from tests.chaos.run import run
@@ -46,6 +47,10 @@ FOUND = {
 
 def test_nothing_is_lost_and_the_work_is_finished_in_the_end() -> None:
     assert {seed: bad for seed in (*range(RUNS), *FOUND) if (bad := run(draw(seed)).bad)} == {}
+
+
+def test_controllers_without_common_files_leave_no_guest_off_or_away() -> None:
+    assert {seed: bad for seed in range(36) if (bad := Controllers(seed).run().bad)} == {}
 
 
 def test_a_return_that_was_killed_is_planned_again_after_the_next_drain() -> None:

@@ -11,7 +11,6 @@ from ...api import tasks
 from ...api.errors import Blocked, Conflict, MobilityError, NotFound, TaskFailed
 from ...api.session import Session
 from ...model.cluster import Guest, Resources
-from ...model.quantity import few
 from ...model.record import RecordFlag, WorkRecord
 from ...planning.upgrade.planner import plan_return
 from ...work.engine import wait
@@ -224,14 +223,9 @@ def _unknown(work: DrainRecord, what: str) -> str:
 
 def _nothing_recorded(work: DrainRecord) -> str:
     """Return the warning for a return without a record. :raises NotFound: guests have left, and nobody knows why."""
-    if not _would_know(work) and not work.path.with_name(f"{work.path.name}.old").exists():
-        moved = {
-            str(row.get("id")) for row in tasks.newest(work.session, work.subject) if row.get("type") in MOVE_TASKS
-        }
-        if any(
-            str(guest.vmid) in moved and guest.node != work.subject for guest in read_resources(work.session).guests
-        ):
-            raise NotFound(_unknown(work, "have to return"))
+    finished_here = work.path.with_name(f"{work.path.name}.old").exists()
+    if not finished_here and not _would_know(work) and _departed(work, read_resources(work.session)):
+        raise NotFound(_unknown(work, "have to return"))
     return f"No unfinished drain of {work.subject} is recorded, so no guest was moved back or started."
 
 
@@ -241,7 +235,13 @@ def _unreadable(work: DrainRecord, seen: Resources, what: str, started: list[int
         for guest in seen.guests
         if guest.node == work.subject and not guest.running and not guest.template and guest.vmid not in (started or ())
     ]
-    return (
-        f"The {what} of the drain could not be read. Check the maintenance mode of {work.subject}, and its task history"
-        " for guests that have left." + (f" The drain may have shut down {few(off, len(off))}." if off else "")
-    )
+    guesses = (("shut down", off), ("moved", _departed(work, seen)))
+    listed = "".join(f" It may have {done} {', '.join(names)}." for done, names in guesses if names)
+    return f"The {what} of the drain could not be read.{listed} Check guests and maintenance mode of {work.subject}."
+
+
+def _departed(work: DrainRecord, seen: Resources) -> list[str]:
+    """Return the guests that are elsewhere after a recent move from the node, whoever moved them."""
+    rows = tasks.newest(work.session, work.subject) if (node := seen.node(work.subject)) and node.online else ()
+    moved = {str(row.get("id")) for row in rows if row.get("type") in MOVE_TASKS}
+    return [guest.label for guest in seen.guests if str(guest.vmid) in moved and guest.node != work.subject]

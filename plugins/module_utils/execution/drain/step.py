@@ -12,7 +12,7 @@ from ...planning.placement.plan import Fate, Move
 from ...work.engine import drive
 from ...work.report import Report, Row
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
-from .arrivals import Arrivals
+from .arrivals import LIST_LAG_S, Arrivals
 from .moves import PATIENCE, StepMoves
 from .other_runs import OtherRuns
 from .record import DrainRecord, union
@@ -68,6 +68,9 @@ class DrainStep:
         """:raises Conflict: this run has lost the record, or somebody else is moving guests away from the node."""
         self.lease.keep_alive()
         if not self._moved:
+            if self.request.policy.max_down and self.moves.followers:
+                # A container that has just moved is still listed as stopped, and would count against its budget.
+                self.arrivals.quiet_at = self.session.clock.monotonic() + LIST_LAG_S
             self.moves.poll()
             self._moved = self.moves.over and self.arrivals.settled() and not self._plan_remaining()
         if self._moved:

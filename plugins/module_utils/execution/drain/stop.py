@@ -26,7 +26,6 @@ from ...work.record import Lease
 from ...work.report import Report
 from ..locate import read_resources
 from ..rights import read_rights, require
-from .arrivals import LIST_LAG_S
 from .record import open_moves, union
 from .state import DrainState
 from .view import ClusterView
@@ -50,7 +49,6 @@ class Shutdowns:
     waiting: dict[int, float] = field(default_factory=dict)
     failed: dict[int, str] = field(default_factory=dict)
     _begun: bool = False
-    _budget_until: float | None = None
 
     @property
     def over(self) -> bool:
@@ -62,12 +60,8 @@ class Shutdowns:
         self._look()
 
     def _begin(self) -> None:
-        now, guests = self.session.clock.monotonic(), self._due()
+        guests = self._due()
         if why := next(filter(None, self._budget_excess(guests)), ""):
-            # A container that has just moved may still be listed as stopped.
-            self._budget_until = self._budget_until or now + LIST_LAG_S
-            if now < self._budget_until:
-                return
             self.failed |= {guest.vmid: why for guest in guests}
             guests = []
         if guests:
