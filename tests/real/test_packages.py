@@ -111,6 +111,11 @@ def test_what_would_fail_is_known_beforehand(lab, root):
     root.mirror.publish("trixie", *release("9.2.12", "Installed-Size: 2000000\n"))
     with pytest.raises(Blocked, match=r"free on /, and the upgrade needs 2\.2 GiB"):
         packages(lab, root, "checked")
+    root.mirror.publish("trixie", ("pve-manager", "9.2.14", "Depends: missing\n"))
+    with pytest.raises(Blocked, match="update of pve-manager on pve2 needs packages that it cannot get"):
+        packages(lab, root, "checked")
+    root.mirror.publish("trixie", ("pve-cluster", "9.2.14", "Depends: missing\n"))
+    assert "kept back: pve-cluster" in packages(lab, root, "checked")["notes"][0]
     root.mirror.publish("trixie", *release("9.2.13", "Conflicts: proxmox-ve\nEssential: yes\n"))
     for state in ("checked", "installed"):
         with pytest.raises(Blocked, match="would remove proxmox-ve"):

@@ -66,12 +66,13 @@ class InstalledPackages:
 
 @dataclass(frozen=True, slots=True)
 class PendingUpgrade:
-    """What apt would do. :ivar version: of Proxmox VE afterwards."""
+    """What apt would do. :ivar version: of Proxmox VE afterwards. :ivar kept_back: updates that do not resolve."""
 
     changes: list[PackageChange]
     version: str
     download_bytes: int
     growth_bytes: int
+    kept_back: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,7 +112,10 @@ class Apt:
             raise Blocked(f"The packages of {self.node} cannot be resolved: {cause(simulated)}. {advice}")
         versions: dict[str, str | None] = dict.fromkeys(re.findall(r"^(?:Remv|Purg) (\S+)", simulated.text, re.M))
         versions.update(re.findall(r"^Inst (\S+) (?:\[\S+\] )?\((\S+)", simulated.text, re.M))
+        kept_back = " ".join(re.findall(r"have been kept back:((?:\n .*)+)", simulated.text)).split()
         for name in ("proxmox-ve", "pve-manager"):
+            if name in kept_back and not installed.held:
+                raise Blocked(f"The update of {name} on {self.node} needs packages that it cannot get. {advice}")
             if versions.get(name, "") is None:
                 raise Blocked(f"The upgrade would remove {name} from {self.node}. {advice}")
         if sizes.rc:
@@ -121,6 +125,7 @@ class Apt:
             version=versions.get("pve-manager") or installed.version,
             download_bytes=_bytes(rf"Need to get {_SIZE}", sizes.text),
             growth_bytes=_bytes(rf"{_SIZE} of additional disk space", sizes.text),
+            kept_back=tuple(name for name in kept_back if name not in installed.held),
         )
 
     def _command(self, *arguments: str) -> tuple[str, ...]:

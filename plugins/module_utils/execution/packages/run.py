@@ -141,6 +141,10 @@ class NodePackages:
         if fetch:
             apt.refresh()
         pending = apt.pending(installed)
+        if pending.kept_back:
+            self.notes.append(f"Updates whose dependencies are missing are kept back: {few(pending.kept_back, 10)}.")
+        if removed := [change.name for change in pending.changes if change.new is None]:
+            self.notes.append(f"The upgrade removes packages: {few(removed, 10)}.")
         if pending.changes:
             self.notes += require_space(apt, pending)
             if fetch and not installed.unfinished:
