@@ -33,6 +33,7 @@ action_groups:
     - replication_policy
     - status
     - upgrade_plan
+    - upgrade_step
     - zfs_storage
     - zfs_storage_info
 
@@ -58,5 +59,9 @@ plugin_routing:
     replication_job: *api
     replication_policy: *api
     status: *api
+    upgrade_state:
+      deprecation:
+        removal_version: 2.0.0
+        warning_text: Use the playbook pve.mobility.status, or pve.mobility.upgrade_report with its option journal.
     zfs_storage: *api
     zfs_storage_info: *api

@@ -7,6 +7,7 @@
 #   ansible-playbook -i nodes.yml pve.mobility.rolling_upgrade --check
 #   ansible-playbook -i nodes.yml pve.mobility.rolling_upgrade
 #   ansible-playbook -i nodes.yml pve.mobility.rolling_upgrade -e auto=true -e pinned=stop -e report=upgrade.html,upgrade.md
+#   ansible-playbook -i nodes.yml pve.mobility.rolling_upgrade -e start_until=05:30 -e parallel_nodes=auto
 #
 # The nodes must be hosts in the inventory where Ansible is root, with the same names as in the cluster (or see node_hosts).
 #
@@ -19,13 +20,22 @@
 #   targets (all): the only nodes that guests may move to (list)
 #   goal: target version of pve-manager
 #   major (false): upgrade nodes with Proxmox VE 8.4 to 9
-#   auto (false): start without asking
+#   auto (false): start without asking; required without a terminal
+#   state (upgraded): abandoned gives up an unfinished upgrade
+#   take_over (false): take the upgrade over from another run at once
+#   max_nodes (0): how many nodes this run upgrades; 0 for all
+#   start_until: start no node after this time of the cluster (05:30) or duration (4h)
+#   parallel_nodes (1): how many nodes may be away together, or auto
+#   max_down: by tag, how many guests may be down at once (dictionary)
+#   keep_stopped (false): keep restarts from starting stopped guests that have onboot
+#   record: file keeps the record of the upgrade on this machine, not in the cluster
+#   folder: folder for the journals
 #   pinned (fail): what to do with running guests that cannot move: fail, stop or skip
 #   homing (never): when guests move back: never, end or each
 #   parallel (4): how many guests to move at the same time
-#   target_storage, bwlimit: as in evacuate_node
+#   target_storage, bwlimit, max_pause, with_conntrack_state: as in evacuate_node
 #   accept: IDs of findings to accept
-#   accept_checks: checks of cluster_ready to accept
+#   accept_checks: checks of cluster_ready or of Ceph to accept
 #   node_hosts: inventory host of each node, if the names differ
 #   before, after: task files to run before and after the upgrade of each node
 #   plan_report: report file for the plan
@@ -51,7 +61,7 @@
       vars:
         notify_text: >-
           Rolling upgrade of {{ rolling_upgrade_cluster.name | default('a cluster', true) }}:
-          {{ rolling_upgrade_reported.answer | default('no node was upgraded') }}
+          {{ rolling_upgrade_reported.answer | default(rolling_upgrade_abandoned.answer) | default('no node was upgraded') }}
   tasks:
     - name: Read the variables
       pve.mobility.variables:
@@ -63,11 +73,22 @@
           goal: ""
           major: false
           auto: false
+          state: upgraded
+          take_over: false
+          max_nodes: 0
+          start_until: ""
+          parallel_nodes: "1"
+          max_down: {}
+          keep_stopped: false
+          record: ""
+          folder: ""
           pinned: fail
           homing: never
           parallel: 4
           target_storage:
           bwlimit: "0"
+          max_pause: "0"
+          with_conntrack_state: true
           accept: []
           accept_checks: []
           node_hosts: {}
@@ -93,11 +114,22 @@
         rolling_upgrade_goal: "{{ variables.given.goal }}"
         rolling_upgrade_major: "{{ variables.given.major }}"
         rolling_upgrade_auto: "{{ variables.given.auto }}"
+        rolling_upgrade_state: "{{ variables.given.state }}"
+        rolling_upgrade_take_over: "{{ variables.given.take_over }}"
+        rolling_upgrade_max_nodes: "{{ variables.given.max_nodes }}"
+        rolling_upgrade_start_until: "{{ variables.given.start_until }}"
+        rolling_upgrade_parallel_nodes: "{{ variables.given.parallel_nodes }}"
+        rolling_upgrade_max_down: "{{ variables.given.max_down }}"
+        rolling_upgrade_keep_stopped: "{{ variables.given.keep_stopped }}"
+        rolling_upgrade_record: "{{ variables.given.record }}"
+        rolling_upgrade_folder: "{{ variables.given.folder }}"
         rolling_upgrade_pinned: "{{ variables.given.pinned }}"
         rolling_upgrade_homing: "{{ variables.given.homing }}"
         rolling_upgrade_parallel: "{{ variables.given.parallel }}"
         rolling_upgrade_target_storage: "{{ variables.given.target_storage }}"
         rolling_upgrade_bwlimit: "{{ variables.given.bwlimit }}"
+        rolling_upgrade_max_pause: "{{ variables.given.max_pause }}"
+        rolling_upgrade_with_conntrack_state: "{{ variables.given.with_conntrack_state }}"
         rolling_upgrade_accept: "{{ variables.given.accept }}"
         rolling_upgrade_accept_checks: "{{ variables.given.accept_checks }}"
         # Ansible warns about a variable with the name hosts, but it works too.

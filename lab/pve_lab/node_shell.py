@@ -30,6 +30,11 @@ def pvesh_create(cluster: Cluster, node: Node, words: list[str]) -> str:
     return _pvesh("POST", cluster, node, words)
 
 
+@shell_command("pvesh set")
+def pvesh_set(cluster: Cluster, node: Node, words: list[str]) -> str:
+    return _pvesh("PUT", cluster, node, words)
+
+
 @shell_command("pvesh delete")
 def pvesh_delete(cluster: Cluster, node: Node, words: list[str]) -> str:
     return _pvesh("DELETE", cluster, node, words)

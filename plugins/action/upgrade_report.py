@@ -11,8 +11,9 @@ from typing import Any
 
 from ansible.utils.display import Display
 
+from ..module_utils.execution.upgrade.journal import add_facts, read_journal, write_journal
+from ..module_utils.execution.upgrade.journal_lock import lock_journal, this_run
 from ..module_utils.model.errors import Invalid
-from ..plugin_utils import upgrade_journal
 from ..plugin_utils.action import Action
 from ..plugin_utils.reports import maintenance as work_report
 from ..plugin_utils.reports import page
@@ -44,8 +45,8 @@ class ActionModule(Action):
         display, result = Display(), {}
         if options["journal"]:
             path = Path(options["journal"])
-            journal = upgrade_journal.read(path) if self._task.check_mode else upgrade_journal.update(path, nodes, plan)
-            result = {"journal": journal, "run": upgrade_journal.this_run()}
+            journal = read_journal(path) if self._task.check_mode else _update(path, nodes, plan)
+            result = {"journal": journal, "run": _run_id()}
             if options["dest"] is None:
                 for node in work_report.of_nodes("", nodes)["nodes"]:
                     if node["state"] == "done":
@@ -64,12 +65,38 @@ class ActionModule(Action):
         return result | {key: report[key] for key in ("answer", "totals", "good")}
 
 
+def without_secrets(message: str) -> str:
+    """Mask the secrets that Ansible knows in the message of any module, perhaps one of the user's own."""
+    return str(mask_secrets(message))
+
+
+def _run_id() -> str:
+    return "-".join(map(str, this_run().values()))
+
+
+def _update(path: Path, nodes: list[dict[str, Any]], plan: Mapping[str, Any] | None) -> dict[str, Any]:
+    """Add nodes and return the whole journal. A plan starts a new one. :raises Conflict: another run works with it."""
+    lock_journal(path)
+    journal = read_journal(path)
+    if plan is not None:
+        journal = {"version": 1, "id": _run_id(), "plan": dict(plan), "nodes": {}}
+    elif not nodes:
+        return journal
+    for node in nodes:
+        add_facts(journal, node)
+    done = {name for name, node in journal["nodes"].items() if node.get("state") == "done"}
+    steps = [step for step in journal["plan"]["steps"] if not step["skipped"]]
+    journal["done"] = [step["number"] for step in steps if (step["node"] or f"homing {step['number']}") in done]
+    journal["finished"] = len(journal["done"]) == len(steps)
+    write_journal(path, journal)
+    return journal
+
+
 def _with_drain(node: Mapping[str, Any]) -> dict[str, Any]:
     """Add what the result of a drain says, unless it is about another node. One that brings guests home has none."""
     rest = dict(node)
     drain = rest.pop("drain", None) or {}
     drain = drain.get("failure", drain)
     if "why" in rest:
-        # The message of any module, perhaps one of the user's own.
-        rest["why"] = mask_secrets(rest["why"])
+        rest["why"] = without_secrets(rest["why"])
     return work_report.drained(drain) | rest if drain.get("node") in ("", node["name"]) else rest

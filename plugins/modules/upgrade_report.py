@@ -38,6 +38,7 @@ options:
         C(before) and C(after) (versions), C(rebooted), C(times) (seconds by what was done), C(drain), the result of
         M(pve.mobility.drain) for this node, and C(home), moves that brought guests back.
       - Instead of C(drain), its parts C(moves), C(left), C(stopped) and C(misses) can be given.
+      - C(packages), C(kept_files), C(notes) and C(log) are as M(pve.mobility.node_packages) returns them.
     type: list
     elements: dict
     default: []

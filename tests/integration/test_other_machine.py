@@ -83,12 +83,9 @@ def test_an_upgrade_stays_on_its_nodes(twins: tuple[Lab, Lab], tmp_path: Path) -
     assert {"installed", "pve1"}.isdisjoint(changed(lab))
 
     lab.control("DELETE", "/requests")
-    refused = upgrade(twin, tmp_path, there)
-    assert refused.code != 0
-    assert "unfinished upgrade of another cluster" in refused, refused.text
-    unasked = upgrade(lab, tmp_path, here, auto=False)
-    assert unasked.code != 0
-    assert "the answer was not yes" in unasked, unasked.text
+    separate = upgrade(twin, tmp_path, there, start_until="0s")
+    assert separate.code == 0, separate.text
+    assert "Resuming" not in separate, "the journal of the same name does not count"
     assert changed(lab) == changed(twin) == []
 
     at = next(row["node"] for row in lab.api("/cluster/resources?type=vm") if row["vmid"] == 100)

@@ -5,17 +5,14 @@
 from __future__ import annotations
 
 import json
-import os
-import socket
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from pve_lab.node_hosts import write
-from tests.integration.harness import HERE, HUNG, Lab, Outcome, play, running_lab
+from tests.integration.harness import HERE, Lab, Outcome, play, running_lab, webhook
 
 CLUSTER: dict[str, Any] = {
     "name": "rolling",
@@ -77,18 +74,12 @@ def node_states(lab: Lab) -> set[str]:
     return set(lab.api("/cluster/ha/status/manager_status")["manager_status"]["node_status"].values())
 
 
-def until(so: Callable[[], bool]) -> None:
-    deadline = time.monotonic() + HUNG
-    while not so():
-        assert time.monotonic() < deadline
-        time.sleep(0.2)
-
-
 @pytest.mark.parametrize(
     ("given", "words"),
     [
         ({"before": "missing.yml"}, "missing.yml does not exist."),
         ({"rolling_upgrade_after": "missing.yml"}, "missing.yml does not exist."),
+        ({"start_until": "dawn"}, "start_until is dawn."),
         ({"goal": "9.9.9"}, "pve1 can only be upgraded to 9.2.11, not to 9.9.9."),
         ({"node_hosts": {"pve1": "pve2"}}, "pve2 is the node pve2, not pve1."),
         ({"hosts": {"pve1": "pve2"}}, "pve2 is the node pve2, not pve1."),
@@ -100,6 +91,13 @@ def test_what_cannot_work_is_refused_first(lab: Lab, tmp_path: Path, given: dict
     assert words in refused, refused.text
 
 
+def test_without_a_terminal_auto_is_required(lab: Lab, tmp_path: Path) -> None:
+    refused = upgrade(lab, tmp_path, auto=False)
+    assert refused.code != 0
+    assert "There is no terminal on which to confirm the plan." in refused, refused.text
+    assert "Rolling upgrade of" not in refused, "nothing was downloaded or planned"
+
+
 def test_shown_stopped_gone_on_with_and_reported(lab: Lab, tmp_path: Path) -> None:
     lab.control("DELETE", "/requests")
     shown = upgrade(lab, tmp_path, "--check")
@@ -109,68 +107,27 @@ def test_shown_stopped_gone_on_with_and_reported(lab: Lab, tmp_path: Path) -> No
     assert lab.writes() == [], "check mode sends no write"
     assert {path.name for path in tmp_path.iterdir()} == {"hosts"}, "and writes no file"
 
-    crowded = upgrade(lab, tmp_path, rolling_upgrade_install=str(HOOKS / "crowded.yml"), comes_back={"pve1": 102})
+    crowded = upgrade(lab, tmp_path, rolling_upgrade_install=str(HOOKS / "crowded.yml"))
     assert crowded.code != 0
-    assert "pve1 cannot be restarted, because guests are running on it: 102 app." in crowded, crowded.text
-    assert "It is in service again." in crowded
+    assert "pve1 cannot be restarted, because guests are running on it: 120 gpu." in crowded, crowded.text
+    assert "pve1 stays out of service: HA maintenance mode stays on" in crowded
     assert "Run this again to resume it" in crowded
     assert versions(lab) == dict.fromkeys(CLUSTER["nodes"], "9.2.11")
     assert lab.api("/nodes/pve1/status")["uptime"] > 86400, "it was not restarted"
-    assert node_states(lab) == {"online"}, "no node is left in maintenance mode"
-    assert lab.api("/cluster/ceph/flags/noout", host=1) == 0
-    assert {vmid for vmid, row in guests(lab).items() if row["status"] == "running"} == RUNS
+    assert "maintenance" in node_states(lab)
     told = json.loads((tmp_path / "report.json").read_text())
     assert [(row["name"], row["state"]) for row in told["nodes"]] == [("pve2", "done"), ("pve1", "failed")]
 
-    lab.control("DELETE", "/requests")
-    chosen = upgrade(lab, tmp_path, nodes="pve3")
-    assert chosen.code != 0
-    assert "An upgrade of all nodes was interrupted. To finish it first, with pve1, run" in chosen, chosen.text
-    changed = upgrade(lab, tmp_path, homing="end", targets="pve2")
-    assert changed.code != 0
-    assert "interrupted was started with other values of homing, targets." in changed, changed.text
-    assert lab.writes() == [], "no other node than the named one is upgraded"
-
-    alone = upgrade(lab, tmp_path, rolling_upgrade_install=str(HOOKS / "alone.yml"), lost="pve3")
-    assert alone.code != 0
-    assert "without pve1 the cluster would lose its quorum: 1 of 3 would be left" in alone, alone.text
-    assert "It is in service again." in alone
-    assert lab.api("/nodes/pve1/status")["uptime"] > 86400, "it was not restarted"
-    lab.control("POST", "/node", {"node": "pve3", "action": "power-on", "boot_seconds": 20})
-    until(lambda: node_states(lab) == {"online"} and all(row["online"] for row in lab.api("/cluster/status")[1:]))
-    lab.post(f"/nodes/{guests(lab)[102]['node']}/qemu/102/status/start")
-
-    assert [row["poolid"] for row in lab.api("/pools")] == ["pve-mobility-upgrade"]
-    lab.control("DELETE", "/requests")
-    other = upgrade(lab, tmp_path, rolling_upgrade_folder=str(tmp_path / "elsewhere"))
-    assert other.code != 0
-    assert "Another upgrade of this cluster is not finished." in other, other.text
-    assert f"on {socket.gethostname()} is in progress." in other
-    assert lab.writes() == [], "a second controller changes nothing"
-
-    lost = upgrade(lab, tmp_path, rolling_upgrade_restart=str(HOOKS / "lost.yml"), rolling_upgrade_back_timeout=60)
-    assert lost.code != 0
-    assert "Resuming the upgrade of this cluster that was interrupted, with pve1." in lost
-    assert "pve1: pve1 is not back after 60 s" in lost, lost.text
-    assert "HA maintenance mode stays on, because the node does not serve" in lost
-    assert lab.api("/cluster/ceph/flags/noout", host=1) == 1, "its data is not copied elsewhere while it is away"
-
-    lab.control("POST", "/node", {"node": "pve1", "action": "power-on", "boot_seconds": 20})
-    lock = tmp_path / "state/rolling/rolling-upgrade.json.lock"
-    began = Path(f"/proc/{os.getpid()}/stat").read_text().rpartition(")")[2].split()[19]
-    dead = lock.read_text()
-    lock.write_text(json.dumps({"pid": os.getpid(), "began": began, "host": socket.gethostname()}))
-    lab.control("DELETE", "/requests")
-    second = upgrade(lab, tmp_path)
-    assert second.code != 0
-    assert f"Another run is working with the journal {lock.with_suffix('')} (process {os.getpid()}" in second
-    lock.write_text(dead)
-    elsewhere = upgrade(lab, tmp_path, rolling_upgrade_folder=str(tmp_path / "another-machine"))
-    assert elsewhere.code != 0
-    assert "pve1 is in HA maintenance mode" in elsewhere, elsewhere.text
-    assert lab.writes() == [], "a second controller changes nothing"
+    (tmp_path / "after.yml").write_text("- fail: {msg: 'the fan of {{ rolling_upgrade_host }} is broken'}")
+    with webhook() as (url, messages):
+        # restart.yml is the default of the first release.
+        checked = upgrade(
+            lab, tmp_path, after=str(tmp_path / "after.yml"), rolling_upgrade_restart="restart.yml", pve_notify_url=url
+        )
+    assert checked.code != 0
+    assert "1 of 2 nodes done, failed while restarting pve1" in checked, checked.text
+    assert "the fan of pve1 is broken. pve1 stays out of service" in messages[0]["text"]
     assert "maintenance" in node_states(lab)
-    assert lab.api("/cluster/ceph/flags/noout", host=1) == 1
 
     last = upgrade(lab, tmp_path)
     assert last.code == 0, last.text
@@ -180,7 +137,7 @@ def test_shown_stopped_gone_on_with_and_reported(lab: Lab, tmp_path: Path) -> No
     assert {vmid for vmid, row in now.items() if row["status"] == "running"} == RUNS
     assert (now[101]["node"], now[110]["node"], now[120]["node"]) == ("pve1", "pve2", "pve1")
     assert lab.api("/cluster/ceph/flags/noout", host=1) == 0
-    assert lab.api("/pools") == []
+    assert [row["poolid"] for row in lab.api("/pools")] == ["pve-mobility"]
     assert "stopall" not in tasks(lab, "pve1"), "it was not restarted with a guest on it"
     assert tasks(lab, "pve2").count("qmigrate") == 0, "a node that does not restart keeps its guests"
     told = json.loads((tmp_path / "report.json").read_text())

@@ -34,11 +34,10 @@ def test_the_second_one_stops(tmp_path: Path) -> None:
         pools = lab.api("/pools")
     assert first.code == 0, first.text
     assert second.code != 0, "both have upgraded the cluster"
-    assert "Another upgrade of this cluster is not finished." in second, second.text
-    assert "Nothing was changed." in second
+    assert "The rolling upgrade is in progress" in second, second.text
     assert tasks.count("qmigrate") == 1, "the guest left once"
     (report,) = (json.loads(path.read_text()) for path in tmp_path.glob("*/report.json"))
     assert report["guests"][0]["way"][-1] == "pve1", "and came home"
     assert report["answer"].startswith("2 of 2 nodes done in "), "moving guests back does not count as a node"
     assert uptimes["pve1"] < 86400 < uptimes["pve3"]
-    assert pools == []
+    assert [row["poolid"] for row in pools] == ["pve-mobility"]

@@ -3,8 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
 # Five nodes that wait for an upgrade: Ceph and local ZFS with replication, virtual machines and containers, half of them
-# under HA, one guest with a card passed through, one node without guests under HA, and one node that refuses some of
-# those that come to it. `make demo` upgrades it.
+# under HA, one guest with a card passed through, one node without guests under HA, and one migration whose connection
+# breaks. `make demo` upgrades it.
 name: prod
 seed: 7
 
@@ -73,7 +73,6 @@ guests:
 ha:
   settled: true
 
-# Two VMs are refused by the first node that they come to, as by a bridge that was forgotten there.
+# A failure that no check can foresee: the connection breaks while the memory of a VM is copied.
 faults:
-  - {task: qmigrate, vmid: 112, phase: prepare, count: 1, effect: {fail: "[pve5] bridge 'vmbr7' does not exist"}}
-  - {task: qmigrate, vmid: 131, phase: prepare, count: 1, effect: {fail: "[pve3] bridge 'vmbr7' does not exist"}}
+  - {task: qmigrate, vmid: 112, phase: memory, count: 1, effect: {fail: "migration status error: failed - Unable to write to socket: Broken pipe"}}

@@ -42,7 +42,7 @@ class Ceph:
     def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster
         self.state: dict[str, Any] = cluster.file["ceph"]
-        self.nodes: list[str] = self.state["nodes"] or list(cluster.nodes)
+        self.nodes: list[str] = self.state.get("nodes") or list(cluster.nodes)
         counts = self.state.get("osds") or dict.fromkeys(self.nodes, 1)
         osds = [name for name in self.nodes for _osd in range(counts.get(name, 0))]
         monitors = self.state.get("monitors") or self.nodes[:3]

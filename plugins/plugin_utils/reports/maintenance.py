@@ -7,11 +7,13 @@ Both a single drain and a rolling upgrade are a list of nodes, each with its mov
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
+from itertools import accumulate
 from typing import Any
 
 from ...module_utils.api.upid import Upid
-from ...module_utils.model.quantity import count, duration
+from ...module_utils.model.grouped import grouped
+from ...module_utils.model.quantity import count, duration, few
 from ...module_utils.work.report import label_of
 from ..terminal.progress import size
 from . import page
@@ -23,6 +25,7 @@ _DRAINS = {
     "drained": ("Drain of {}", "{} is not empty", "{} is empty"),
     "restored": ("Guests started again on {}", "Not all guests run on {} again", "All guests run on {} again"),
     "returned": ("Guests moved back to {}", "Not all guests are back on {}", "All guests are back on {}"),
+    "abandoned": ("Drain of {} given up", "The drain of {} was not given up", "The drain of {} was given up"),
 }
 """By state of ``drain``: the title, and the answer after a failure and after a success."""
 
@@ -51,22 +54,48 @@ def values(report: Facts, plan: Facts | None, cluster: Facts | None) -> dict[str
         "timeline": rows,
         "whole": max((start + took for row in rows for start, took in (row["planned"], *row["actual"])), default=0),
         "rest": _rest(report),
+        "packages": _packages(report["nodes"]),
     }
 
 
-def _by_node(nodes: Iterable[Mapping[str, Any]], steps: Iterable[Mapping[str, Any]]) -> list[dict[str, Any]]:
-    """Planned and actual work as start and duration. Nodes follow each other, without breaks between runs."""
+def _packages(nodes: Iterable[Facts]) -> list[dict[str, Any]]:
+    """Return each change of a package once, with the nodes that got it."""
+    changes = grouped(
+        ((item["name"], item["old"] or "", item["new"] or ""), row["name"]) for row in nodes for item in row["packages"]
+    )
+    return [{"name": name, "old": old, "new": new, "nodes": on} for (name, old, new), on in sorted(changes.items())]
+
+
+def _rounds(nodes: Iterable[Facts]) -> Iterable[Sequence[Facts]]:
+    """Return the nodes that were worked on together."""
+    return grouped((row.get("round", row["name"]), row) for row in nodes).values()
+
+
+def _by_node(nodes: Iterable[Facts], steps: Iterable[Facts]) -> list[dict[str, Any]]:
+    """Planned and actual work as start and duration. Rounds follow each other, without breaks between runs."""
     planned = {row["node"] or f"homing {row['number']}": row for row in steps if not row["skipped"]}
-    times = {row["name"]: row["times"] for row in nodes}
-    rows, at = [], 0.0
-    for name in {**times, **planned}:
-        step, actual = planned.get(name), []
-        for seconds in times.get(name, {}).values():
-            actual.append((at, seconds))
-            at += seconds
-        text = ", ".join(f"{what} {duration(seconds)}" for what, seconds in times.get(name, {}).items())
-        plan = (step["start"], step["seconds"] + step["work"]) if step else (0, 0)
-        rows.append({"name": _title(name), "planned": plan, "actual": actual, "text": text or "not started"})
+    worked = {row["name"]: row for row in nodes if row["state"] != "waiting"}
+    waiting: list[Facts] = [
+        {"name": name, "times": {}, "round": step.get("round") or name}
+        for name, step in planned.items()
+        if step["node"] and name not in worked
+    ]
+    rows: list[dict[str, Any]] = []
+    planned_at = at = 0.0
+    for group in _rounds([*worked.values(), *waiting]):
+        for row in group:
+            step, times = planned.get(row["name"]), row["times"]
+            rows.append(
+                {
+                    "name": _title(row["name"]),
+                    "planned": (planned_at, row.get("planned_s", step["seconds"] + step["work"] if step else 0)),
+                    "actual": list(zip(accumulate(times.values(), initial=at), times.values(), strict=False)),
+                    "text": ", ".join(f"{what} {duration(seconds)}" for what, seconds in times.items())
+                    or ("done by an earlier run" if row.get("state") == "done" else "not started"),
+                }
+            )
+        planned_at = max(sum(row["planned"]) for row in rows)
+        at += max(sum(row["times"].values()) for row in group)
     return rows
 
 
@@ -91,11 +120,12 @@ def _by_move(nodes: Iterable[Mapping[str, Any]]) -> list[dict[str, Any]]:
 def write_drain(path: str, result: Mapping[str, Any]) -> None:
     """Write the report of a ``drain``. If it failed early, it has few results. :raises Invalid: as ``write``."""
     name, state = result.get("node") or "a node", str(result.get("state") or "drained")
-    good = result.get("empty") if state == "drained" else not result.get("failed") and not result.get("left")
+    good = result.get("empty") if state == "drained" else not result.get("failed")
+    good = good and not (state == "returned" and result.get("left"))
     node = {"name": name, "state": "done" if good else "failed", "why": "" if good else result.get("msg") or ""}
     title, *answers = (text.format(name) for text in _DRAINS.get(state, _DRAINS["drained"]))
     facts = drained(result)
-    if state == "returned":
+    if state in ("returned", "abandoned"):
         # They are on other nodes.
         facts["left"] = [{**row, "node": ""} for row in facts["left"]]
     report = of_nodes(title, [node | facts])
@@ -125,6 +155,8 @@ def of_nodes(title: str, nodes: Iterable[Mapping[str, Any]], left: Iterable[Mapp
         "nodes": rows,
         "left": [dict(item) for item in left],
         "guests": _guests(moves),
+        "shut_down": list(dict.fromkeys(label_of(item) for row in rows for item in row["stopped"])),
+        "restarted": list(dict.fromkeys(label_of(move) for move in moved if move.get("mode") == "restart")),
         "totals": {
             "nodes": len(worked),
             "done": sum(row["state"] == "done" for row in worked),
@@ -133,7 +165,7 @@ def of_nodes(title: str, nodes: Iterable[Mapping[str, Any]], left: Iterable[Mapp
             "moves": len(moved),
             "failed_moves": len(failed),
             "bytes": sum(move.get("bytes") or 0 for move in moved),
-            "seconds": round(sum(row["seconds"] for row in rows), 1),
+            "seconds": round(sum(max(row["seconds"] for row in group) for group in _rounds(rows)), 1),
             "downtime_ms": max((move.get("downtime_ms") or 0 for move in moved), default=0),
         },
     }
@@ -144,7 +176,7 @@ def left_by(plan: Mapping[str, Any]) -> list[dict[str, Any]]:
     """Nodes that a plan leaves alone, and those that it skips because a guest holds them."""
     found = [{"node": item["node"], "why": item["why"]} for item in plan.get("left") or ()]
     for step in plan.get("steps") or ():
-        if step.get("skipped"):
+        if step.get("skipped") and all(item["node"] != step["node"] for item in found):
             held = [item for item in plan["stays"] if item["step"] == step["number"] and item["fate"] == "holds"]
             why = "; ".join(f"{item['guest']} {item['name']} cannot leave: {item['why']}" for item in held[:3])
             found.append({"node": step["node"], "why": why or "a guest cannot leave"})
@@ -161,7 +193,8 @@ def _node(row: dict[str, Any]) -> dict[str, Any]:
     times = {key: float(given[key]) for key in (*_ORDER, *(set(given) - set(_ORDER))) if given.get(key)}
     base = {"state": "open", "why": "", "before": "", "after": "", "rebooted": False}
     lists: dict[str, list[Any]] = {
-        key: list(row.get(key) or ()) for key in ("moves", "left", "stopped", "home", "misses")
+        key: list(row.get(key) or ())
+        for key in ("moves", "left", "stopped", "home", "misses", "packages", "kept_files", "notes")
     }
     for move in (*lists["moves"], *lists["home"]):
         move.setdefault("msg", "")
@@ -190,8 +223,8 @@ def _guests(moves: Iterable[Mapping[str, Any]]) -> list[dict[str, Any]]:
     return [found[vmid] for vmid in sorted(found)]
 
 
-def answer(report: Mapping[str, Any]) -> str:
-    """Return the summary in one or two sentences."""
+def figures(report: Mapping[str, Any]) -> str:
+    """Return what was done, and which guests were down for it."""
     totals = report["totals"]
     done = f"{totals['done']} of {count(totals['nodes'], 'node')} done"
     moves = f"{count(totals['moves'], 'move')}, {size(totals['bytes'])}"
@@ -202,8 +235,15 @@ def answer(report: Mapping[str, Any]) -> str:
         text += f", longest pause of a running VM {totals['downtime_ms']} ms"
     if any(row["state"] != "done" and row["title"] != row["name"] for row in report["nodes"]):
         text += ", but not all guests were moved back"
+    for key, words in (("shut_down", "Shut down"), ("restarted", "Restarted to move")):
+        text += f". {words}: {few(report[key], 8)}" if report[key] else ""
+    return f"{text}."
+
+
+def answer(report: Mapping[str, Any]) -> str:
+    """Return the figures and the failures."""
     wrong = [f"{row['name']}: {row['why']}" for row in report["nodes"] if row["state"] == "failed" and row["why"]]
-    return f"{text}. {' '.join(item.rstrip('.') + '.' for item in wrong)}".rstrip()
+    return f"{figures(report)} {' '.join(item.rstrip('.') + '.' for item in wrong)}".rstrip()
 
 
 def lines(report: Mapping[str, Any]) -> list[str]:
@@ -212,6 +252,9 @@ def lines(report: Mapping[str, Any]) -> list[str]:
     width = max((len(row["title"]) for row in report["nodes"]), default=0)
     found += [f"  {row['title']:{width}}  {outcome(row)}" for row in report["nodes"]]
     found += [f"  {item['node']:{width}}  skipped: {item['why']}" for item in report["left"]]
+    for row in report["nodes"]:
+        if row["kept_files"]:
+            found.append(f"  {row['name']} keeps your version of {few(row['kept_files'])}; the package has a new one")
     for title, rows in _rest(report):
         found += [f"  {title}: {label_of(row)} on {row['node']}: {row['why']}" for row in rows[:20]]
     return found
@@ -221,7 +264,8 @@ def outcome(row: Mapping[str, Any]) -> str:
     """``done  9.1.4 → 9.2.11  rebooted  2 moves  drain 2 min``."""
     version = f"{row['before']} → {row['after']}" if row["after"] else row["before"]
     moved = sum(move["state"] == "moved" for move in row["moves"])
-    parts = [row["state"], version, "rebooted" if row["rebooted"] else "", count(moved, "move")]
+    parts = [row["state"], version, "rebooted" if row["rebooted"] else ""]
+    parts += [count(number, word) for number, word in ((len(row["packages"]), "package"), (moved, "move")) if number]
     parts += [f"{name} {duration(seconds)}" for name, seconds in row["times"].items()]
     return "  ".join(part for part in parts if part)
 
@@ -235,6 +279,7 @@ def _rest(report: Mapping[str, Any]) -> list[tuple[str, list[dict[str, Any]]]]:
         if move["state"] == "failed"
     ]
     stayed = [{"node": row["name"], **item} for row in report["nodes"] for item in row["left"]]
+    stayed = [item for item in stayed if item["vmid"] not in {other["vmid"] for other in failed}]
     stopped = [
         {**item, "node": row["name"], "why": f"{item['why']} ({item['state']})"}
         for row in report["nodes"]

@@ -9,7 +9,7 @@ from typing import Any
 
 from ...module_utils.model.quantity import are, count, duration
 from ...module_utils.model.state import ClusterState
-from ..terminal.plan import steps, title
+from ..terminal.plan import interruptions, steps, title
 from ..terminal.progress import size
 from . import page, plan_picture
 
@@ -41,7 +41,7 @@ def values(plan: Mapping[str, Any], state: ClusterState, headroom: float) -> dic
 
 
 def answer(plan: Mapping[str, Any]) -> str:
-    """Return the summary in one sentence."""
+    """Return the summary."""
     if plan["problems"]:
         first, *others = plan["problems"]
         more = f" There {are(others)} {count(len(others), 'more problem')}." if others else ""
@@ -49,7 +49,7 @@ def answer(plan: Mapping[str, Any]) -> str:
     if not plan["steps"]:
         return "Nothing to do: no node needs an upgrade."
     moves = f"{count(len(plan['moves']), 'move')}, {size(plan['bytes'])}"
-    return f"The plan can be carried out: {moves}, about {duration(plan['seconds'])}."
+    return f"The plan can be carried out: {moves}, about {duration(plan['seconds'])}. {interruptions(plan)}".rstrip()
 
 
 def _note(move: Mapping[str, Any]) -> str:

@@ -10,7 +10,8 @@ from typing import Any
 
 from ...module_utils.model.grouped import grouped
 from ...module_utils.model.propstring import natural
-from ...module_utils.model.quantity import count, duration, joined
+from ...module_utils.model.quantity import count, duration, few, joined
+from ...module_utils.planning.upgrade.onboot import ONBOOT
 from .progress import size
 
 ROWS = 30
@@ -31,6 +32,18 @@ def figures(plan: Mapping[str, Any]) -> str:
     return f"{count(len(plan['moves']), 'move')}, {_sent(plan, plan['bytes'])}, about {duration(plan['seconds'])}"
 
 
+def interruptions(plan: Mapping[str, Any]) -> str:
+    """``To be shut down: 130 gpu. To be restarted to move: 200 dns.`` Empty if all guests stay as they are."""
+    kinds = {
+        "To be shut down": [stay for stay in plan["stays"] if stay["fate"] == "stop"],
+        "To be restarted to move": [move for move in plan["moves"] if move["mode"] == "restart"],
+        "To be started by onboot": [stay for stay in plan["stays"] if ONBOOT in stay["findings"] and stay["remedy"]],
+    }
+    return " ".join(
+        f"{words}: {few(list(dict.fromkeys(map(_label, rows))), 8)}." for words, rows in kinds.items() if rows
+    )
+
+
 def _sent(plan: Mapping[str, Any], bytes_: int) -> str:
     saved = plan.get("blind_bytes") or 0
     return size(bytes_) + (f" (without replicas {size(saved)})" if saved > plan["bytes"] else "")
@@ -39,6 +52,8 @@ def _sent(plan: Mapping[str, Any], bytes_: int) -> str:
 def upgrade_lines(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
     """Lines and their colours (None: the terminal's own)."""
     yield f"{title(plan)}: {figures(plan)}" if plan["nodes"] else "No node will be upgraded", None
+    if text := interruptions(plan):
+        yield text, None
     yield "", None
     rows = steps(plan)
     width = max((len(row["node"]) for row in rows), default=0)
@@ -140,7 +155,10 @@ def _stays(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
         yield f"  {stay['guest']} {stay['name']}  {word}: {stay['why']}", colour
     if len(told) > ROWS:
         yield f"  … and {len(told) - ROWS} more guests that cannot move", "yellow"
-    quiet = sum(stay["fate"] == "stays" for stay in plan["stays"])
+    onboot = [stay for stay in plan["stays"] if ONBOOT in stay["findings"]][:ROWS]
+    for stay in onboot:
+        yield f"  {_label(stay)}  {'; '.join(filter(None, (stay['why'], stay['remedy'])))}", "yellow"
+    quiet = sum(stay["fate"] == "stays" and stay not in onboot for stay in plan["stays"])
     if quiet:
         stays = "stays" if quiet == 1 else "stay"
         yield f"  {count(quiet, 'guest')} {stays} (not running, or no need to move)", None

@@ -5,6 +5,15 @@ rolling_upgrade_nodes: []
 rolling_upgrade_goal: ""
 rolling_upgrade_major: false
 rolling_upgrade_auto: false
+rolling_upgrade_state: upgraded
+rolling_upgrade_take_over: false
+rolling_upgrade_record: ""
+rolling_upgrade_max_nodes: 0
+rolling_upgrade_start_until: ""
+rolling_upgrade_parallel_nodes: "1"
+rolling_upgrade_max_down: {}
+rolling_upgrade_keep_stopped: false
+rolling_upgrade_backup_timeout: 4h
 rolling_upgrade_pinned: fail
 rolling_upgrade_homing: never
 rolling_upgrade_order: []
@@ -16,6 +25,8 @@ rolling_upgrade_parallel_target: 4
 rolling_upgrade_parallel_cluster: 0
 rolling_upgrade_target_storage: ""
 rolling_upgrade_bwlimit: "0"
+rolling_upgrade_max_pause: "0"
+rolling_upgrade_with_conntrack_state: true
 rolling_upgrade_accept: []
 rolling_upgrade_accept_checks: []
 rolling_upgrade_thresholds: {}

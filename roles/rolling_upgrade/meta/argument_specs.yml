@@ -8,8 +8,9 @@ argument_specs:
     author: pve.mobility contributors (@pve-mobility)
     description:
       - Checks the cluster, plans the order of nodes and every move, shows the plan and asks. Then it empties, upgrades,
-        restarts and verifies one node after the other. After a failure it stops in a safe state. Run it again to resume.
-      - A node is restarted only when it would boot another kernel, and never when a guest runs on it.
+        restarts and verifies one node after the other, or several at once. A node that is not proven healthy stays out of
+        service. Run it again, on any controller, to resume.
+      - A node is restarted only when new software would not run otherwise, and never when a guest runs on it.
       - Packages are installed on the shell of the nodes, which are hosts of the inventory, as root. The connection to the API
         comes from the environment, or from C(module_defaults) of the group C(pve.mobility.api).
     options:
@@ -29,9 +30,49 @@ argument_specs:
         type: bool
         default: false
       rolling_upgrade_auto:
-        description: Start without asking.
+        description: Start without asking. Required without a terminal, such as in AWX.
         type: bool
         default: false
+      rolling_upgrade_state:
+        description: V(abandoned) gives up an unfinished upgrade. It undoes what is safe to undo, and lists the rest.
+        type: str
+        choices: [upgraded, abandoned]
+        default: upgraded
+      rolling_upgrade_take_over:
+        description: Take the upgrade over from another run at once. Not needed if that run is known to be dead.
+        type: bool
+        default: false
+      rolling_upgrade_record:
+        description: Where the upgrade is recorded, V(cluster) or V(file), as in M(pve.mobility.drain).
+        type: str
+        default: ""
+      rolling_upgrade_max_nodes:
+        description: How many nodes this run upgrades; 0 means all. The next run continues.
+        type: int
+        default: 0
+      rolling_upgrade_start_until:
+        description: >-
+          No node is started after this time; the next run continues. Give a time of day in the time zone of the cluster
+          (V("05:30")), a date and time (V(2027-03-01T05:30)), or a duration from the start of the run (V(4h)). A time of day
+          that passed less than 6 hours ago counts as passed.
+        type: str
+        default: ""
+      rolling_upgrade_parallel_nodes:
+        description: How many nodes may be away together, or V(auto) for as many as is safe. The first round has one node.
+        type: str
+        default: "1"
+      rolling_upgrade_max_down:
+        description: By tag, how many guests with that tag may be down at once, as in M(pve.mobility.drain).
+        type: dict
+        default: {}
+      rolling_upgrade_keep_stopped:
+        description: Keep the restart of a node from starting its stopped guests, by turning their C(onboot) off meanwhile.
+        type: bool
+        default: false
+      rolling_upgrade_backup_timeout:
+        description: How long to wait for a running backup.
+        type: str
+        default: 4h
       rolling_upgrade_pinned:
         description:
           - What to do with running guests that cannot move. V(fail) stops before anything is changed. V(stop) shuts them
@@ -84,13 +125,23 @@ argument_specs:
         description: Limit of each move in KiB/s; 0 means only the limits of the cluster.
         type: str
         default: "0"
+      rolling_upgrade_max_pause:
+        description: Cancel a live move whose allowed pause exceeds this, such as V(2s), as a best effort; 0 means no limit.
+        type: str
+        default: "0"
+      rolling_upgrade_with_conntrack_state:
+        description: Move the firewall's connection tracking state with running VMs, as in M(pve.mobility.migrate).
+        type: bool
+        default: true
       rolling_upgrade_accept:
         description: IDs of findings to accept, in the audit and for moves.
         type: list
         elements: str
         default: []
       rolling_upgrade_accept_checks:
-        description: Checks of M(pve.mobility.cluster_ready) whose problems are ignored, such as V(quorum).
+        description:
+          - Checks of M(pve.mobility.cluster_ready) whose problems are ignored, such as V(replication), or single checks of
+            Ceph, such as V(POOL_NEARFULL). V(guests) accepts that guests that ran before a round no longer run.
         type: list
         elements: str
         default: []
@@ -114,7 +165,7 @@ argument_specs:
         type: dict
         default: {}
       rolling_upgrade_reboot:
-        description: Whether a node is restarted. V(auto) restarts it when it would boot another kernel.
+        description: Whether a node is restarted. V(auto) restarts it for another kernel, for Proxmox VE 9 or for a new Ceph.
         type: str
         choices: [auto, always, never]
         default: auto
@@ -123,7 +174,7 @@ argument_specs:
         type: str
         default: find_needs.yml
       rolling_upgrade_install:
-        description: File of tasks that upgrades C(rolling_upgrade_node), instead of C(apt-get dist-upgrade).
+        description: File of tasks that upgrades C(rolling_upgrade_node), instead of M(pve.mobility.node_packages).
         type: str
         default: install.yml
       rolling_upgrade_restart:
@@ -159,8 +210,8 @@ argument_specs:
         type: path
       rolling_upgrade_mark:
         description:
-          - Name of an empty pool that exists while the upgrade is in progress, so that nobody starts another one from another
-            controller. Empty for none.
+          - Name of an empty pool that keeps other controllers from starting an upgrade. It is always honoured. It is
+            created if the record is in a file, or if you choose another name. Empty for no pools at all.
         type: str
         default: pve-mobility-upgrade
       rolling_upgrade_plan_report:

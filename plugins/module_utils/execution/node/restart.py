@@ -15,6 +15,16 @@ COMMAND = "nohup sh -c 'sleep 2; systemctl reboot' >/dev/null 2>&1 &"
 """It returns before the connection ends."""
 
 
+def require_no_guests(session: Session, node: str) -> None:
+    """:raises Blocked: a guest is running on the node."""
+    rows = [row for kind in ("qemu", "lxc") for row in session.get(f"/nodes/{node}/{kind}") or ()]
+    running = sorted(f"{row['vmid']} {row.get('name', '')}".strip() for row in rows if row["status"] != "stopped")
+    if running:
+        raise Blocked(
+            f"{node} cannot be restarted, because guests are running on it: {', '.join(running)}. Move them first."
+        )
+
+
 def restart(session: Session, node: str, shell: Shell | None = None, check: bool = False) -> None:
     """Ask for the restart, and do not wait for it.
 
@@ -22,12 +32,7 @@ def restart(session: Session, node: str, shell: Shell | None = None, check: bool
     """
     rights = read_rights(session)
     require(rights, ["node_restart"], "to see whether a guest is running on the node")
-    rows = [row for kind in ("qemu", "lxc") for row in session.get(f"/nodes/{node}/{kind}") or ()]
-    running = sorted(f"{row['vmid']} {row.get('name', '')}".strip() for row in rows if row["status"] != "stopped")
-    if running:
-        raise Blocked(
-            f"{node} cannot be restarted, because guests are running on it: {', '.join(running)}. Move them first."
-        )
+    require_no_guests(session, node)
     try:
         require(rights, ["node_restart.api"], "to restart a node", node=[node])
     except PermissionDenied as refusal:

@@ -22,6 +22,7 @@ from ..placement.plan import Bounds, How, Left, Plan, StepKind, fingerprint, rou
 from ..placement.policy import Homing, NodeNeeds, Policy
 from ..placement.proof import prove
 from ..placement.versions import beyond, levels
+from .onboot import with_onboot
 from .order import choices, orders
 from .simulation import UpgradeSimulation
 
@@ -59,7 +60,7 @@ def plan_upgrade(state: ClusterState, policy: Policy | None = None) -> Plan:
         )
         simulation.run(order, installs)
         simulations.append(simulation)
-    return _plan(state, policy, min(simulations, key=_cost), tuple(left), safe)
+    return with_onboot(_plan(state, policy, min(simulations, key=_cost), tuple(left), safe), state)
 
 
 def plan_return(state: ClusterState, homes: Mapping[int, str], policy: Policy) -> Plan:

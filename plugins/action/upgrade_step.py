@@ -1,0 +1,90 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+# GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
+"""``upgrade_step``: gives a step the variables of the role, the shell of its host, the terminal and the reports."""
+
+from __future__ import annotations
+
+import os
+from functools import partial
+from types import ModuleType
+from typing import Any
+
+from ansible.errors import AnsibleError
+from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
+
+from ..module_utils.execution.upgrade.request import from_variables
+from ..module_utils.execution.upgrade.run import UpgradeTask
+from ..module_utils.execution.upgrade.steps import run_step
+from ..module_utils.model.errors import Invalid
+from ..module_utils.model.meant import spelled
+from ..module_utils.surface import Call, Work, settle
+from ..module_utils.work.owner import playbook_owner
+from ..plugin_utils.action import ROLES, Action
+from ..plugin_utils.node_host import host_of
+from ..plugin_utils.reports import page
+from ..plugin_utils.terminal.upgrade import UpgradeTerminal
+from .upgrade_report import without_secrets
+
+PREFIX = "rolling_upgrade_"
+_TASK_FILES = ("before", "install", "restart", "after", "find_needs")
+_NODE_LISTS = ("nodes", "to", "order", "last")
+
+
+class ActionModule(Action):
+    """Always works on the controller, and connects to its host only to run a command."""
+
+    _supports_async = False
+
+    def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
+        result = super().run(tmp, task_vars)
+        if "answer" not in result:
+            result.pop("ansible_stats", None)
+        return result
+
+    def _is_here(self) -> bool:
+        return True
+
+    def work_of(self, module: ModuleType) -> Work:
+        return partial(self._step, variables=self._variables())
+
+    def _step(self, call: Call, variables: dict[str, Any]) -> dict[str, Any]:
+        terminal, step = UpgradeTerminal(variables, call.report, call.check), call.params["step"]
+        if step == "look":
+            self._require_files(variables)
+            terminal.require_somebody_to_ask()
+        task = UpgradeTask(
+            session=call.session,
+            request=from_variables(variables),
+            owner=playbook_owner(),
+            host=host_of(self),
+            report=call.report,
+            check=call.check,
+        )
+        result = run_step(task, terminal, {**call.params, "why": without_secrets(call.params["why"] or "")})
+        if step == "close" and result:
+            result |= terminal.show_report(result.pop("journal"))
+        return {"changed": False, **result}
+
+    def _variables(self) -> dict[str, Any]:
+        """Return the variables of the role without its prefix. Ansible has checked their types, but converts none."""
+        specs = self._loader.load_from_file(str(ROLES / "rolling_upgrade/meta/argument_specs.yml"))
+        spec = specs["argument_specs"]["main"]["options"]
+        given = self._templar.template({name: self._vars[name] for name in spec if name in self._vars})
+        checked = ArgumentSpecValidator(spec).validate({name: given[name] for name in given if given[name] is not None})
+        if checked.error_messages:
+            raise Invalid(checked.error_messages[0])
+        found = {name.removeprefix(PREFIX): value for name, value in settle(checked.validated_parameters, spec).items()}
+        nodes = [node["name"] for node in self._vars.get(f"{PREFIX}cluster", {}).get("nodes", ())]
+        return found | {name: [spelled(node.strip(), nodes) for node in found[name] if node] for name in _NODE_LISTS}
+
+    def _require_files(self, variables: dict[str, Any]) -> None:
+        for path in filter(None, (variables[name] for name in _TASK_FILES)):
+            try:
+                exists = os.path.isfile(self._find_needle("tasks", path))
+            except AnsibleError:
+                exists = False
+            if not exists:
+                raise Invalid(f"The file of tasks {path} does not exist. Correct its path. Nothing was changed.")
+        for path in filter(None, (variables["plan_report"], *variables["reports"])):
+            page.ready(path)

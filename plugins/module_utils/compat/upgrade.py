@@ -1,0 +1,62 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Unfinished upgrades of earlier releases, whose state was a file on the controller: ``rolling-upgrade.json``."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from ..model.record import RecordedGuest
+from ..planning.upgrade.progress import UpgradeChoices, UpgradeProgress, from_record
+
+
+def is_unfinished_state(journal: Mapping[str, Any]) -> bool:
+    """Return whether the file is such a state. From version 2 on it only serves the report."""
+    return journal.get("version", 1) == 1 and not journal.get("finished", True)
+
+
+def progress_from_state(state: Mapping[str, Any], given: UpgradeChoices) -> UpgradeProgress:
+    """Translate the state. :param given: for the choices that the first release did not store.
+
+    Those releases may have returned a node to service after a failure at any step, so an open node starts again.
+    """
+    plan, nodes = state["plan"], {}
+    for step in plan["steps"]:
+        if step["skipped"] or not step["node"]:
+            continue
+        row, empties = state["nodes"].get(step["node"], {}), step["kind"] != "install"
+        node = {"before": step["before"] or "", "empties": empties}
+        if row.get("state") == "done":
+            node |= {"step": "done", "after": row.get("after", ""), "restarted_at": int(row.get("restarted_at", 0))}
+        elif "before" in row:
+            node |= {"step": "drain", "modified": True, "maintenance": empties}
+        nodes[step["node"]] = node
+    names = {"nodes": "only", "to": "targets"} | {name: name for name in ("goal", "major", "homing", "pinned")}
+    choices = {} if "only" in plan else {"nodes": given.nodes, "to": given.to}
+    choices |= {name: plan[old] for name, old in names.items() if plan.get(old)}
+    return from_record({"id": str(state["id"]), "nodes": nodes, "choices": choices, "marked": True})
+
+
+def current_rows(rows: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the facts for the report. The first release called the steps that bring guests home ``home 4``."""
+    names = {name: name.replace("home ", "homing ") for name in rows}
+    return {new: {**rows[old], "name": new} for old, new in names.items()}
+
+
+def guests_away(state: Mapping[str, Any]) -> tuple[RecordedGuest, ...]:
+    """Return the guests that the steps begun so far were to move, each with the node that it left first."""
+    begun = {step["number"] for step in state["plan"]["steps"] if step["node"] in state["nodes"]}
+    homes = {move["guest"]: move["source"] for move in reversed(state["plan"]["moves"]) if move["step"] in begun}
+    return tuple(RecordedGuest(vmid, node) for vmid, node in sorted(homes.items()))
+
+
+def guests_shut_down(events: Iterable[Mapping[str, Any]]) -> list[RecordedGuest]:
+    """Return the guests that the journal of a node's drain has yet to start."""
+    off = {}
+    for event in events:
+        if event["event"] in ("stopping", "stopped"):
+            off[event["row"]["vmid"]] = event["row"]["node"]
+        elif event["event"] == "started":
+            off.pop(event["vmid"], None)
+    return [RecordedGuest(vmid, node) for vmid, node in off.items()]

@@ -1,0 +1,169 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The ways in which a run ends: the upgrade is complete, its window has closed, it has failed, or it is given up."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import Any
+
+from ...api.errors import Invalid, MobilityError
+from ...compat.upgrade import is_unfinished_state
+from ...model.quantity import count, few
+from ...planning.placement.policy import Homing
+from ...planning.upgrade.next_step import may_be_released
+from ...planning.upgrade.progress import NodeStep
+from ...work.owner import NotOwner
+from . import guests, lock_pool, moves, service
+from .journal import read_journal, writable, write_journal
+from .readiness import look_at, window_of
+from .round import give_back
+from .run import KIND, UpgradeRun, UpgradeTask
+from .unfinished import ABANDON, acquire, find_unfinished
+
+
+def complete(run: UpgradeRun) -> None:
+    """Do what is left after the last node, if that is done."""
+    progress = run.progress
+    if len(progress.at(NodeStep.DONE)) < len(progress.nodes):
+        return
+    if progress.choices.homing is not Homing.NEVER:
+        moves.bring_home(run)
+    if progress.marked:
+        run.guard()
+        lock_pool.unlock(run.task)
+    progress.complete = True
+    run.save()
+
+
+def explain_stop(run: UpgradeRun, error: MobilityError) -> None:
+    """Add to the error what is still held and how to continue, and keep that for the report."""
+    parts = [error.message.removesuffix(" Nothing was changed.")]
+    with suppress(MobilityError):
+        for name, node in run.progress.nodes.items():
+            if node.out_of_service:
+                held = "; ".join(service.still_held(run, name)) or "no guests are moved to it"
+                parts.append(f"{name} stays out of service: {held}.")
+            elif node.failure:
+                parts.append(f"{name} is in service{'' if node.modified else ' again; nothing was installed on it'}.")
+    error.message = "\n".join([*parts, f"The upgrade has stopped. Run this again to resume it. {ABANDON}"])
+    run.journal["stopped"] = " ".join(error.message.splitlines())
+    with suppress(MobilityError):
+        write_journal(run.task.journal_path, run.journal)
+
+
+def close(run: UpgradeRun, began: int) -> dict[str, Any]:
+    """End this run, however it went, and return the journal for the report."""
+    progress, journal = run.progress, run.journal
+    for name, node in progress.nodes.items():
+        state = "failed" if node.failure else "open" if node.open else node.step.value
+        if node.step is NodeStep.DONE and not journal["nodes"].get(name, {}).get("times"):
+            run.note(name, notes=["An earlier run has upgraded it. See the report of that run for the details."])
+        rebooted = bool(node.restarted_at) and node.step is not NodeStep.RESTART
+        why = {} if node.failure else {"why": ""}
+        run.note(name, state=state, before=node.before, after=node.after, rebooted=rebooted, **why)
+    waiting = [name for name, node in progress.nodes.items() if node.step is not NodeStep.DONE]
+    journal["paused"] = ""
+    if not (progress.complete or journal["stopped"]):
+        why_closed = window_of(run.task, began).closed(len(journal["started"]), run.task.records.now())
+        if why_closed and not progress.open:
+            journal["paused"] = f"All nodes are in service; {why_closed}. Run this again to upgrade {few(waiting, 10)}."
+        else:
+            explain_stop(run, MobilityError("A task has failed; see the output of the playbook."))
+    done = [step["number"] for step in journal["plan"]["steps"] if step["node"] not in waiting and not step["skipped"]]
+    journal.update(finished=progress.complete, done=done)
+    write_journal(run.task.journal_path, journal)
+    if progress.complete:
+        run.lease.close()
+    else:
+        run.lease.release()
+    return {"journal": journal, "finished": progress.complete, "remaining": waiting}
+
+
+def abandon(task: UpgradeTask) -> dict[str, Any]:
+    """Give the upgrade up: undo what is safe to undo, and list the rest."""
+    found, say = find_unfinished(task), task.report.say
+    if found is None:
+        return _abandon_unknown(task)
+    if task.check:
+        say("The upgrade would be given up. Guests would stay on the nodes where they are.")
+        for name in found.progress.open:
+            safe = may_be_released(found.progress.nodes[name])
+            say(f"  {name} would {'return to service' if safe else 'stay out of service: it is not proven healthy'}.")
+        return {"changed": True, "left": []}
+    run = acquire(task, found)
+    left = [text for name in run.progress.open for text in _settle_node(run, name)]
+    run.session.clock.sleep(guests.LAG_S)
+    left += [f"{guest.label} ran before and is {guest.status} on {guest.node}." for guest in guests.not_running(run)]
+    where = {guest.vmid: guest.node for guest in task.resources().guests}
+    if away := [
+        f"{row.vmid} ({row.node})" for row in run.lease.record.away if where.get(row.vmid, row.node) != row.node
+    ]:
+        left.append(f"Not moved back to the node in parentheses: {count(len(away), 'guest')}, {few(away, 30)}.")
+    if waiting := run.progress.at(NodeStep.WAITING):
+        left.append(f"Not upgraded: {', '.join(waiting)}.")
+    if run.progress.marked:
+        lock_pool.unlock(task)
+    result = _given_up(task, left)
+    run.lease.close()
+    return result
+
+
+def _settle_node(run: UpgradeRun, name: str) -> list[str]:
+    """Return the node to service, or else return what its administrator has to do."""
+    try:
+        give_back(run, name)
+    except NotOwner:
+        raise
+    except MobilityError as error:
+        why = error.message
+    else:
+        run.task.report.say(f"{name} is in service again.")
+        return []
+    # Neither brings a guest to the node.
+    for undo in (service.restore_onboot, service.clear_noout) if look_at(run.task, name).booted_at else ():
+        with suppress(MobilityError):
+            undo(run, name)
+    held = service.still_held(run, name)
+    return [
+        f"{name} was not returned to service. {why} Check it (dpkg --audit, pveversion -v) before it gets guests.",
+        *(f"{name}: {what}. When the node is healthy, run there: {command}" for what, command in held.items()),
+    ]
+
+
+def _abandon_unknown(task: UpgradeTask) -> dict[str, Any]:
+    """Remove what is there of an upgrade whose state cannot be read. Nothing is undone, because nothing is known."""
+    record, path = task.record(), task.journal_path
+    try:
+        damaged = is_unfinished_state(read_journal(path))
+    except Invalid:
+        damaged = True
+    if record is None and not damaged and lock_pool.comment_of_lock(task) is None:
+        task.report.say("This cluster has no unfinished upgrade.")
+        return {"changed": False, "left": []}
+    seen = task.resources()
+    left = ["What it had changed is unknown, so nothing was undone. Check Ceph for noout (ceph health detail)."]
+    left += [
+        f"{node.name} is in HA maintenance mode. To end that:"
+        f" ha-manager crm-command node-maintenance disable {node.name}"
+        for node in seen.nodes
+        if node.maintenance
+    ]
+    if off := [guest.label for guest in seen.guests if not guest.running and not guest.template]:
+        left.append(f"Check whether these stopped guests should run: {', '.join(off)}.")
+    if not task.check:
+        lock_pool.unlock(task)
+        if record is not None:
+            task.records.acquire(KIND, owner=task.owner, take_over=task.request.take_over, discard=True).close()
+        if damaged:
+            with writable(path):
+                path.replace(path.with_name(f"{path.name}.old"))
+    return _given_up(task, left)
+
+
+def _given_up(task: UpgradeTask, left: list[str]) -> dict[str, Any]:
+    headline = f"The upgrade {'would be' if task.check else 'was'} given up."
+    task.report.say(headline)
+    for text in left:
+        task.report.say(f"  {text}", "yellow")
+    return {"changed": True, "left": left, "answer": " ".join([headline, *left])}

@@ -1,0 +1,63 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Verifies after each round that the guests that ran before still run."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+from ...api.errors import ApiError, TaskFailed
+from ...model.cluster import Guest
+from ...model.quantity import are, few
+from ...work.engine import wait
+from .request import GUESTS_CHECK
+from .run import UpgradeRun
+
+LAG_S = 12
+"""Nodes report the status of their guests every 10 s."""
+START_S = 180.0
+"""For guests that the HA manager is starting or moving."""
+_STOPS = {"hastop", "qmstop", "qmshutdown", "qmsuspend", "qmpause", "vzstop", "vzshutdown", "vzsuspend"}
+
+
+def remember_running(run: UpgradeRun, nodes: Collection[str]) -> None:
+    """Add to the guests of a round that has failed, because those were not verified."""
+    progress = run.progress
+    guests = [guest for guest in run.task.resources().guests if guest.status == "running" and guest.lock != "backup"]
+    progress.running = tuple({*progress.running, *(guest.vmid for guest in guests)})
+    progress.affected = tuple({*progress.affected, *(guest.vmid for guest in guests if guest.node in nodes)})
+    progress.round_began = progress.round_began or run.task.records.now()
+
+
+def not_running(run: UpgradeRun) -> list[Guest]:
+    """Return the guests that ran before the round and do not run now, except those that are meant to be off."""
+    expected = set(run.progress.running) - {guest.vmid for guest in run.lease.record.stopped}
+    guests = [guest for guest in run.task.resources().guests if guest.vmid in expected and guest.lock != "backup"]
+    return [guest for guest in guests if guest.status != "running" and not _stopped_by_user(run, guest)]
+
+
+def require_running(run: UpgradeRun) -> None:
+    """:raises TaskFailed: a guest no longer runs."""
+    if GUESTS_CHECK in run.request.accept_checks:
+        return
+    clock = run.session.clock
+    clock.sleep(LAG_S)
+    if wait(lambda: not not_running(run), clock, clock.monotonic() + START_S, LAG_S, "guests that ran before to run"):
+        return
+    if down := [f"{guest.label} ({guest.status} on {guest.node})" for guest in not_running(run)]:
+        raise TaskFailed(
+            f"{few(down, 20)} ran before and {are(down, 'does', 'do')} not run now. Start {are(down, 'it', 'them')}, or"
+            f" accept that with accept_checks={GUESTS_CHECK}."
+        )
+
+
+def _stopped_by_user(run: UpgradeRun, guest: Guest) -> bool:
+    """People keep using the cluster. A guest that the round has not touched may be off because somebody asked."""
+    if guest.vmid in run.progress.affected:
+        return False
+    try:
+        since = run.progress.round_began - LAG_S - int(START_S)
+        rows = run.session.get(f"/nodes/{guest.node}/tasks", {"vmid": guest.vmid, "since": since, "source": "all"})
+    except ApiError:
+        return False
+    return any(row.get("type") in _STOPS for row in rows or ())

@@ -1,0 +1,46 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The lock beside a journal that users keep with ``upgrade_report``, or that an earlier release has written."""
+
+from __future__ import annotations
+
+import fcntl
+import json
+import socket
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+from ...api.errors import Conflict
+from ...model.record import OwnerProcess
+from ...work.owner import is_dead, playbook_owner
+from ..drain.journal import private
+from .journal import writable
+
+
+def this_run() -> dict[str, Any]:
+    """Return what distinguishes this run of a playbook from all others on any machine."""
+    (process,) = playbook_owner().processes
+    return {"pid": process.pid, "began": process.started, "host": socket.gethostname()}
+
+
+def refuse_locked(path: Path) -> None:
+    """:raises Conflict: another run on this machine works with the journal."""
+    with suppress(OSError, OverflowError, ValueError, KeyError, TypeError):
+        other, own = json.loads(Path(f"{path}.lock").read_text(encoding="utf-8")), this_run()
+        owner = replace(playbook_owner(), run="", processes=(OwnerProcess(other["pid"], other["began"]),))
+        if other != own and other["host"] == own["host"] and not is_dead(owner):
+            raise Conflict(
+                f"Another run is working with the journal {path} (process {other['pid']} on this machine). Wait until"
+                " it has finished. Nothing was changed."
+            )
+
+
+def lock_journal(path: Path) -> None:
+    """Keep other runs on this machine away until the playbook ends. :raises Conflict: there is another one."""
+    with writable(path), open(f"{path}.lock", "a", encoding="utf-8", opener=private) as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        refuse_locked(path)
+        file.truncate(0)
+        file.write(json.dumps(this_run()))

@@ -1,0 +1,59 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The empty pool that ``rolling_upgrade_mark`` names. Earlier releases lock the cluster with it.
+
+So does an upgrade whose record is in a file. The token may have no right to pools, so root on a node does this.
+"""
+
+from __future__ import annotations
+
+import json
+
+from ...api.errors import Conflict
+from ..rights import read_rights
+from .run import UpgradeRun, UpgradeTask
+
+USUAL_NAME = "pve-mobility-upgrade"
+
+
+def comment_of_lock(task: UpgradeTask) -> str | None:
+    """Return the comment of the pool, None if there is no such pool."""
+    name = task.request.mark
+    if not name:
+        return None
+    if read_rights(task.session).may(f"/pool/{name}", "Pool.Audit"):
+        rows = task.session.get("/pools")
+    else:
+        task.host.prove(task.session, None)
+        rows = json.loads(task.host.read("pvesh", "get", "/pools", "--output-format", "json").splitlines()[-1])
+    return next((str(row.get("comment", "")) for row in rows or () if row["poolid"] == name), None)
+
+
+def refuse_foreign_lock(task: UpgradeTask, upgrade_id: str = "") -> bool:
+    """Return whether the pool exists. :raises Conflict: it is that of another upgrade, and not to be taken over."""
+    comment = comment_of_lock(task)
+    if comment is None:
+        return False
+    if not (comment.startswith(f"Upgrade {upgrade_id} ") or task.request.take_over or task.request.abandon):
+        raise Conflict(
+            f"Another upgrade of this cluster is not finished. The comment of the pool {task.request.mark} is:"
+            f" {comment.rstrip('.')}. Only the controller that started it knows its state, so resume it there. If that"
+            " is not possible, give it up with state=abandoned. Nothing was changed."
+        )
+    return True
+
+
+def lock(run: UpgradeRun) -> None:
+    """Create the pool, which only one run can do. :raises Conflict: another one was faster."""
+    comment = f"Upgrade {run.progress.id} by {run.task.owner.who} is in progress. It removes this pool at its end."
+    run.host.prove(run.session, None)
+    (output,) = run.host.run(["pvesh", "create", "/pools", "--poolid", run.request.mark, "--comment", comment])
+    if output.rc and not refuse_foreign_lock(run.task, run.progress.id):
+        raise Conflict(f"The pool {run.request.mark} cannot be created: {output.reason}. Check rolling_upgrade_mark.")
+
+
+def unlock(task: UpgradeTask) -> None:
+    """Remove the pool, unless it is somebody's own that happens to have this name."""
+    if (comment_of_lock(task) or "").startswith("Upgrade "):
+        task.host.prove(task.session, None)
+        task.host.read("pvesh", "delete", "/pools", "--poolid", task.request.mark)

@@ -1,0 +1,160 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Empties the nodes of a round, and brings guests home. Both are drains under the record of the upgrade."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+from typing import Any
+
+from ...api.errors import Blocked, MobilityError, TaskFailed
+from ...model.ha import MOVING
+from ...model.propstring import natural
+from ...model.quantity import count, duration, few, gib
+from ...planning.placement.plan import How, Plan, Step
+from ...planning.upgrade.planner import plan_return
+from ...planning.upgrade.progress import NodeStep
+from ...work.engine import wait
+from ...work.report import Report, Row, label_of
+from ..drain import drain
+from ..drain.request import from_options
+from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
+from .readiness import wait_for_backups
+from .run import UpgradeRun
+
+
+class _RoundReport(Report):
+    """Shows the progress of a drain without its plan, which was shown with that of the upgrade."""
+
+    def __init__(self, report: Report) -> None:
+        self._report = report
+
+    def say(self, text: str, colour: str | None = None) -> None:
+        self._report.say(text, colour)
+
+    def plan(self, plan: Mapping[str, Any], step: int | None = None) -> None:
+        row = plan["steps"][0]
+        if moves := [move for move in plan["moves"] if move["how"] != How.FAILBACK.value]:
+            targets = few(sorted({move["target"] for move in moves}, key=natural))
+            figures = f"{gib(row['bytes'])}, about {duration(row['seconds'])}"
+            self.say(f"  Moving {count(len(moves), 'guest')} to {targets}: {figures}")
+
+    def show(self, rows: Iterable[Row]) -> None:
+        self._report.show(rows)
+
+
+def empty(run: UpgradeRun, names: Sequence[str], plan: Plan | None) -> None:
+    """Move the guests of the nodes as planned. Without a plan, plan for each node now."""
+    if plan is not None:
+        try:
+            _drain(run, names, plan=_as_one_step(plan, [step for step in plan.steps if step.node in names]))
+            return
+        except TaskFailed:
+            # A backup that started meanwhile may lock a guest for longer than a move waits.
+            if not wait_for_backups(run.task, names):
+                raise
+    for name in names:
+        _drain(run, [name], plan=None)
+
+
+def bring_home(run: UpgradeRun) -> None:
+    """Move guests back to the nodes that are not waiting for their upgrade. Those that cannot return are reported."""
+    nodes, seen = run.progress.nodes, {guest.vmid: guest.node for guest in run.task.resources().guests}
+    homes = {
+        guest.vmid: guest.node
+        for guest in run.lease.record.away
+        if seen.get(guest.vmid, guest.node) != guest.node
+        and (guest.node not in nodes or nodes[guest.node].step is NodeStep.DONE)
+    }
+    if not homes:
+        return
+    wait_for_backups(run.task)
+    _wait_for_moves(run, homes)
+    state = collect(run.session, SnapshotParts(EVERYTHING | {"history"}))
+    plan = plan_return(state, homes, run.request.policy(run.progress.choices, {}))
+    name = f"homing {len(run.progress.at(NodeStep.DONE)) + 1}"
+    run.note(name, state="failed", round=run.task.records.now())
+    if plan.moves:
+        if plan.problems:
+            raise Blocked(f"Guests cannot be moved back: {plan.refusal}")
+        run.task.report.say("\nMoving guests back to their nodes")
+        run.note(name, times={"home": _drain(run, [], plan=plan, row=name).get("duration_s", 0)})
+    left = [
+        {"vmid": stay.guest, "name": stay.name, "node": stay.node, "why": f"it was not moved back: {stay.why}"}
+        for stay in plan.stays
+    ]
+    run.note(name, state="done", left=left)
+    # Whoever moves one of them later means it.
+    back = {move.guest for move in plan.moves}
+    run.save(away=tuple(guest for guest in run.lease.record.away if guest.vmid not in back))
+
+
+def _wait_for_moves(run: UpgradeRun, homes: Mapping[int, str]) -> None:
+    """Wait for the moves of an interrupted run, because a guest that is locked cannot be planned for."""
+
+    def calm() -> bool:
+        guests = [guest for guest in run.task.resources().guests if guest.vmid in homes]
+        return not any(guest.lock == "migrate" or guest.hastate in MOVING for guest in guests)
+
+    clock = run.session.clock
+    wait(calm, clock, clock.monotonic() + run.request.settle_timeout, 5.0, "guests that are still moving")
+
+
+def _as_one_step(plan: Plan, steps: Sequence[Step]) -> Plan:
+    """Return a plan with the steps as one, so that their moves share the limits and the room on their targets."""
+    numbers = {step.number for step in steps}
+    moves = {move.id: move for move in plan.moves if move.step in numbers and move.how is not How.FAILBACK}
+    step = replace(
+        steps[0],
+        number=1,
+        node=steps[0].node if len(steps) == 1 else "",
+        moves=tuple(moves),
+        seconds=max(step.seconds for step in steps),
+        bytes=sum(move.bytes for move in moves.values()),
+    )
+    return replace(
+        plan,
+        steps=(step,),
+        moves=tuple(
+            replace(move, step=1, after=tuple(other for other in move.after if other in moves))
+            for move in sorted(moves.values(), key=lambda move: move.start)
+        ),
+        stays=tuple(replace(stay, step=1) for stay in plan.stays if stay.step in numbers),
+    )
+
+
+def _drain(run: UpgradeRun, names: Sequence[str], *, plan: Plan | None, row: str = "") -> dict[str, Any]:
+    """:param row: of the report that gets the moves, instead of their nodes."""
+    # In a drain, order is about guests.
+    options = run.request.options_for(run.progress.choices) | {"step": 1, "order": None}
+    request = from_options(options)
+    to = request.policy.to and tuple(name for name in request.policy.to if name not in names)
+    request = replace(
+        request,
+        node=names[0] if len(names) == 1 else "",
+        nodes=tuple(names),
+        policy=replace(request.policy, to=to),
+        plan=plan,
+        journal=run.task.journal_path.with_name("upgrade-moves.jsonl"),
+    )
+    try:
+        result = drain.run(run.session, request, _RoundReport(run.task.report), lease=run.lease)
+    except MobilityError as error:
+        _note(run, names or [row], error.details)
+        raise
+    _note(run, names or [row], result)
+    for guest in result["stopped"]:
+        run.say(label_of(guest), "is shut down until its node is back", "yellow")
+    return result
+
+
+def _note(run: UpgradeRun, names: Sequence[str], result: Mapping[str, Any]) -> None:
+    """Give each node its part of the result. The first one also gets the guests that made room elsewhere."""
+    where = {guest.vmid: guest.node for guest in run.task.resources().guests} if names[1:] else {}
+    for key in result.keys() & {"moves", "misses", "stopped", "left"}:
+        rows: dict[str, list[Any]] = {name: [] for name in names}
+        for row in result[key]:
+            rows.get(row.get("source") or where.get(row["vmid"], ""), rows[names[0]]).append(row)
+        for name in names:
+            run.note(name, **{key: rows[name]})

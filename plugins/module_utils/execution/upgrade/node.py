@@ -1,0 +1,142 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The steps that need the shell of one node. Each does nothing unless it is that node's turn."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from ...api.errors import NodeUnreachable, TimedOut
+from ...model.quantity import duration
+from ...planning.upgrade.next_step import next_step
+from ...planning.upgrade.progress import NodeStep
+from ...work.engine import wait
+from ..node.restart import require_no_guests, restart
+from ..packages.run import PackageRequest
+from ..packages.run import run as run_packages
+from .readiness import look_at, require_dispensable, require_ready
+from .run import UpgradeRun
+
+HOOK_LEASE_S = 1800
+"""The lease cannot be renewed during the user's own tasks."""
+PACKAGES_LEASE_S = 900
+"""Nor during a single command, such as a download."""
+SSH_POLL_S = 5.0
+_HOOK_STEPS = {
+    "before": NodeStep.PREPARE,
+    "install": NodeStep.INSTALL,
+    "restart": NodeStep.RESTART,
+    "after": NodeStep.VERIFY,
+}
+
+
+def allow_hook(run: UpgradeRun, name: str, hook: str) -> bool:
+    """Return whether the user's tasks of this kind are to run for the node now."""
+    node = run.progress.nodes[name]
+    if node.step is not _HOOK_STEPS[hook] or (hook == "restart" and not _restart_is_due(run, name)):
+        return False
+    if hook == "install":
+        # A half-installed node cannot show its certificates. It has done so before this step was recorded.
+        run.host.read("uname", "-n")
+    else:
+        run.host.prove(run.session, name)
+    node.modified = True
+    run.save(lease_s=HOOK_LEASE_S)
+    return True
+
+
+def start_installation(run: UpgradeRun, name: str) -> None:
+    """Start it without waiting, so that those of a round overlap."""
+    node = run.progress.nodes[name]
+    if node.step is NodeStep.PREPARE:
+        run.host.prove(run.session, name)
+        node.modified, node.restarted_at = True, 0
+        run.advance([name], NodeStep.INSTALL, "upgrade")
+    if node.step is NodeStep.INSTALL and "install" not in run.request.hooks:
+        run.say(name, "installs its updates")
+        _packages(run, name, "started")
+
+
+def switch_sources(run: UpgradeRun, name: str) -> None:
+    """Prepare a node for Proxmox VE 9, between two runs of the user's own installation."""
+    if run.progress.nodes[name].step is NodeStep.INSTALL:
+        _packages(run, name, "switched")
+        run.save(lease_s=HOOK_LEASE_S)
+
+
+def finish_installation(run: UpgradeRun, name: str) -> None:
+    """Wait for it, and decide whether the node has to restart."""
+    node = run.progress.nodes[name]
+    if node.step is NodeStep.INSTALL:
+        result = _packages(run, name, "inspected" if "install" in run.request.hooks else "installed")
+        node.kernel = (result["next_kernel"] or "") if result["reboot"] else ""
+        run.advance([name], NodeStep.RESTART if result["reboot"] else NodeStep.VERIFY, "upgrade")
+
+
+def _packages(run: UpgradeRun, name: str, state: str) -> dict[str, Any]:
+    progress = run.progress
+    request = PackageRequest(
+        node=name,
+        state=state,
+        run_id=progress.id,
+        goal=progress.choices.goal,
+        major=progress.is_major(name),
+        reboot=progress.nodes[name].reboot.value,
+    )
+    run.save(lease_s=PACKAGES_LEASE_S)
+    result = run_packages(run.session, run.host, request, report=run.task.report)
+    run.note(name, **{key: result[key] for key in ("packages", "kept_files", "notes", "log") if result.get(key)})
+    return result
+
+
+def start_restart(run: UpgradeRun, name: str) -> None:
+    """Request it without waiting, so that those of a round overlap."""
+    built_in = "restart" not in run.request.hooks
+    if built_in and run.progress.nodes[name].step is NodeStep.RESTART and _restart_is_due(run, name):
+        run.guard()
+        restart(run.session, name, run.host.shell)
+
+
+def _restart_is_due(run: UpgradeRun, name: str) -> bool:
+    """Judge once more, because the user's own tasks may have taken long to restart other nodes of the round."""
+    node, seen = run.progress.nodes[name], look_at(run.task, name)
+    if seen.booted_at is not None and next_step(node, seen) is NodeStep.VERIFY:
+        return False
+    if len(run.progress.open) > 1:
+        checks = ["quorum", "nodes", *(["ceph"] if "restart" in run.request.hooks else [])]
+        require_dispensable(run.task, run.progress.open, checks)
+    require_no_guests(run.session, name)
+    run.say(name, f"restarts{f' with kernel {node.kernel}' if node.kernel else ''}")
+    return True
+
+
+def wait_until_back(run: UpgradeRun, name: str) -> None:
+    """Wait until the node runs the new software and answers by API and SSH."""
+    progress, clock, timeout = run.progress, run.session.clock, run.request.back_timeout
+    node = progress.nodes[name]
+    if node.step not in (NodeStep.RESTART, NodeStep.VERIFY):
+        return
+    back = require_ready(
+        run.task,
+        ["quorum"],
+        node=name,
+        booted_after=node.restarted_at or None,
+        kernel=node.kernel or None,
+        version=progress.choices.goal or ("9.0" if progress.is_major(name) else None),
+        without=progress.open,
+        timeout=timeout,
+    )
+    why = ""
+
+    def answers() -> bool:
+        nonlocal why
+        try:
+            return bool(run.host.prove(run.session, name))
+        except NodeUnreachable as error:
+            why = error.message
+            return False
+
+    if not wait(answers, clock, clock.monotonic() + timeout, SSH_POLL_S, f"SSH on {name}"):
+        raise TimedOut(f"After {duration(timeout)}, {why}")
+    node.after = back["version"]
+    run.advance([name], NodeStep.VERIFY, "reboot" if node.restarted_at else "checks")

@@ -1,0 +1,109 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Asks whether nodes may be away and whether they are back, and waits for what passes by itself."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from datetime import datetime, timedelta, timezone, tzinfo
+from typing import Any
+from zoneinfo import ZoneInfo
+
+from ...api.errors import ApiError, Blocked, Conflict, TimedOut
+from ...model.quantity import duration, few
+from ...planning.upgrade.next_step import NodeSeen
+from ...planning.upgrade.window import Window, read_window
+from ...work.engine import wait
+from ..node import ready
+from .request import GUESTS_CHECK
+from .run import KIND, UpgradeTask
+
+BACKUP_POLL_S = 15.0
+ALL_BUT_CEPH = tuple(name for name in ready.CHECKS if name != "ceph")
+"""Whether Ceph can do without a node matters only if that node restarts."""
+
+
+def require_ready(task: UpgradeTask, checks: Sequence[str] = ready.CHECKS, **options: Any) -> dict[str, Any]:
+    """Return the result of ``cluster_ready`` with these options, without backups and what the user accepts."""
+    accept = [*(name for name in task.request.accept_checks if name != GUESTS_CHECK), "backups"]
+    wanted = ready.from_options({**options, "checks": list(checks), "accept": accept})
+    return ready.run(task.session, wanted, host=task.host)
+
+
+def require_dispensable(task: UpgradeTask, nodes: Collection[str], checks: Sequence[str] = ready.CHECKS) -> None:
+    """Fail unless the cluster can run without all of the nodes. Ceph and replication get time to catch up."""
+    refuse_other_work(task, nodes)
+    try:
+        require_ready(task, checks, without=nodes)
+    except Blocked as refusal:
+        if any(row["check"] not in ("ceph", "replication") for row in refusal.details["problems"]):
+            raise
+        require_ready(task, checks, without=nodes, timeout=task.request.settle_timeout)
+
+
+def refuse_other_work(task: UpgradeTask, nodes: Collection[str] = ()) -> None:
+    """:raises Conflict: another run has taken a node out of service, and its user may switch it off at any time."""
+    for record in task.session.insist(task.records.all):
+        held = [name for name in record.cordoned if name in nodes or "nodes" not in task.request.accept_checks]
+        if held and record.kind != KIND:
+            raise Conflict(
+                f"The {record.title} by {record.who} keeps {few(held)} out of service. Finish it first;"
+                " pve.mobility.status shows how."
+            )
+
+
+def backing_up(task: UpgradeTask) -> list[str]:
+    """Return the nodes on which a backup is running, unless the user accepts that."""
+    if "backups" in task.request.accept_checks:
+        return []
+    rows = task.session.insist(lambda: task.session.get("/cluster/tasks")) or ()
+    return sorted({str(row["node"]) for row in rows if row.get("type") == "vzdump" and not row.get("endtime")})
+
+
+def wait_for_backups(task: UpgradeTask, nodes: Collection[str] | None = None, until: int | None = None) -> bool:
+    """Wait until no backup runs on the nodes, by default on any. Return whether one did.
+
+    :param until: Unix time at which the window closes, and waiting is of no use. :raises TimedOut: it takes too long.
+    """
+
+    def busy() -> list[str]:
+        return [name for name in backing_up(task) if nodes is None or name in nodes]
+
+    def over() -> bool:
+        return not busy() or (until is not None and task.records.now() >= until)
+
+    if not (names := busy()):
+        return False
+    clock, timeout, what = task.session.clock, task.request.backup_timeout, f"the backup on {few(names)}"
+    task.report.say(f"Waiting up to {duration(timeout)} for {what}")
+    if not wait(over, clock, clock.monotonic() + timeout, BACKUP_POLL_S, what):
+        raise TimedOut(
+            f"A backup is still running on {few(busy() or names)} after {duration(timeout)}. Wait until it has"
+            " finished, or raise rolling_upgrade_backup_timeout."
+        )
+    return True
+
+
+def look_at(task: UpgradeTask, node: str) -> NodeSeen:
+    """Ask the node itself, because the list of resources lags."""
+    session = task.session
+    try:
+        # The time is read first, so that a slow answer never makes the boot look more recent than it is.
+        booted_at = task.records.now() - int(session.get(f"/nodes/{node}/status")["uptime"])
+        rows = [row for kind in ("qemu", "lxc") for row in session.get(f"/nodes/{node}/{kind}") or ()]
+    except ApiError:
+        return NodeSeen()
+    return NodeSeen(booted_at, any(row["status"] != "stopped" for row in rows))
+
+
+def window_of(task: UpgradeTask, began: int) -> Window:
+    """Return the window of a run that began at this Unix time. Times of day are those of the cluster."""
+    request = task.request
+    zone: tzinfo = timezone.utc
+    if request.start_until:
+        time = task.session.insist(lambda: task.session.get("/nodes/localhost/time"))
+        try:
+            zone = ZoneInfo(time["timezone"])
+        except (KeyError, ValueError):
+            zone = timezone(timedelta(seconds=int(time["localtime"]) - int(time["time"])))
+    return read_window(request.max_nodes, request.start_until, datetime.fromtimestamp(began, zone))

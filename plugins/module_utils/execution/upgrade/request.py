@@ -1,0 +1,98 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The variables of the role ``rolling_upgrade``, checked as far as possible without the cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from ...api.errors import Invalid
+from ...model.codec import built, plain
+from ...model.meant import meant
+from ...model.quantity import kib, seconds
+from ...planning.placement.policy import Policy
+from ...planning.upgrade.progress import Reboot, UpgradeChoices
+from ...work.stores import state_folder
+from ..accepting import check_minimum, requested
+from ..node.ready import CHECKS
+from .policy import upgrade_policy
+
+GUESTS_CHECK = "guests"
+_BUILT_IN_TASKS = {"before": "", "install": "install.yml", "restart": "restart.yml", "after": ""}
+_TIMEOUTS = ("stop", "maintenance", "back", "settle", "backup")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class UpgradeRequest:
+    """Names and meanings as in the role, without its prefix. Timeouts are in seconds.
+
+    :ivar options: all of them, for plans and drains. :ivar hooks: which files of tasks are the user's own.
+    """
+
+    options: Mapping[str, Any]
+    choices: UpgradeChoices
+    hooks: tuple[str, ...]
+    abandon: bool
+    take_over: bool
+    record: str | None
+    folder: Path
+    mark: str
+    audit: str
+    accept_checks: list[str]
+    needs: Mapping[str, Any]
+    max_nodes: int
+    start_until: str
+    maintenance_timeout: float
+    back_timeout: float
+    settle_timeout: float
+    backup_timeout: float
+
+    def options_for(self, choices: UpgradeChoices) -> dict[str, Any]:
+        """Return the options with what an earlier run has chosen."""
+        return {**self.options, **plain(choices)}
+
+    def policy(self, choices: UpgradeChoices, needs: Mapping[str, Any]) -> Policy:
+        usual = Policy()
+        estimates = {"restart_seconds": usual.restart, "install_seconds": usual.install}
+        return upgrade_policy(self.options_for(choices) | estimates | {"goal": choices.goal or None, "needs": needs})
+
+    def reboot_of(self, node: str, choices: UpgradeChoices) -> Reboot:
+        return choices.reboot if self.needs.get(node, {}).get("reboot", True) else Reboot.NEVER
+
+
+def from_variables(variables: Mapping[str, Any]) -> UpgradeRequest:
+    """:raises Invalid: a value that cannot be right."""
+    options = {**variables, "target_storage": variables["target_storage"] or None}
+    for name, read in {
+        "bwlimit": kib,
+        "max_pause": seconds,
+        **{f"{name}_timeout": seconds for name in _TIMEOUTS},
+    }.items():
+        try:
+            options[name] = read(options[name])
+        except ValueError as problem:
+            raise Invalid(f"{name}: {problem}") from None
+        check_minimum(options, **{name: 0})
+    check_minimum(options, max_nodes=0, stop_timeout=1)
+    known = (*CHECKS, GUESTS_CHECK)
+    for name in options["accept_checks"]:
+        if name not in known and not name.isupper():
+            raise Invalid(
+                f"accept_checks: unknown check {name}. Use {', '.join(known)}, or a check of Ceph in upper"
+                f" case.{meant(name, known)}"
+            )
+    request = requested(
+        UpgradeRequest,
+        options,
+        options=options | {"bwlimit": options["bwlimit"] or None},
+        choices=built(UpgradeChoices, options),
+        hooks=tuple(name for name, usual in _BUILT_IN_TASKS.items() if options[name] not in ("", usual)),
+        abandon=options["state"] == "abandoned",
+        record=options["record"] or (None if options["mark"] else "file"),
+        folder=Path(options["folder"] or state_folder()),
+    )
+    request.policy(request.choices, request.needs)
+    return request

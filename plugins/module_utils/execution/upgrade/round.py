@@ -1,0 +1,217 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The steps that the nodes of a round take together: leaving service, the decision to restart, and returning."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from functools import partial
+from typing import Any
+
+from ...api.errors import Blocked, Invalid, MobilityError, TaskFailed
+from ...model.codec import plain
+from ...model.grouped import grouped
+from ...model.quantity import duration, few
+from ...planning.placement.plan import Plan, Step, StepKind, plan_from
+from ...planning.placement.policy import Homing
+from ...planning.upgrade.next_step import may_be_released, next_round, next_step
+from ...planning.upgrade.progress import NodeStep
+from ...planning.upgrade.rounds import obstacle
+from ..node.ready import CHECKS
+from ..node.restart import require_no_guests
+from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
+from . import guests, moves, service
+from .readiness import ALL_BUT_CEPH, look_at, require_dispensable, require_ready, wait_for_backups, window_of
+from .run import UpgradeRun
+
+_RESTART_CHECKS = ("quorum", "nodes", "ceph")
+_ANSWER_S = 60.0
+"""For a node that is expected to be up."""
+
+
+def begin(run: UpgradeRun, began: int) -> dict[str, Any]:
+    """Choose the next round, or resume the open one, and empty its nodes. :param began: when this run did."""
+    progress, plan = run.progress, None
+    if not progress.open:
+        plan = plan_from(run.journal["plan"])
+        _start(run, _choose(run, plan, began))
+    else:
+        _resume(run)
+    if names := progress.at(NodeStep.DRAIN):
+        with run.failing(*names):
+            emptied = [name for name in names if progress.nodes[name].empties]
+            for name in emptied:
+                service.set_maintenance(run, name, True, check=True)
+            if emptied:
+                # Guests first, maintenance mode second: what the HA manager moves on its own comes back.
+                moves.empty(run, emptied, plan)
+                service.take_out(run, emptied)
+            run.advance(names, NodeStep.PREPARE, "drain")
+    return {"id": progress.id, "steps": [_step_for_hooks(run, name, plan) for name in progress.open]}
+
+
+def _choose(run: UpgradeRun, plan: Plan, began: int) -> list[Step]:
+    """Return the planned round, or as much of it as may be away together now. Empty when the window has closed."""
+    task, waiting = run.task, run.progress.at(NodeStep.WAITING)
+    window, started = window_of(task, began), len(run.journal["started"])
+    if not waiting or window.closed(started, task.records.now()):
+        return []
+    steps = next_round(plan.steps, waiting, window.nodes_left(started))
+    if not steps:
+        raise Invalid(f"The plan is no longer in the journal {task.journal_path}.")
+    wait_for_backups(task, until=window.until)
+    # A node that is in maintenance mode before the upgrade has touched it is somebody else's.
+    require_ready(task, ["nodes"])
+    if len(steps) > 1:
+        steps = _safe_part(run, steps)
+    require_dispensable(
+        task, [step.node for step in steps], CHECKS if steps[0].kind is StepKind.UPGRADE else ALL_BUT_CEPH
+    )
+    return [] if window.closed(started, task.records.now()) else steps
+
+
+def _safe_part(run: UpgradeRun, steps: list[Step]) -> list[Step]:
+    state = collect(run.session, SnapshotParts(EVERYTHING | {"ceph"}))
+    policy = run.task.policy(run.progress.choices, {})
+    while len(steps) > 1:
+        names = [step.node for step in steps]
+        if not (why := obstacle(state, names, policy, emptied=steps[0].kind is StepKind.UPGRADE)):
+            try:
+                require_ready(run.task, ["quorum", "ceph"], without=names)
+                break
+            except Blocked as refusal:
+                why = refusal.details["problems"][0]["message"]
+        run.say(names[-1], f"is postponed to a later round: {why}", "yellow")
+        steps = steps[:-1]
+    return steps
+
+
+def _start(run: UpgradeRun, steps: list[Step]) -> None:
+    if not steps:
+        return
+    names, now = [step.node for step in steps], run.task.records.now()
+    for step in steps:
+        run.note(step.node, round=now, planned_s=step.seconds + step.work)
+    guests.remember_running(run, names)
+    _announce(run, "Upgrading", names)
+    run.advance(names, NodeStep.DRAIN)
+
+
+def _resume(run: UpgradeRun) -> None:
+    task, progress, now = run.task, run.progress, run.task.records.now()
+    _announce(run, "Finishing", progress.open)
+    for name in progress.open:
+        node = progress.nodes[name]
+        node.step = next_step(node, look_at(task, name))
+        run.note(name, at=now, round=now)
+    run.save()
+    if names := progress.at(NodeStep.DRAIN):
+        with run.failing(*names):
+            for name in names:
+                require_ready(task, [], node=name, timeout=run.request.back_timeout)
+            wait_for_backups(task, names)
+            if any(progress.nodes[name].empties for name in names):
+                require_dispensable(task, progress.open, _RESTART_CHECKS)
+            guests.remember_running(run, names)
+
+
+def _announce(run: UpgradeRun, verb: str, names: list[str]) -> None:
+    run.journal["started"] += names
+    done = len(run.progress.at(NodeStep.DONE))
+    place = f"node {done + 1}" if len(names) == 1 else f"nodes {done + 1} to {done + len(names)}"
+    run.task.report.say(f"\n{verb} {', '.join(names)} ({place} of {len(run.progress.nodes)})")
+
+
+def _step_for_hooks(run: UpgradeRun, name: str, plan: Plan | None) -> dict[str, Any]:
+    """Return ``rolling_upgrade_step``. A resumed node is in no plan."""
+    node = run.progress.nodes[name]
+    kind = StepKind.UPGRADE if node.empties else StepKind.INSTALL
+    resumed = Step(list(run.progress.nodes).index(name) + 1, name, kind, before=node.before)
+    step = next((step for step in (plan.steps if plan else ()) if step.node == name), resumed)
+    return {**plain(step), "major": run.progress.is_major(name)}
+
+
+def allow_restarts(run: UpgradeRun) -> None:
+    """Judge the whole round again: installing took minutes, in which another node may have failed."""
+    progress = run.progress
+    for name in progress.at(NodeStep.RESTART):
+        with run.failing(name):
+            wait_for_backups(run.task, [name])
+            # If the plan has not foreseen this restart, the next run empties the node.
+            foreseen, progress.nodes[name].empties = progress.nodes[name].empties, True
+            run.session.insist(partial(require_no_guests, run.session, name))
+            if not foreseen:
+                service.take_out(run, [name])
+            service.handle_onboot(run, name)
+    if names := progress.at(NodeStep.RESTART):
+        with run.failing(*names):
+            require_dispensable(run.task, progress.open, _RESTART_CHECKS)
+            now = run.task.records.now()
+            for name in names:
+                progress.nodes[name].restarted_at = progress.nodes[name].restarted_at or now
+            run.advance(names, NodeStep.RESTART, "upgrade")
+
+
+def end(run: UpgradeRun) -> None:
+    """Return the healthy nodes to service, and verify the cluster. :raises TaskFailed: a node has failed."""
+    progress = run.progress
+    _prove_healthy(run)
+    if names := progress.at(NodeStep.RELEASE):
+        with run.failing(*names):
+            service.put_back(run, names)
+            run.advance(names, NodeStep.SETTLE, "checks")
+    for name in progress.failed:
+        if progress.nodes[name].open and not progress.nodes[name].modified:
+            with suppress(MobilityError):
+                give_back(run, name)
+    if names := progress.at(NodeStep.SETTLE):
+        with run.failing(*names):
+            _settle(run, names)
+    if progress.failed:
+        rows = run.journal["nodes"]
+        causes = grouped((rows.get(name, {}).get("why", "it failed").rstrip("."), name) for name in progress.failed)
+        texts = [
+            f"{why}." if why.startswith(f"{few(names)} ") else f"{few(names)}: {why}." for why, names in causes.items()
+        ]
+        error = TaskFailed("\n".join(texts), nodes=progress.failed)
+        error.kind = progress.nodes[progress.failed[0]].failure
+        raise error
+    if progress.choices.homing is Homing.EACH:
+        moves.bring_home(run)
+
+
+def _prove_healthy(run: UpgradeRun) -> None:
+    """Look at each node again after the user's tasks, now with Ceph, which needs all nodes of the round to recover."""
+    progress, clock = run.progress, run.session.clock
+    until = clock.monotonic() + run.request.settle_timeout
+    for name in progress.at(NodeStep.VERIFY):
+        with run.failing(name):
+            timeout = max(0, round(until - clock.monotonic()))
+            require_ready(run.task, ["quorum", "ceph"], node=name, without=progress.failed, timeout=timeout)
+    run.advance(progress.at(NodeStep.VERIFY), NodeStep.RELEASE, "checks")
+
+
+def _settle(run: UpgradeRun, names: list[str]) -> None:
+    progress = run.progress
+    guests.require_running(run)
+    if not progress.failed:
+        # Replication to a node that has failed cannot catch up. It is checked when that node is finished.
+        require_ready(run.task, node=names[-1], timeout=run.request.settle_timeout)
+        progress.running, progress.affected, progress.round_began = (), (), 0
+    run.advance(names, NodeStep.DONE, "checks")
+    for name in names:
+        seconds = sum(run.journal["nodes"][name]["times"].values())
+        run.say(name, f"is in service with {progress.nodes[name].after} after {duration(seconds)}", "green")
+
+
+def give_back(run: UpgradeRun, name: str) -> None:
+    """Return an unfinished node to service. :raises MobilityError: it is not known to be healthy."""
+    node = run.progress.nodes[name]
+    if not may_be_released(node):
+        raise Blocked(f"Its upgrade was stopped at the step {node.step.value}, so it is not proven healthy.")
+    require_ready(run.task, [], node=name, timeout=_ANSWER_S)
+    if node.maintenance:
+        # The HA manager may not have read the request to turn it on yet.
+        run.session.clock.sleep(guests.LAG_S)
+    service.put_back(run, [name])
+    run.advance([name], NodeStep.DONE if node.modified else NodeStep.WAITING)

@@ -1,0 +1,211 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What each step of a rolling upgrade works with. Steps are tasks of their own, so nothing survives in memory."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, replace
+from functools import cached_property
+from pathlib import Path
+from typing import Any
+
+from ...api.clock import Clock
+from ...api.errors import ApiError, Conflict, Invalid, MobilityError
+from ...api.session import Session
+from ...model.cluster import Resources
+from ...model.codec import Malformed
+from ...model.grouped import grouped
+from ...model.quantity import few
+from ...model.record import RecordFlag, RecordOwner, WorkRecord, printable
+from ...planning.placement.plan import Plan
+from ...planning.placement.policy import Policy
+from ...planning.upgrade.progress import NodeStep, UpgradeChoices, UpgradeProgress, from_record, to_record
+from ...work.owner import NotOwner
+from ...work.record import Lease, Records
+from ...work.report import Report
+from ..locate import checked, read_resources
+from ..node.api_hosts import api_nodes
+from ..node.host import Host
+from .journal import VERSION, add_facts, read_journal, write_journal
+from .request import UpgradeRequest
+
+KIND = "upgrade"
+_SPENT_ON = {
+    NodeStep.DRAIN: "drain",
+    NodeStep.PREPARE: "upgrade",
+    NodeStep.INSTALL: "upgrade",
+    NodeStep.RESTART: "reboot",
+}
+_DOING = {
+    NodeStep.DRAIN: "emptying",
+    NodeStep.PREPARE: "preparing",
+    NodeStep.INSTALL: "installing on",
+    NodeStep.RESTART: "restarting",
+    NodeStep.VERIFY: "verifying",
+    NodeStep.RELEASE: "ending the maintenance of",
+    NodeStep.SETTLE: "checking guests and replication after",
+}
+
+
+@dataclass(kw_only=True)
+class UpgradeTask:
+    """One call of a step. :ivar host: the node that the task is delegated to. :ivar check: check mode."""
+
+    session: Session
+    request: UpgradeRequest
+    owner: RecordOwner
+    host: Host
+    report: Report
+    check: bool = False
+
+    @cached_property
+    def records(self) -> Records:
+        return Records(self.session, place=self.request.record, folder=self.request.folder)
+
+    @cached_property
+    def journal_path(self) -> Path:
+        rows = self.session.insist(lambda: self.session.get("/cluster/status")) or ()
+        name = next((str(row["name"]) for row in rows if row.get("type") == "cluster"), "cluster")
+        return self.request.folder / checked("cluster", name) / "rolling-upgrade.json"
+
+    def record(self) -> WorkRecord | None:
+        return self.session.insist(lambda: self.records.find(KIND))
+
+    def owns(self, record: WorkRecord | None) -> bool:
+        return record is not None and record.owner == self.owner and record.lease_until > 0
+
+    def resources(self) -> Resources:
+        return self.session.insist(lambda: read_resources(self.session))
+
+    def policy(self, choices: UpgradeChoices, needs: Mapping[str, Any]) -> Policy:
+        """Return the policy for planning and judging rounds."""
+        policy = self.request.policy(choices, needs)
+        return policy if policy.parallel_nodes == 1 else replace(policy, api_nodes=api_nodes(self.session))
+
+    def attach(self) -> UpgradeRun:
+        """Continue what an earlier task has acquired. :raises NotOwner: another run has it now."""
+        lease = self.records.attach(KIND, owner=self.owner)
+        return UpgradeRun(self, lease, progress_of(lease.record))
+
+
+class UpgradeRun:
+    """An upgrade that this run owns. Steps change ``progress``, and :meth:`save` it before they act."""
+
+    def __init__(self, task: UpgradeTask, lease: Lease, progress: UpgradeProgress) -> None:
+        self.task, self.lease, self.progress = task, lease, progress
+        self.session, self.request, self.host = task.session, task.request, task.host
+        self.session.clock = _RenewingClock(self.session.clock, lease)
+
+    @cached_property
+    def journal(self) -> dict[str, Any]:
+        """The journal of this upgrade, or a new one. ``started``: nodes of this run. ``stopped``: why it failed."""
+        found: dict[str, Any] = {}
+        with suppress(Invalid):
+            found = read_journal(self.task.journal_path)
+        new = {"id": self.progress.id, "plan": Plan("upgrade", "").as_dict(), "nodes": {}, "started": [], "stopped": ""}
+        return (
+            new | (found if str(found.get("id")) == self.progress.id else {}) | {"version": VERSION, "finished": False}
+        )
+
+    def save(self, **changes: Any) -> None:
+        """Write the record if it has changed, and the journal. :raises NotOwner: nothing more may be done."""
+        nodes = self.progress.nodes
+        flags = [RecordFlag("maintenance", name) for name, node in nodes.items() if node.maintenance]
+        flags += [
+            RecordFlag("noout", "" if "cluster" in node.noout else name) for name, node in nodes.items() if node.noout
+        ]
+        flags += [RecordFlag("onboot", str(vmid)) for node in nodes.values() for vmid in sorted(node.onboot)]
+        self.lease.save(
+            step=printable(describe(self.progress)),
+            cordoned=tuple(name for name, node in nodes.items() if node.out_of_service),
+            flags=tuple(flags),
+            data=to_record(self.progress),
+            **changes,
+        )
+        write_journal(self.task.journal_path, self.journal)
+
+    def guard(self) -> None:
+        """Call this before each action that no :meth:`save` precedes. :raises NotOwner: it must not start."""
+        self.session.insist(self.lease.check)
+
+    def advance(self, names: Iterable[str], step: NodeStep, spent_on: str = "") -> None:
+        """Record the next step of nodes. :param spent_on: what the time since their last step counts for."""
+        now = self.task.records.now()
+        for name in names:
+            self.progress.nodes[name].step = step
+            since = self.journal["nodes"].get(name, {}).get("at", now)
+            self.note(name, at=now, times={spent_on: now - since} if spent_on else {})
+        self.save()
+
+    def note(self, name: str, **facts: Any) -> None:
+        """Keep facts about a node for the report."""
+        add_facts(self.journal, {"name": name, **facts})
+
+    def say(self, name: str, text: str, colour: str | None = None) -> None:
+        self.task.report.say(f"  {name}  {text}", colour)
+
+    def fail(self, names: Iterable[str], why: str, kind: str = "task_failed") -> None:
+        """Record that the current step of nodes has failed. The other nodes of the round continue."""
+        for name in names:
+            # Others can read the record, so it does not get the message, which may come from the user's own tasks.
+            self.progress.nodes[name].failure = kind
+            self.note(name, why=why)
+            step = self.progress.nodes[name].step
+            self.advance([name], step, _SPENT_ON.get(step, "checks"))
+
+    @contextmanager
+    def failing(self, *names: str) -> Iterator[None]:
+        """Turn an error into the failure of these nodes."""
+        try:
+            yield
+        except NotOwner:
+            raise
+        except MobilityError as error:
+            self.fail(names, error.message.removesuffix(" Nothing was changed."), error.kind)
+
+
+class _RenewingClock(Clock):
+    """Renews the lease during every wait, and so ends the wait of a run that was cancelled or has lost its record."""
+
+    def __init__(self, clock: Clock, lease: Lease) -> None:
+        super().__init__(clock.speed)
+        self.announce = clock.announce
+        self._clock, self._lease, self._renewing = clock, lease, False
+
+    def monotonic(self) -> float:
+        return self._clock.monotonic()
+
+    def sleep(self, seconds: float) -> None:
+        self._clock.sleep(seconds)
+        if self._renewing or not self._lease.record.lease_until:
+            return
+        self._renewing = True
+        try:
+            with suppress(ApiError):
+                self._lease.keep_alive()
+        finally:
+            self._renewing = False
+
+
+def progress_of(record: WorkRecord) -> UpgradeProgress:
+    """:raises Conflict: the record was edited."""
+    try:
+        return from_record(record.data)
+    except Malformed as problem:
+        raise Conflict(
+            f"The record of the rolling upgrade cannot be read: {problem}. Give that upgrade up with state=abandoned,"
+            " which lists what to check."
+        ) from None
+
+
+def describe(progress: UpgradeProgress) -> str:
+    """Return ``1 of 5 nodes done, installing on pve2``."""
+    doing = grouped(
+        (f"{'failed while ' if node.failure else ''}{_DOING[node.step]}", name)
+        for name, node in progress.nodes.items()
+        if node.open
+    )
+    done = f"{len(progress.at(NodeStep.DONE))} of {len(progress.nodes)} nodes done"
+    return ", ".join([done, *(f"{words} {few(names)}" for words, names in doing.items())])

@@ -1,0 +1,127 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Takes nodes out of service and returns them. Only what the upgrade has changed is undone."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from ...api.errors import PermissionDenied
+from ...model.cluster import Guest
+from ...model.quantity import are, few, joined
+from ...planning.upgrade.onboot import started_by_boot
+from ..drain.stop import start_stopped
+from ..node import maintenance, noout
+from ..selector import Selector
+from ..snapshot.collect import SnapshotParts, collect
+from .run import UpgradeRun
+
+
+def set_maintenance(run: UpgradeRun, name: str, active: bool, *, wait: bool = True, check: bool = False) -> bool:
+    """Switch HA maintenance mode, and return whether that was needed."""
+    run.guard()
+    request = maintenance.MaintenanceRequest(name, active, wait=wait, timeout=run.request.maintenance_timeout)
+    result = run.session.insist(lambda: maintenance.run(run.session, request, run.host.shell, check))
+    for text in result["warnings"]:
+        run.note(name, notes=[text])
+        run.say(name, text, "yellow")
+    return bool(result["changed"])
+
+
+def take_out(run: UpgradeRun, names: Sequence[str]) -> None:
+    """Keep HA from moving guests to the nodes, and Ceph from copying their data."""
+    nodes = {name: run.progress.nodes[name] for name in names}
+    for name, node in nodes.items():
+        node.maintenance |= set_maintenance(run, name, True, check=True)
+        node.noout = tuple(dict.fromkeys((*node.noout, *noout.missing(run.session, [name], run.host))))
+    run.save()
+    noout.set_noout(run.session, [flag for node in nodes.values() for flag in node.noout], run.host)
+    _switch_together(run, names, True)
+
+
+def put_back(run: UpgradeRun, names: Sequence[str]) -> None:
+    """Undo all that keeps the nodes out of service, and start the guests that were shut down."""
+    _switch_together(run, [name for name in names if run.progress.nodes[name].maintenance], False)
+    for name in names:
+        run.progress.nodes[name].maintenance = False
+    run.save()
+    for row in start_stopped(run.session, run.lease, nodes=names):
+        run.note(row["node"] if row["node"] in names else names[0], stopped=[{**row, "state": "started again"}])
+    for name in names:
+        restore_onboot(run, name)
+        clear_noout(run, name)
+    run.save()
+
+
+def _switch_together(run: UpgradeRun, names: Sequence[str], active: bool) -> None:
+    for name in names[1:]:
+        set_maintenance(run, name, active, wait=False)
+    for name in names:
+        set_maintenance(run, name, active)
+
+
+def clear_noout(run: UpgradeRun, name: str) -> None:
+    """Clear the flags of a node. That of the whole cluster stays while another node needs it."""
+    node = run.progress.nodes[name]
+    needed = {flag for other in run.progress.nodes.values() if other is not node for flag in other.noout}
+    if flags := [flag for flag in node.noout if flag not in needed]:
+        run.guard()
+        noout.clear_noout(run.session, flags, run.host)
+    node.noout = ()
+
+
+def handle_onboot(run: UpgradeRun, name: str) -> None:
+    """Keep the restart of a node from starting its stopped guests, or note for the report that it starts them."""
+    only = frozenset({name})
+    parts = SnapshotParts(frozenset({"nodes", "guests", "guest_configs"}), Selector(nodes=only), nodes=only)
+    guests = started_by_boot(collect(run.session, parts))
+    if run.progress.choices.keep_stopped:
+        run.progress.nodes[name].onboot |= {guest.vmid for guest in guests}
+        run.save()
+        for guest in guests:
+            _set_onboot(run, guest, False)
+    else:
+        ours = {guest.vmid for guest in run.lease.record.stopped}
+        others = [guest.label for guest in guests if guest.vmid not in ours]
+        run.note(name, notes=[f"{label} was stopped and has onboot, so the restart starts it." for label in others])
+
+
+def restore_onboot(run: UpgradeRun, name: str) -> None:
+    node = run.progress.nodes[name]
+    if node.onboot:
+        for guest in filter(None, map(run.task.resources().guest, sorted(node.onboot))):
+            _set_onboot(run, guest, True)
+        node.onboot = frozenset()
+
+
+def _set_onboot(run: UpgradeRun, guest: Guest, value: bool) -> None:
+    run.guard()
+    try:
+        run.session.insist(lambda: run.session.put(f"{guest.path}/config", {"onboot": value}))
+    except PermissionDenied:
+        run.host.prove(run.session, None)
+        run.host.read("pvesh", "set", f"{guest.path}/config", "--onboot", str(int(value)))
+
+
+def still_held(run: UpgradeRun, name: str) -> dict[str, str]:
+    """Return what has yet to be undone for a node, each with the commands that do it there."""
+    node, seen = run.progress.nodes[name], run.task.resources()
+    held = {}
+    if node.maintenance:
+        held["HA maintenance mode stays on"] = f"ha-manager crm-command node-maintenance disable {name}"
+    if osds := [flag for flag in node.noout if flag != noout.CLUSTER]:
+        held[f"noout is set for {few(osds)}"] = f"ceph osd unset-group noout {' '.join(osds)}"
+    if noout.CLUSTER in node.noout:
+        held["noout is set for all of Ceph"] = "ceph osd unset noout"
+    stopped = filter(None, (seen.guest(item.vmid) for item in run.lease.record.stopped if item.node == name))
+    if off := [guest for guest in stopped if guest.status != "running"]:
+        text = f"{joined([guest.label for guest in off])} {are(off)} shut down"
+        held[text] = "; ".join(f"{_tool(guest)} start {guest.vmid}" for guest in off)
+    if guests := list(filter(None, map(seen.guest, sorted(node.onboot)))):
+        text = f"onboot is turned off for {few([guest.label for guest in guests])}"
+        held[text] = "; ".join(f"{_tool(guest)} set {guest.vmid} --onboot 1" for guest in guests)
+    return held
+
+
+def _tool(guest: Guest) -> str:
+    return "qm" if guest.type == "qemu" else "pct"

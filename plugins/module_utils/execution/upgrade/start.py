@@ -1,0 +1,233 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The steps before the rounds: look for an unfinished upgrade, check the cluster, plan, and ask."""
+
+from __future__ import annotations
+
+import uuid
+from collections import Counter
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any, Protocol
+
+from ...api.errors import Blocked, Conflict
+from ...checks.finding import Severity
+from ...model.propstring import natural
+from ...model.quantity import count, duration, few, joined, several
+from ...model.record import utc
+from ...model.state import ClusterState
+from ...model.version import ordered
+from ...planning.placement.plan import Plan, StepKind
+from ...planning.placement.policy import Policy
+from ...planning.preflight.verdict import check_cluster
+from ...planning.upgrade.onboot import with_onboot
+from ...planning.upgrade.planner import plan_upgrade
+from ...planning.upgrade.progress import NodeProgress, NodeStep, UpgradeProgress
+from ...work.stores import FileStore
+from ..controller import controller_warnings
+from ..locate import find_node
+from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
+from . import lock_pool
+from .policy import refuse_blind
+from .readiness import ALL_BUT_CEPH, backing_up, refuse_other_work, require_ready, window_of
+from .run import UpgradeTask, describe
+from .unfinished import ABANDON, UnfinishedUpgrade, acquire, find_unfinished
+
+
+class Operator(Protocol):
+    """The person or job that runs the upgrade."""
+
+    def show_plan(self, plan: Plan, state: ClusterState, policy: Policy) -> None:
+        """Print the plan, and write its report."""
+
+    def confirm(self, question: str) -> None:
+        """:raises MobilityError: the answer is not yes."""
+
+
+def look(task: UpgradeTask) -> dict[str, Any]:
+    """Return what the role needs to know before it uses any node."""
+    found, seen, began = find_unfinished(task), task.resources(), task.records.now()
+    window_of(task, began)
+    choices = found.progress.choices if found else task.request.choices
+    online = sorted((node.name for node in seen.nodes if node.online), key=natural)
+    selected = sorted((find_node(seen, name).name for name in choices.nodes), key=natural) or online
+    waiting = found.progress.at(NodeStep.WAITING) if found else selected
+    opened = found.progress.open if found else []
+    nodes = list(found.progress.nodes) if found else selected
+    needs = task.request.policy(choices, task.request.needs).needs
+    idle = {name for name, row in needs.items() if not (row.upgrade or row.reboot)}
+    return {
+        "began": began,
+        "journal": str(task.journal_path),
+        "hooks": list(task.request.hooks),
+        "waiting": [name for name in waiting if name in online and name not in idle],
+        # Only nodes that are upgraded have to be in the inventory.
+        "shell": min(nodes or online, key=lambda name: (name in idle, name not in online, name in opened)),
+        "goal": choices.goal,
+        "major": choices.major,
+        "reboot": choices.reboot.value,
+    }
+
+
+def resume(task: UpgradeTask, operator: Operator) -> dict[str, Any]:
+    """Take over the nodes that an earlier run has left open. They are finished before the rest is planned."""
+    found = find_unfinished(task)
+    if found is None or found.record is None:
+        lock_pool.refuse_foreign_lock(task, found.progress.id if found else "")
+    if found is None:
+        return {"open": []}
+    progress, record = found.progress, found.record
+    origin = f"that began at {utc(record.since)} (last run: {record.who})" if record else "of an earlier release"
+    task.report.say(f"Resuming the upgrade {origin}: {describe(progress)}. {ABANDON}")
+    if missing := [name for name in progress.hooks if name not in task.request.hooks]:
+        task.report.say(f"It was started with your own tasks for {joined(missing)}; this run has none.", "yellow")
+    if progress.open and task.check:
+        task.report.say(f"{joined(progress.open)} would be finished first. The rest can only be planned after that.")
+    elif progress.open:
+        operator.confirm(f"Finish {joined(progress.open)}?")
+        acquire(task, found)
+    return {"open": progress.open}
+
+
+def check(task: UpgradeTask) -> None:
+    """Fail unless the cluster can run without a node."""
+    refuse_other_work(task)
+    require_ready(task, ALL_BUT_CEPH)
+
+
+def _ask_ceph(task: UpgradeTask, made: Plan) -> None:
+    """Fail unless Ceph is healthy, and can do without each node that restarts."""
+    try:
+        require_ready(task, ["ceph"])
+    except Blocked:
+        # That was one question about all nodes, and may concern one that keeps running.
+        for step in made.steps:
+            if step.kind is StepKind.INSTALL:
+                require_ready(task, ["ceph"], node=step.node)
+            elif step.node and not step.skipped:
+                require_ready(task, ["ceph"], without=[step.node])
+
+
+def plan(task: UpgradeTask, operator: Operator, needs: Mapping[str, Any], began: int) -> dict[str, Any]:
+    """Plan for the nodes that are waiting, ask, and record the upgrade. :param needs: by node, what it reported."""
+    found = find_unfinished(task)
+    owned = found is not None and task.owns(found.record)
+    if found is not None and found.progress.open:
+        raise Conflict("Another run has started an upgrade of this cluster meanwhile. Run this again to resume it.")
+    made = _make_plan(task, operator, found.progress if found else None, needs)
+    started = len(task.attach().journal["started"]) if owned else 0
+    reached, why = window_of(task, began).reach(made.steps, started, task.records.now())
+    if why:
+        names = [step.node for step in reached]
+        seconds = max((step.start + step.seconds + step.work for step in reached), default=0)
+        now = f"Started now, this run upgrades {', '.join(names)} in about {duration(seconds)}"
+        rest = [name for name in made.nodes if name not in names]
+        task.report.say(f"{now if names else 'No node is started'}: {why}. Left for a later run: {few(rest, 10)}.")
+    result = {"reach": [step.node for step in reached], "rounds": 0}
+    # An upgrade without waiting nodes may still have guests to bring home.
+    if task.check or not (reached or (found is not None and not made.nodes)):
+        return result
+    if reached:
+        operator.confirm("Carry out this plan?")
+    _record(task, found, made, needs)
+    # A round that is judged again may fall into several.
+    return result | {"rounds": min(len(made.nodes), task.request.max_nodes or len(made.nodes))}
+
+
+def _make_plan(
+    task: UpgradeTask, operator: Operator, earlier: UpgradeProgress | None, needs: Mapping[str, Any]
+) -> Plan:
+    choices = earlier.choices if earlier else task.request.choices
+    state = collect(task.session, SnapshotParts(EVERYTHING | {"history", "ceph"}))
+    refuse_blind(state)
+    if busy := backing_up(task):
+        task.report.say(f"A backup is running on {few(busy)}. No node starts before it has finished.")
+        state = _after_backups(state, busy)
+    wanted = {name: {key: row[key] for key in row.keys() & {"upgrade", "reboot", "why"}} for name, row in needs.items()}
+    for node in state.nodes if earlier else ():
+        known = earlier.nodes.get(node.name) if earlier else None
+        if known is None or known.step is NodeStep.DONE:
+            wanted[node.name] = {"upgrade": False, "reboot": False, "why": "it is not part of this upgrade"}
+    done = earlier.at(NodeStep.DONE) if earlier else []
+    policy = replace(task.policy(choices, wanted), canary=not done)
+    if earlier is None and task.request.audit != "never":
+        _audit(task, state, policy)
+    made = with_onboot(plan_upgrade(state, policy), state, choices.keep_stopped)
+    _ask_ceph(task, made)
+    targets = filter(None, (needs.get(name, {}).get("target_version") for name in made.nodes))
+    made = replace(
+        made,
+        goal=max(targets, key=ordered, default=made.goal),
+        left=tuple(item for item in made.left if item.node not in done),
+    )
+    if made.nodes or made.problems or earlier is None:
+        operator.show_plan(made, state, policy)
+    for text in controller_warnings(made):
+        task.report.say(text, "yellow")
+    if made.problems:
+        raise Blocked(f"The plan cannot be carried out: {made.refusal}", problems=list(made.problems))
+    return made
+
+
+def _after_backups(state: ClusterState, nodes: list[str]) -> ClusterState:
+    """Return the cluster as it will be when the backups on these nodes have ended."""
+    locked = {guest.vmid for guest in state.guests if guest.lock == "backup" and guest.node in nodes}
+    locked |= {config.vmid for config in state.guest_configs if config.lock == "backup" and config.node in nodes}
+    return replace(
+        state,
+        guests=tuple(replace(guest, lock=None) if guest.vmid in locked else guest for guest in state.guests),
+        guest_configs=tuple(replace(row, lock=None) if row.vmid in locked else row for row in state.guest_configs),
+        tasks=tuple(row for row in state.tasks if row.type != "vzdump"),
+    )
+
+
+def _audit(task: UpgradeTask, state: ClusterState, policy: Policy) -> None:
+    """:raises Blocked: something is wrong with the cluster itself."""
+    verdict = check_cluster(state, policy.judge)
+    serious = frozenset({Severity.BLOCK, Severity.WARN})
+    findings = [item for item in verdict.findings if verdict.counts(item, serious)]
+    # The plan says what becomes of single guests. A node that is emptied first does not fail.
+    own = [item for item in findings if item.guest is None and not item.id.startswith("failover-")]
+    if wrong := [item for item in own if item.severity is Severity.BLOCK or task.request.audit == "warn"]:
+        sentences = [f"{item.message}: {item.remedy} ({item.id})" for item in wrong]
+        raise Blocked(f"The audit found: {several(sentences, 5)}. Nothing was changed.")
+    for item in [item for item in findings if item.severity is Severity.BLOCK and item.guest is not None][:5]:
+        task.report.say(f"{item.message}; {item.remedy} ({item.id})", "yellow")
+    if findings:
+        kinds = [name for name, _number in Counter(item.id for item in findings).most_common()]
+        task.report.say(
+            f"The audit allows the upgrade. pve.mobility.audit explains its {count(len(findings), 'finding')}"
+            f" ({few(kinds, 3)})."
+        )
+
+
+def _record(task: UpgradeTask, found: UnfinishedUpgrade | None, made: Plan, needs: Mapping[str, Any]) -> None:
+    request, new = task.request, found is None
+    found = found or UnfinishedUpgrade(UpgradeProgress(uuid.uuid4().hex[:12], {}, request.choices, hooks=request.hooks))
+    progress = found.progress
+    progress.nodes = {name: node for name, node in progress.nodes.items() if node.step is NodeStep.DONE}
+    for step in made.steps:
+        if step.node and not step.skipped:
+            progress.nodes[step.node] = NodeProgress(
+                before=step.before or "",
+                empties=step.kind is not StepKind.INSTALL,
+                reboot=request.reboot_of(step.node, progress.choices),
+            )
+    if new and lock_pool.refuse_foreign_lock(task):
+        lock_pool.unlock(task)
+    run = acquire(task, found)
+    if made.nodes or not run.journal["plan"]["steps"]:
+        run.journal["plan"] = made.as_dict()
+    for item in made.left:
+        run.journal["nodes"].get(item.node, {}).pop("state", None)
+    for name in made.nodes:
+        run.note(name, notes=needs.get(name, {}).get("notes") or [])
+    hidden = isinstance(run.lease.store, FileStore)
+    progress.marked |= new and bool(request.mark) and (hidden or request.mark != lock_pool.USUAL_NAME)
+    run.save()
+    if new and progress.marked:
+        try:
+            lock_pool.lock(run)
+        except Conflict:
+            run.lease.close()
+            raise

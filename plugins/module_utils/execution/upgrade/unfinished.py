@@ -1,0 +1,122 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Finds an upgrade that is not finished, in its record or in the files of an earlier release, and takes it over."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from typing import Any
+
+from ...api.errors import Conflict, Invalid
+from ...compat.upgrade import current_rows, guests_away, guests_shut_down, is_unfinished_state, progress_from_state
+from ...model.record import WorkRecord
+from ...planning.placement.plan import plan_from
+from ...planning.upgrade.next_step import resumed_choices
+from ...planning.upgrade.progress import Reboot, UpgradeProgress
+from ..drain.journal import Journal
+from ..node.ceph import read_ceph_of
+from ..node.noout import CLUSTER
+from ..plan_origin import is_for_cluster
+from .journal import read_journal
+from .journal_lock import refuse_locked
+from .run import KIND, UpgradeRun, UpgradeTask, progress_of
+
+ABANDON = "To give the upgrade up instead, add state=abandoned."
+
+
+@dataclass(frozen=True, slots=True)
+class UnfinishedUpgrade:
+    """:ivar record: None for an earlier release. :ivar debts: of that release, as fields of a record."""
+
+    progress: UpgradeProgress
+    record: WorkRecord | None = None
+    debts: dict[str, Any] = field(default_factory=dict)
+
+
+def find_unfinished(task: UpgradeTask) -> UnfinishedUpgrade | None:
+    """Return it with the choices of this run. Writes nothing.
+
+    :raises Conflict: another run is at work, or the record is damaged. :raises Invalid: it has other choices.
+    """
+    request, record = task.request, task.record()
+    task.records.require_available(record, take_over=request.take_over or task.owns(record), discard=request.abandon)
+    if record is None or not record.data:
+        found = _from_files(task)
+    elif request.abandon:
+        with suppress(Conflict):
+            return UnfinishedUpgrade(progress_of(record), record)
+        return None
+    else:
+        found = UnfinishedUpgrade(progress_of(record), record)
+    if found is not None and not request.abandon:
+        _apply_choices(task, found.progress)
+    return found
+
+
+def _apply_choices(task: UpgradeTask, progress: UpgradeProgress) -> None:
+    try:
+        progress.choices = resumed_choices(progress.choices, task.request.choices)
+    except Invalid as problem:
+        raise Invalid(f"{problem.message} {ABANDON} Nothing was changed.") from None
+    for name in progress.open:
+        if (reboot := task.request.reboot_of(name, progress.choices)) is not Reboot.AUTO:
+            progress.nodes[name].reboot = reboot
+
+
+def _from_files(task: UpgradeTask) -> UnfinishedUpgrade | None:
+    path = task.journal_path
+    try:
+        state = read_journal(path)
+        if not is_unfinished_state(state):
+            return None
+        plan, progress = plan_from(state["plan"]), progress_from_state(state, task.request.choices)
+        journals = [Journal.open(_drain_journal(task, name)) for name in progress.open]
+        stopped = tuple(guest for journal in journals for guest in guests_shut_down(journal.events))
+        debts = {"stopped": stopped, "away": guests_away(state)}
+    except (Invalid, AttributeError, KeyError, TypeError, ValueError) as problem:
+        if task.request.abandon:
+            return None
+        why = problem.message if isinstance(problem, Invalid) else f"The journal {path} is damaged ({problem})."
+        raise Invalid(f"{why} It may be from an unfinished upgrade: give that up with state=abandoned.") from None
+    if not is_for_cluster(task.session, plan):
+        raise Conflict(
+            f"{path} is from an unfinished upgrade of another cluster with the same name. Check api_host, or set"
+            " rolling_upgrade_folder to another folder for this cluster. Nothing was changed."
+        )
+    if not task.request.take_over:
+        refuse_locked(path)
+    # Those releases set the flag for the whole cluster while a node was away, and did not record it.
+    ceph = read_ceph_of(task.session, [node.name for node in task.resources().nodes if node.online])
+    for node in progress.nodes.values():
+        node.noout = (CLUSTER,) if node.maintenance and ceph is not None and ceph.noout else ()
+    return UnfinishedUpgrade(progress, debts=debts)
+
+
+def _drain_journal(task: UpgradeTask, node: str) -> Path:
+    return task.journal_path.with_name(f"drain-{node}.jsonl")
+
+
+def acquire(task: UpgradeTask, found: UnfinishedUpgrade) -> UpgradeRun:
+    """Own the upgrade, also a new one. :raises Conflict: another run has worked on it since it was found."""
+    lease = task.records.acquire(KIND, owner=task.owner, take_over=task.request.take_over)
+    progress = found.progress
+    if lease.record.data != (found.record.data if found.record is not None else {}):
+        if not (progress.open and lease.record.data.get("id") == progress.id):
+            lease.release()
+            raise Conflict("Another run has worked on the upgrade of this cluster meanwhile. Run this again.")
+        progress = replace(progress_of(lease.record), choices=progress.choices)
+    for text in lease.warnings:
+        task.report.say(text, "yellow")
+    run = UpgradeRun(task, lease, progress)
+    if not task.owns(found.record):
+        run.journal.update(started=[], stopped="", nodes=current_rows(run.journal["nodes"]))
+    for node in progress.nodes.values():
+        node.failure = ""
+    run.save(**found.debts)
+    for name in progress.open if found.debts else ():
+        # The record has its debts now, so a later drain of this node must not find them again.
+        with suppress(Invalid):
+            Journal.open(_drain_journal(task, name)).renew()
+    return run

@@ -1,0 +1,70 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What a rolling upgrade does next. It follows from its record and the cluster, so any controller decides alike."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+from dataclasses import dataclass, fields, replace
+
+from ...model.errors import Invalid
+from ..placement.plan import Step
+from .progress import NodeProgress, NodeStep, UpgradeChoices
+
+_FIXED = {"nodes": "nodes", "goal": "goal", "homing": "homing", "major": "major", "to": "targets"}
+"""Choices that a later run cannot change, with their names in the playbook."""
+
+
+@dataclass(frozen=True, slots=True)
+class NodeSeen:
+    """What the cluster shows of a node. ``booted_at``: Unix time, None while the node does not answer."""
+
+    booted_at: int | None = None
+    runs_guests: bool = False
+
+
+def next_step(node: NodeProgress, seen: NodeSeen) -> NodeStep:
+    """Return the step with which a node continues. Each step can be repeated without harm.
+
+    An interrupted installation always comes first, because nothing else can be relied on until it is repaired.
+    """
+    step = node.step
+    if step is NodeStep.WAITING:
+        return NodeStep.DRAIN
+    if step in (NodeStep.RESTART, NodeStep.VERIFY) and node.restarted_at:
+        # A node that does not answer is waited for. One that still runs has not received the request.
+        restarted = seen.booted_at is None or seen.booted_at > node.restarted_at
+        step = NodeStep.VERIFY if restarted else NodeStep.RESTART
+    if step in (NodeStep.PREPARE, NodeStep.RESTART) and node.empties and seen.runs_guests:
+        return NodeStep.DRAIN
+    return step
+
+
+def next_round(steps: Iterable[Step], waiting: Collection[str], most: int | None = None) -> list[Step]:
+    """Return the steps of the first round of a plan that has waiting nodes. :param most: how many may still start."""
+    left = [step for step in steps if step.node in waiting and not step.skipped]
+    return [step for step in left if step.round == left[0].round][:most]
+
+
+def may_be_released(node: NodeProgress) -> bool:
+    """Return whether a node can return to service without finishing: it is as it was, or has passed its checks."""
+    return not node.modified or node.step in (NodeStep.RELEASE, NodeStep.SETTLE)
+
+
+def resumed_choices(started: UpgradeChoices, given: UpgradeChoices) -> UpgradeChoices:
+    """Return the choices of a later run: those it was started with, except what is given now.
+
+    :raises Invalid: it would be another upgrade.
+    """
+    usual = UpgradeChoices()
+    new = {
+        item.name: getattr(given, item.name)
+        for item in fields(given)
+        if getattr(given, item.name) not in (getattr(usual, item.name), getattr(started, item.name))
+    }
+    if fixed := [typed for name, typed in _FIXED.items() if name in new]:
+        raise Invalid(
+            f"The unfinished upgrade of {', '.join(sorted(started.nodes)) or 'all nodes'} was started with other values"
+            f" of {', '.join(fixed)}. To finish it, run this again without them."
+        )
+    return replace(started, **new)

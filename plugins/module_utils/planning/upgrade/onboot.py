@@ -1,0 +1,41 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Stopped guests that the restart of their node would start, because they have ``onboot``."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from ...model.cluster import Guest
+from ...model.state import ClusterState
+from ..placement.plan import Plan, Stay, StepKind
+
+ONBOOT = "onboot"
+"""In ``findings`` of such a guest's entry in the plan."""
+
+
+def started_by_boot(state: ClusterState) -> list[Guest]:
+    """Return the stopped guests that their node starts when it boots. It leaves out templates and guests under HA."""
+    onboot = {config.vmid for config in state.guest_configs if config.onboot}
+    return [
+        guest
+        for guest in state.guests
+        if guest.vmid in onboot and not (guest.running or guest.template or guest.managed)
+    ]
+
+
+def with_onboot(plan: Plan, state: ClusterState, keep_stopped: bool = False) -> Plan:
+    """Return the plan with what happens to each such guest that stays on a node that restarts."""
+    guests = {guest.vmid for guest in started_by_boot(state)}
+    restarts = {step.number for step in plan.steps if step.kind is StepKind.UPGRADE and not step.skipped}
+
+    def explained(stay: Stay) -> Stay:
+        if stay.guest not in guests or stay.step not in restarts:
+            return stay
+        why = f"it is stopped and has onboot, so the restart of {stay.node} will start it"
+        remedy = "to prevent that, run rolling_upgrade with keep_stopped=true"
+        if keep_stopped:
+            why, remedy = f"it stays stopped: its onboot is turned off while {stay.node} restarts", ""
+        return replace(stay, why=why, remedy=remedy, findings=tuple(dict.fromkeys((*stay.findings, ONBOOT))))
+
+    return replace(plan, stays=tuple(map(explained, plan.stays)))

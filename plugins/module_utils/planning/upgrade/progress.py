@@ -1,0 +1,164 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""How far a rolling upgrade is and what it has to undo, node by node. This is what its record in the cluster holds."""
+
+from __future__ import annotations
+
+import enum
+import re
+from collections.abc import Iterable
+from dataclasses import dataclass, field
+from itertools import accumulate, pairwise
+from typing import Any
+
+from ...model.codec import Malformed, built, plain
+from ..placement.policy import Homing, Pinned
+
+_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.+~-]{0,127}")
+_FLAG = re.compile(r"cluster|osd\.[0-9]+")
+
+
+class NodeStep(enum.Enum):
+    """The steps of a node, in their order. ``prepare`` and ``verify`` include the user's own tasks."""
+
+    WAITING = "waiting"
+    DRAIN = "drain"
+    PREPARE = "prepare"
+    INSTALL = "install"
+    RESTART = "restart"
+    VERIFY = "verify"
+    RELEASE = "release"
+    SETTLE = "settle"
+    DONE = "done"
+
+
+class Reboot(enum.Enum):
+    """When a node is restarted. ``auto``: if new software would not run otherwise."""
+
+    AUTO = "auto"
+    ALWAYS = "always"
+    NEVER = "never"
+
+
+@dataclass(slots=True)
+class NodeProgress:
+    """One node.
+
+    :ivar step: the first one that is not finished. :ivar failure: the kind of error with which it failed.
+    :ivar before, after: versions of pve-manager. :ivar empties: its guests leave; otherwise it is upgraded in place.
+    :ivar modified: its software may have been changed, so it has to prove that it is healthy.
+    :ivar restarted_at: Unix time in the cluster just before its restart was requested. :ivar kernel: that must boot.
+    :ivar maintenance, noout, onboot: what has to be undone: HA maintenance mode, flags of Ceph, and guests whose
+        ``onboot`` was turned off. Each is recorded before it is done.
+    """
+
+    step: NodeStep = NodeStep.WAITING
+    failure: str = ""
+    before: str = ""
+    after: str = ""
+    empties: bool = True
+    reboot: Reboot = Reboot.AUTO
+    modified: bool = False
+    restarted_at: int = 0
+    kernel: str = ""
+    maintenance: bool = False
+    noout: tuple[str, ...] = ()
+    onboot: frozenset[int] = frozenset()
+
+    @property
+    def open(self) -> bool:
+        return self.step not in (NodeStep.WAITING, NodeStep.DONE)
+
+    @property
+    def out_of_service(self) -> bool:
+        """Whether it must not get guests."""
+        return self.open and self.step is not NodeStep.SETTLE
+
+
+@dataclass(frozen=True, slots=True)
+class UpgradeChoices:
+    """The variables of the role that a later run takes over, unless it sets them itself."""
+
+    nodes: frozenset[str] = frozenset()
+    to: frozenset[str] = frozenset()
+    goal: str = ""
+    major: bool = False
+    homing: Homing = Homing.NEVER
+    pinned: Pinned = Pinned.FAIL
+    reboot: Reboot = Reboot.AUTO
+    stopped: bool = False
+    keep_stopped: bool = False
+    order: tuple[str, ...] = ()
+    last: tuple[str, ...] = ()
+
+
+@dataclass(slots=True)
+class UpgradeProgress:
+    """The whole upgrade. Guests that are away or shut down are in the common fields of the record.
+
+    :ivar id: the same for all of its runs. :ivar hooks: which files of tasks it was given, such as ``after``.
+    :ivar running: guests that ran when the open round began. :ivar affected: those of them that were on its nodes.
+    :ivar round_began: Unix time in the cluster. :ivar marked: it owns the pool that ``rolling_upgrade_mark`` names.
+    :ivar complete: only the report is left.
+    """
+
+    id: str
+    nodes: dict[str, NodeProgress]
+    choices: UpgradeChoices = field(default_factory=UpgradeChoices)
+    hooks: tuple[str, ...] = ()
+    running: tuple[int, ...] = ()
+    affected: tuple[int, ...] = ()
+    round_began: int = 0
+    marked: bool = False
+    complete: bool = False
+
+    @property
+    def open(self) -> list[str]:
+        """The nodes of the current round that are not done."""
+        return [name for name, node in self.nodes.items() if node.open]
+
+    @property
+    def failed(self) -> list[str]:
+        return [name for name, node in self.nodes.items() if node.failure]
+
+    def at(self, step: NodeStep) -> list[str]:
+        """Return the nodes at a step, except those that have failed."""
+        return [name for name, node in self.nodes.items() if node.step is step and not node.failure]
+
+    def is_major(self, name: str) -> bool:
+        """Return whether a node goes from Proxmox VE 8 to 9."""
+        return self.choices.major and self.nodes[name].empties and self.nodes[name].before.startswith("8.")
+
+
+def to_record(progress: UpgradeProgress) -> dict[str, Any]:
+    """Return plain values that take little room: without defaults, and with the gaps between the IDs of guests."""
+    data: dict[str, Any] = plain(progress)
+    usual = plain(NodeProgress())
+    return data | {
+        "nodes": {
+            name: {key: row[key] for key in row if row[key] != usual[key]} for name, row in data["nodes"].items()
+        },
+        "affected": _gaps(progress.affected),
+        "running": _gaps(progress.running),
+    }
+
+
+def from_record(data: Any) -> UpgradeProgress:
+    """Read what :func:`to_record` returned, which anybody may have edited. :raises Malformed: says what is wrong."""
+    progress = built(UpgradeProgress, data)
+    progress.affected = tuple(accumulate(progress.affected))
+    progress.running = tuple(accumulate(progress.running))
+    choices, nodes = progress.choices, progress.nodes.values()
+    names = [progress.id, *progress.nodes, *progress.hooks]
+    names += [*choices.nodes, *choices.to, *choices.order, *choices.last]
+    names += filter(None, [choices.goal, *(text for node in nodes for text in (node.before, node.after, node.kernel))])
+    wrong = [name for name in names if not _NAME.fullmatch(name)]
+    wrong += [flag for node in nodes for flag in node.noout if not _FLAG.fullmatch(flag)]
+    wrong += [node.failure for node in nodes if not node.failure.isprintable()]
+    if wrong:
+        raise Malformed(f"{wrong[0][:60]!r} is not valid")
+    return progress
+
+
+def _gaps(vmids: Iterable[int]) -> list[int]:
+    return [after - before for before, after in pairwise([0, *sorted(vmids)])]

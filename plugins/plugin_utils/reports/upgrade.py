@@ -1,0 +1,33 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The report of a rolling upgrade, made from its journal."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from math import inf
+from typing import Any
+
+from ...module_utils.model.quantity import count, joined
+from ...module_utils.model.version import ordered
+from .maintenance import figures, left_by, of_nodes
+
+
+def of_journal(journal: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the report. ``figures`` is its ``answer`` without the reason why this run ended early."""
+    plan = journal["plan"]
+    rows = [row for row in journal["nodes"].values() if "state" in row]
+    rows.sort(key=lambda row: row.get("round", 0 if row["state"] == "done" else inf))
+    nodes = [row for row in rows if "before" in row]
+    before = sorted({row["before"] for row in nodes} - {""}, key=ordered)
+    target = max({row["after"] for row in nodes} - {""}, key=ordered, default=plan["goal"])
+    title = f"Rolling upgrade of {count(len(nodes), 'node')}"
+    title += (f" from {joined(before)}" if before else "") + (f" to {target}" if target else "")
+    report = of_nodes(title, rows, left_by(plan))
+    return report | {
+        "target_version": target,
+        "figures": figures(report),
+        "answer": f"{figures(report)} {journal['stopped'] or journal['paused']}".rstrip(),
+        "finished": journal["finished"],
+        "good": not journal["stopped"],
+    }

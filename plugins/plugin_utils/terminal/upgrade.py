@@ -1,0 +1,88 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What a rolling upgrade shows and asks: its plan, the confirmation, and its report."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from ansible.errors import AnsiblePromptInterrupt, AnsiblePromptNoninteractive
+from ansible.utils.display import Display
+
+from ...module_utils.model.errors import Invalid
+from ...module_utils.model.state import ClusterState
+from ...module_utils.planning.placement.plan import Plan
+from ...module_utils.planning.placement.policy import Policy
+from ...module_utils.work.report import Report
+from ..reports import maintenance as work_report
+from ..reports import page
+from ..reports import plan as plan_page
+from ..reports.upgrade import of_journal
+from . import plan as plan_show
+
+_AUTO = "To start without being asked, add -e auto=true (in the role: rolling_upgrade_auto)."
+_NOBODY = f"There is no terminal on which to confirm the plan. {_AUTO} --check only shows it. Nothing was changed."
+
+
+@dataclass(frozen=True, slots=True)
+class UpgradeTerminal:
+    """:ivar variables: of the role, without its prefix. :ivar check: check mode."""
+
+    variables: Mapping[str, Any]
+    report: Report
+    check: bool
+
+    def require_somebody_to_ask(self) -> None:
+        """:raises Invalid: the plan would have to be confirmed, and nobody could answer."""
+        if self.variables["auto"] or self.check or self.variables["state"] == "abandoned":
+            return
+        # ansible-runner, and so AWX, gives the playbook a terminal at which nobody sits.
+        if "AWX_ISOLATED_DATA_DIR" in os.environ:
+            raise Invalid(_NOBODY)
+        _ask("", seconds=0)
+
+    def confirm(self, question: str) -> None:
+        if not self.variables["auto"] and _ask(f"\n{question} Type yes to start:") != b"yes":
+            raise Invalid(f"Nothing was started: the answer was not yes. {_AUTO}")
+
+    def show_plan(self, plan: Plan, state: ClusterState, policy: Policy) -> None:
+        plain = plan.as_dict()
+        self.report.say("")
+        for text, colour in plan_show.upgrade_lines(plain):
+            self.report.say(text, colour)
+        if path := self.variables["plan_report"]:
+            page.write(path, "plan", plan_page.values(plain, state, policy.judge.thresholds.memory_headroom), plain)
+        if not (plan.nodes or plan.problems or self.check):
+            self._write(work_report.of_nodes(plan_show.title(plain), [], work_report.left_by(plain)), plain)
+
+    def show_report(self, journal: Mapping[str, Any]) -> dict[str, Any]:
+        """Print and write the report of a run, and return its summary."""
+        report = of_journal(journal)
+        self.report.say("")
+        # The failed task has printed why the upgrade has stopped.
+        for text in work_report.lines(report | {"answer": report["figures"], "left": []}):
+            self.report.say(text)
+        if journal["paused"]:
+            self.report.say(journal["paused"])
+        self._write(report, journal["plan"])
+        return {key: report[key] for key in ("title", "answer", "totals", "good")}
+
+    def _write(self, report: Mapping[str, Any], plan: Mapping[str, Any]) -> None:
+        for path in self.variables["reports"]:
+            try:
+                work_report.write(path, report, plan)
+            except Invalid as problem:
+                # Good work does not fail because the disk is full now.
+                Display().warning(problem.message)
+
+
+def _ask(question: str, seconds: int | None = None) -> bytes:
+    try:
+        return bytes(Display().prompt_until(question, seconds=seconds)).strip().lower()
+    except AnsiblePromptNoninteractive:
+        raise Invalid(_NOBODY) from None
+    except AnsiblePromptInterrupt:
+        return b""

@@ -1,0 +1,32 @@
+---
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+#
+# Runs the user's file of tasks rolling_upgrade_hook for rolling_upgrade_node.
+- name: Check that it is the turn of your tasks
+  pve.mobility.upgrade_step: {step: allow_hook, node: "{{ rolling_upgrade_node }}", hook: "{{ rolling_upgrade_hook }}"}
+  delegate_to: "{{ rolling_upgrade_host }}"
+  register: rolling_upgrade_turn
+
+- name: Run your tasks
+  when: rolling_upgrade_turn.due
+  block:
+    - name: Run your tasks for {{ rolling_upgrade_node }}
+      ansible.builtin.include_tasks: "{{ lookup('ansible.builtin.vars', 'rolling_upgrade_' ~ rolling_upgrade_hook) }}"
+
+    - name: Switch the package sources to Proxmox VE 9
+      pve.mobility.upgrade_step: {step: switch_sources, node: "{{ rolling_upgrade_node }}"}
+      delegate_to: "{{ rolling_upgrade_host }}"
+      register: rolling_upgrade_switched
+      when: rolling_upgrade_hook == 'install' and rolling_upgrade_leaps
+
+    - name: Install Proxmox VE 9 with your tasks
+      ansible.builtin.include_tasks: "{{ rolling_upgrade_install }}"
+      when: rolling_upgrade_switched.due | default(false)
+  rescue:
+    - name: Keep the node out of service
+      pve.mobility.upgrade_step:
+        step: fail_hook
+        node: "{{ rolling_upgrade_node }}"
+        hook: "{{ rolling_upgrade_hook }}"
+        why: "{{ ansible_failed_result.msg | default('see above', true) | string | trim }}"

@@ -1,0 +1,52 @@
+---
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+#
+# The steps of the nodes that are away together. A node skips what it has done already, and all that follows a failure.
+- name: Empty the next nodes
+  pve.mobility.upgrade_step: {step: begin_round, began: "{{ rolling_upgrade_run.began }}"}
+  delegate_to: "{{ rolling_upgrade_shell }}"
+  register: rolling_upgrade_round
+
+- name: Upgrade them
+  when: rolling_upgrade_round.steps != []
+  block:
+    - name: Run your tasks before the upgrade
+      ansible.builtin.include_tasks: upgrade_hook.yml
+      vars: {rolling_upgrade_hook: before}
+      <<: &own_tasks
+        when: rolling_upgrade_hook in rolling_upgrade_run.hooks
+        loop: "{{ rolling_upgrade_round.steps }}"
+        loop_control: {loop_var: rolling_upgrade_step, label: "{{ rolling_upgrade_node }}"}
+    - name: Start the installation
+      pve.mobility.upgrade_step: {step: start_installation, node: "{{ item }}"}
+      <<: &each_node
+        delegate_to: "{{ rolling_upgrade_hosts[item] | default(item) }}"
+        loop: "{{ rolling_upgrade_round.steps | map(attribute='node') }}"
+    - name: Run your tasks that install
+      ansible.builtin.include_tasks: upgrade_hook.yml
+      vars: {rolling_upgrade_hook: install}
+      <<: *own_tasks
+    - name: Wait for the installation
+      pve.mobility.upgrade_step: {step: finish_installation, node: "{{ item }}"}
+      <<: *each_node
+    - name: Make sure again that the cluster can run without the nodes
+      pve.mobility.upgrade_step: {step: allow_restarts}
+      delegate_to: "{{ rolling_upgrade_shell }}"
+    - name: Restart the nodes that need it
+      pve.mobility.upgrade_step: {step: restart, node: "{{ item }}"}
+      <<: *each_node
+    - name: Run your tasks that restart
+      ansible.builtin.include_tasks: upgrade_hook.yml
+      vars: {rolling_upgrade_hook: restart}
+      <<: *own_tasks
+    - name: Wait until the nodes are back
+      pve.mobility.upgrade_step: {step: wait, node: "{{ item }}"}
+      <<: *each_node
+    - name: Run your tasks after the upgrade
+      ansible.builtin.include_tasks: upgrade_hook.yml
+      vars: {rolling_upgrade_hook: after}
+      <<: *own_tasks
+    - name: Return the nodes to service, unless a step has failed
+      pve.mobility.upgrade_step: {step: end_round}
+      delegate_to: "{{ rolling_upgrade_shell }}"

@@ -1,0 +1,28 @@
+---
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+- name: Make sure that the cluster can run without a node
+  pve.mobility.upgrade_step: {step: check}
+  delegate_to: "{{ rolling_upgrade_shell }}"
+
+- name: Make sure that the hosts are the nodes
+  pve.mobility.node_identity: {node: "{{ item }}"}
+  delegate_to: "{{ rolling_upgrade_hosts[item] | default(item) }}"
+  loop: "{{ rolling_upgrade_run.waiting | select('in', rolling_upgrade_needs) }}"
+
+- name: Find out what the nodes need
+  ansible.builtin.include_tasks: "{{ rolling_upgrade_find_needs }}"
+
+- name: Plan, and ask for confirmation
+  pve.mobility.upgrade_step: {step: plan, needs: "{{ rolling_upgrade_found }}", began: "{{ rolling_upgrade_run.began }}"}
+  delegate_to: "{{ rolling_upgrade_shell }}"
+  register: rolling_upgrade_planned
+
+- name: Upgrade one round of nodes after the other
+  ansible.builtin.include_tasks: upgrade_round.yml
+  loop: "{{ range(rolling_upgrade_planned.rounds) | list }}"
+  loop_control: {loop_var: rolling_upgrade_number}
+
+- name: Move guests back after the last node
+  pve.mobility.upgrade_step: {step: complete}
+  delegate_to: "{{ rolling_upgrade_shell }}"

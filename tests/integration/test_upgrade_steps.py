@@ -1,0 +1,401 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Rolling upgrades in virtual time. Each job has a new folder, as in AWX."""
+
+from __future__ import annotations
+
+import copy
+import itertools
+from contextlib import ExitStack
+
+import pytest
+
+from ansible_collections.pve.mobility.plugins.module_utils.api.errors import MobilityError, NodeUnreachable
+from ansible_collections.pve.mobility.plugins.module_utils.work.record import Records
+from ansible_collections.pve.mobility.plugins.plugin_utils.reports import maintenance
+from pve_lab.pve.ceph import Ceph
+from tests.chaos.wire import connected, scratch
+from tests.conformance.client import Lab
+from tests.integration.inprocess import Killed
+from tests.integration.lab_host import LabHost
+from tests.integration.upgrade_job import Job, operator_state, outdated, records
+from tests.releases.stored import RELEASES, unpack
+
+VM = {"node": "pve1", "memory": "1G", "disk": "shared:8G"}
+CLUSTER = {
+    "name": "steps",
+    "node_defaults": {"release": "9.1", "upgrade": "9.2", "memory": "32G", "link_speed": "10Gbit", "boot": "60s"},
+    "nodes": {"pve1": {"pci": ["0000:41:00.0"]}, "pve2": {}, "pve3": {"release": "9.2"}},
+    "storages": {"shared": {"type": "rbd", "pool": "vms", "content": "images,rootdir", "size": "4T"}},
+    "ceph": {"health": "HEALTH_OK"},
+    "guests": {
+        100: VM | {"name": "web", "ha": True},
+        101: VM | {"name": "retired", "running": False, "onboot": 1},
+        120: VM | {"name": "gpu", "hostpci0": "0000:41:00.0"},
+        200: VM | {"name": "dns", "type": "ct"},
+        110: VM | {"name": "app", "node": "pve2"},
+    },
+    "ha": {"settled": True},
+}
+SEVEN = {"nodes": {"pve1": CLUSTER["nodes"]["pve1"], **{f"pve{n}": {} for n in range(2, 8)}}, "ceph": None}
+DPKG_FAILS = {"shell": "apt-get .*-y .*upgrade", "effect": {"fail": "E: no luck"}, "count": 1}
+
+
+@pytest.fixture
+def start():
+    with scratch(), ExitStack() as stack:
+
+        def start(on_request=lambda: None, **more):
+            lab = Lab.from_dict(copy.deepcopy({key: value for key, value in (CLUSTER | more).items() if value}))
+            lab.advance(30)
+            stack.enter_context(connected(lab, on_request))
+            return lab
+
+        yield start
+
+
+def job(lab, **variables):
+    return Job(lab, **{"pinned": "stop", "keep_stopped": True, "order": ["pve1"], **variables})
+
+
+def killed(lab, at, **variables):
+    def kill(step, _node):
+        if step == at:
+            raise Killed
+
+    first = job(lab, before_step=kill, **variables)
+    with pytest.raises(Killed):
+        first.run()
+    return first
+
+
+def refuse(_node):
+    raise MobilityError("the fan is broken")
+
+
+def places(lab):
+    return {vmid: entry.node for vmid, entry in lab.cluster.fs.vmlist.items()}
+
+
+def assert_finished(lab, before):
+    assert (operator_state(lab), outdated(lab), records(lab)) == (before, [], {})
+
+
+@pytest.mark.main_path
+def test_an_upgrade_and_its_report(start, tmp_path):
+    lab = start()
+    before = operator_state(lab)
+    shown = job(lab, check=True).succeed()
+    assert "from 9.1.4 to 9.2.11" in shown.text
+    assert "To be shut down: 120 gpu. To be restarted to move: 200 dns." in shown.text
+    assert lab.gateway.log.writes == 0
+    done = job(lab).succeed()
+    assert_finished(lab, before)
+    assert done.report["title"] == "Rolling upgrade of 2 nodes from 9.1.4 to 9.2.11"
+    assert done.report["answer"].endswith("Shut down: 120 gpu. Restarted to move: 200 dns.")
+    done.report["nodes"][0]["kept_files"] = ["/etc/<b>.conf"]
+    maintenance.write(str(tmp_path / "r.md"), done.report, done.result["journal"]["plan"])
+    assert "| pve-manager | 9.1.4 | 9.2.11 | pve1, pve2 |" in (tmp_path / "r.md").read_text()
+    assert "| pve1 | /etc/&lt;b&gt;.conf |" in (tmp_path / "r.md").read_text()
+    lab.gateway.log.clear()
+    assert "No node will be upgraded" in job(lab).succeed().text
+    assert lab.gateway.log.writes == 0
+
+
+def test_killed_after_each_change_and_finished_by_a_new_job(start):
+    """A change is a write to the API or the start of a step."""
+    options = {"nodes": ["pve1"], "homing": "end"}
+    for number in itertools.count(1):
+        steps, armed = [], [True]
+
+        def kill():
+            if armed and len(steps) + lab.gateway.log.writes >= number:  # noqa: B023
+                raise Killed
+
+        lab = start(kill, ceph={"osds": 2})
+        Ceph(lab.cluster).set_flag("noout", True, "0")
+        before, homes = operator_state(lab), places(lab)
+        try:
+            job(lab, before_step=lambda step, _node, steps=steps: steps.append(step), **options).succeed()
+            break
+        except Killed:
+            armed.clear()
+        job(lab, take_over=True, **options).succeed()
+        assert (operator_state(lab), places(lab), records(lab), outdated(lab)) == (before, homes, {}, ["pve2"]), number
+        assert lab.cluster.nodes["pve1"].daemon_starts == 2, "it was restarted once"
+    assert number > 30
+
+
+def test_a_second_job_waits_for_the_lease_and_keeps_the_choices(start):
+    lab = start()
+    before = operator_state(lab)
+    first = killed(lab, "wait")
+    lab.gateway.log.clear()
+    refusal = Job(lab).run().error
+    assert f"{first.owner.who} is at work" in refusal
+    assert "0 of 2 nodes done, restarting pve1" in refusal
+    lab.advance(900)
+    assert "other values of homing, targets" in Job(lab, homing="end", to=["pve2"]).run().error
+    assert "pve1 would be finished first" in Job(lab, check=True).succeed().text
+    assert lab.gateway.log.writes == 0
+    assert Job(lab).succeed().report["shut_down"] == ["120 gpu"]
+    assert_finished(lab, before)
+
+
+def test_a_paused_job_starts_nothing_after_a_takeover(start):
+    lab = start()
+
+    def pause(_node):
+        job(lab, take_over=True, max_nodes=1).succeed()
+        lab.gateway.log.clear()
+
+    assert "was taken over by" in job(lab, before=pause).run().error
+    assert (lab.gateway.log.writes, outdated(lab)) == (0, ["pve2"])
+
+
+@pytest.mark.parametrize("cause", ["installation", "before", "after", "ssh"])
+def test_a_node_that_is_not_proven_healthy_stays_out_of_service(start, monkeypatch, cause):
+    lab = start()
+    before = operator_state(lab)
+
+    def no_route(*_commands):
+        raise NodeUnreachable("pve1 cannot be reached by SSH (No route to host).")
+
+    def trouble(step, _node):
+        if (cause, step) == ("installation", "start_installation"):
+            lab.cluster.faults.add(DPKG_FAILS)
+        elif (cause, step) == ("ssh", "finish_installation"):
+            monkeypatch.setattr(LabHost, "run", no_route)
+
+    failed = job(lab, before_step=trouble, **({cause: refuse} if cause in ("before", "after") else {})).run()
+    held = "pve1 stays out of service: HA maintenance mode stays on; noout is set for osd.0; 120 gpu is shut down"
+    assert held in failed.error
+    assert held in failed.report["answer"]
+    assert not failed.report["good"]
+    assert operator_state(lab)["maintenance"] == ["pve1"]
+    assert not lab.cluster.nodes["pve1"].running
+    assert "pve2" in outdated(lab)
+    monkeypatch.undo()
+    checked = []
+    job(lab, after=checked.append).succeed()
+    assert checked == ["pve1", "pve2"]
+    assert_finished(lab, before)
+
+
+def test_a_node_that_could_not_be_emptied_returns_to_service(start):
+    lab = start(faults=[{"task": "vzmigrate", "phase": "prepare", "effect": {"fail": "no luck"}}])
+    before = operator_state(lab)
+    assert "pve1 is in service again; nothing was installed on it." in job(lab).run().error
+    assert operator_state(lab) == before
+
+
+def test_no_restart_with_a_guest_or_without_quorum(start):
+    lab = start()
+    before = operator_state(lab)
+    crowded = job(lab, before=lambda _node: lab.post("/nodes/pve1/qemu/120/status/start")).run()
+    assert "pve1 cannot be restarted, because guests are running on it: 120 gpu." in crowded.error
+    alone = job(lab, before=lambda _node: lab.cluster.leave(lab.cluster.nodes["pve2"])).run()
+    assert "would lose its quorum" in alone.error
+    assert lab.cluster.nodes["pve1"].daemon_starts == 1
+    lab.cluster.reconnect(lab.cluster.nodes["pve2"])
+    lab.advance(600)
+    job(lab).succeed()
+    assert_finished(lab, before)
+
+
+def test_a_node_that_does_not_come_back(start):
+    lab = start()
+    before, node = operator_state(lab), lab.cluster.nodes["pve1"]
+    lost = job(lab, restart=lambda _node: lab.cluster.power_off(node), back_timeout="2m").run()
+    assert "pve1 is not back after" in lost.error
+    lab.cluster.power_on(node)
+    assert "your own tasks for restart; this run has none" in job(lab).succeed().text
+    assert_finished(lab, before)
+
+
+@pytest.mark.parametrize("vmid", [200, 110])
+def test_a_guest_that_died_stops_the_upgrade(start, vmid):
+    lab = start()
+    failed = job(lab, after=lambda _node: lab.cluster.nodes[places(lab)[vmid]].running.pop(vmid)).run()
+    for error in (failed.error, job(lab).run().error):
+        assert error.startswith(f"pve1: {vmid} ")
+        assert "ran before and does not run now" in error
+    assert outdated(lab) == ["pve2"]
+    job(lab, accept_checks=["guests"]).succeed()
+
+
+def test_users_may_stop_guests_on_other_nodes(start):
+    lab = start()
+    job(lab, nodes=["pve1"], after=lambda _node: lab.post("/nodes/pve2/qemu/110/status/stop")).succeed()
+    assert 110 not in operator_state(lab)["running"]
+
+
+def test_onboot_is_announced(start):
+    lab = start()
+    done = job(lab, keep_stopped=False).succeed()
+    assert "101 retired  it is stopped and has onboot, so the restart of pve1 will start it; to prevent" in done.text
+    assert 101 in operator_state(lab)["running"]
+    assert "101 retired was stopped and has onboot, so the restart starts it." in done.report["nodes"][0]["notes"]
+
+
+def test_onboot_is_changed_on_the_node_if_the_token_may_not(start):
+    match = {"method": "PUT", "path": "/config$", "user": "root@pam!lab"}
+    lab = start(faults=[{"match": match, "effect": {"status": 403, "reason": "Permission check failed"}}])
+    before = operator_state(lab)
+    job(lab).succeed()
+    assert_finished(lab, before)
+
+
+def test_a_backup_is_waited_for(start):
+    lab = start()
+    cluster, before = lab.cluster, operator_state(lab)
+
+    def backup(_task):
+        cluster.set_lock(cluster.guest(200), "backup")
+        yield cluster.engine.sleep(3000)
+        cluster.set_lock(cluster.guest(200), None)
+
+    cluster.tasks.fork_worker(cluster.nodes["pve1"], "vzdump", "200", "root@pam", backup)
+    lab.advance(20)
+    assert "A backup is still running on pve1 after 1 min" in job(lab, backup_timeout="1m").run().error
+    assert job(lab, start_until="5m").succeed().result["remaining"] == ["pve1", "pve2"]
+
+    def rival(_node):
+        assert "is at work" in Job(lab).run().error
+
+    done = job(lab, before_step=lambda step, node: step == "start_installation" and rival(node)).succeed()
+    assert (done.report["shut_down"], done.report["restarted"]) == (["120 gpu"], ["200 dns"])
+    assert_finished(lab, before)
+
+
+@pytest.mark.parametrize("window", [{"max_nodes": 1}, {"start_until": "2m"}])
+def test_a_window_ends_between_nodes(start, window):
+    lab = start()
+    before, homes = operator_state(lab), places(lab)
+    assert "this run upgrades pve1 in about" in job(lab, check=True, **window).succeed().text
+    first = job(lab, homing="end", **window).succeed()
+    assert first.report["answer"].startswith("1 of 2 nodes done")
+    assert first.report["answer"].endswith("Run this again to upgrade pve2.")
+    assert (operator_state(lab), outdated(lab)) == (before, ["pve2"])
+    lab.gateway.log.clear()
+    assert "No node is started" in Job(lab, start_until="2001-01-01T00:00").succeed().text
+    assert lab.gateway.log.writes == 0
+    assert Job(lab, **window).succeed().report["answer"].startswith("2 of 2 nodes done")
+    assert_finished(lab, before)
+    assert places(lab) == homes
+
+
+def test_giving_up_undoes_what_is_safe(start):
+    lab = start()
+    before = operator_state(lab)
+    killed(lab, "start_installation")
+    assert "is at work" in Job(lab, state="abandoned").run().error
+    lab.gateway.log.clear()
+    Job(lab, state="abandoned", take_over=True, check=True).succeed()
+    assert lab.gateway.log.writes == 0
+    assert "Not upgraded: pve1, pve2." in Job(lab, state="abandoned", take_over=True).succeed().text
+    assert (operator_state(lab), records(lab)) == (before, {})
+    assert not Job(lab, state="abandoned").succeed().result["changed"]
+
+
+def test_giving_up_lists_what_is_not_safe(start):
+    lab = start()
+    before = operator_state(lab)
+    job(lab, after=refuse).run()
+    text = Job(lab, state="abandoned").succeed().text
+    assert "run there: ha-manager crm-command node-maintenance disable pve1" in text
+    assert "run there: qm start 120" in text
+    assert operator_state(lab) == before | {"maintenance": ["pve1"], "running": [100, 110, 200]}
+    assert records(lab) == {}
+
+
+@pytest.mark.parametrize("edit", ["text", "data"])
+def test_an_edited_record_can_only_be_given_up(start, edit):
+    lab = start()
+    first = job(lab, before=refuse).run()
+    if edit == "text":
+        lab.put("/pools", {"poolid": next(iter(records(lab))), "comment": "what is this?"})
+    else:
+        with Records(first.session()).acquire("upgrade") as lease:
+            lease.save(data={**lease.record.data, "id": "../x"})
+    assert "state=abandoned" in job(lab).run().error
+    text = Job(lab, state="abandoned").succeed().text
+    assert "pve1 is in HA maintenance mode" in text
+    assert "120 gpu" in text
+    assert records(lab) == {}
+
+
+def test_a_record_in_a_file_locks_others_out_with_the_pool(start, tmp_path):
+    lab = start()
+    before = operator_state(lab)
+    assert "only recorded on this machine" in job(lab, record="file", folder=tmp_path, max_nodes=1).succeed().text
+    assert list(records(lab)) == ["pve-mobility-upgrade"]
+    assert "Another upgrade of this cluster is not finished" in job(lab).run().error
+    assert "only recorded on this machine" not in job(lab, folder=tmp_path).succeed().text
+    assert_finished(lab, before)
+
+
+@pytest.mark.parametrize("scene", ["upgrade-emptied", "upgrade-second-node"])
+@pytest.mark.parametrize("release", RELEASES)
+def test_an_upgrade_of_an_earlier_release_is_finished(release, scene, tmp_path):
+    lab = unpack(release, scene, tmp_path)
+    lab.advance(180)
+    with scratch(), connected(lab):
+        assert "Another upgrade of this cluster is not finished" in Job(lab).run().error
+        done = Job(lab, folder=tmp_path / "state/pve.mobility").succeed()
+    assert done.report["answer"].startswith("2 of 2 nodes done")
+    assert done.report["totals"]["moves"] >= 4
+    assert_finished(
+        lab, {"running": [100, 101, 102, 110, 120, 200], "onboot": [], "maintenance": [], "flags": ([], {})}
+    )
+
+
+def test_the_pool_of_an_earlier_release_is_given_up(start):
+    lab = start()
+    lab.post("/pools", {"poolid": "pve-mobility-upgrade", "comment": "Upgrade 1-2-laptop by ops is in progress."})
+    assert Job(lab, state="abandoned").succeed().result["changed"]
+    assert records(lab) == {}
+
+
+def test_two_nodes_with_a_qdevice(start):
+    lab = start(nodes={"pve1": CLUSTER["nodes"]["pve1"], "pve2": {}}, ceph=None, qdevice=True)
+    before = operator_state(lab)
+    job(lab).succeed()
+    assert_finished(lab, before)
+
+
+def test_the_nodes_of_a_round_overlap(start):
+    lab = start(**SEVEN)
+    before, hooked, off, pending = operator_state(lab), [], [], []
+    lab.cluster.on_change.append(lambda _node: off.append(sum(not node.up for node in lab.cluster.nodes.values())))
+
+    def count(step, _node):
+        if step == "finish_installation":
+            # The controller only waits now, so what gets installed was started before.
+            lab.advance(300)
+            pending.append(sum(bool(node.packages_pending) for node in lab.cluster.nodes.values()))
+
+    job(lab, parallel_nodes="2", after=hooked.append, before_step=count).succeed()
+    assert (max(off), pending) == (2, [6, 4, 4, 2, 2, 0, 0])
+    assert sorted(hooked) == list(SEVEN["nodes"])
+    assert_finished(lab, before)
+
+
+def test_after_a_failure_the_round_ends_and_no_other_starts(start):
+    lab = start(**SEVEN)
+    before, calls = operator_state(lab), itertools.count(1)
+    failed = job(lab, parallel_nodes="2", after=lambda node: next(calls) == 2 and refuse(node)).run()
+    assert [row["state"] for row in failed.report["nodes"]] == ["done", "failed", "done", *["waiting"] * 4]
+    assert operator_state(lab)["maintenance"] == [failed.report["nodes"][1]["name"]]
+    job(lab, parallel_nodes="2").succeed()
+    assert_finished(lab, before)
+
+
+def test_a_round_is_judged_again(start):
+    lab = start(**SEVEN)
+    lose = lambda _node: lab.cluster.power_off(lab.cluster.nodes["pve7"])  # noqa: E731
+    names = ["pve1", "pve3", "pve4"]
+    done = job(lab, parallel_nodes="2", nodes=names, to=["pve2"], accept_checks=["nodes"], after=lose).succeed()
+    assert [step.round for step in done.planned.steps] == [1, 2, 2]
+    assert "is postponed to a later round: no vote would be left to spare" in done.text
+    assert len({row["round"] for row in done.report["nodes"]}) == 3

@@ -1,0 +1,162 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The role ``rolling_upgrade`` without Ansible, on a lab in this process and in virtual time.
+
+The steps of a round and the defaults are read from the role. Use it inside ``tests.chaos.wire.connected``.
+"""
+
+from __future__ import annotations
+
+import itertools
+import tempfile
+
+import yaml
+
+from ansible_collections.pve.mobility.plugins.module_utils.api.connection import Connection
+from ansible_collections.pve.mobility.plugins.module_utils.api.errors import MobilityError
+from ansible_collections.pve.mobility.plugins.module_utils.api.session import Session
+from ansible_collections.pve.mobility.plugins.module_utils.execution.packages import run as packages
+from ansible_collections.pve.mobility.plugins.module_utils.execution.upgrade.request import from_variables
+from ansible_collections.pve.mobility.plugins.module_utils.execution.upgrade.run import UpgradeTask
+from ansible_collections.pve.mobility.plugins.module_utils.execution.upgrade.steps import run_step
+from ansible_collections.pve.mobility.plugins.module_utils.model.record import RecordOwner
+from ansible_collections.pve.mobility.plugins.module_utils.work.report import Report
+from ansible_collections.pve.mobility.plugins.plugin_utils.reports.upgrade import of_journal
+from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.plan import upgrade_lines
+from pve_lab.pve.upgrade import boot_kernel
+from tests.integration.lab_host import LabHost
+from tools.area import CHECKOUT
+
+ROLE = CHECKOUT / "roles/rolling_upgrade"
+DEFAULTS = {
+    name.removeprefix("rolling_upgrade_"): value
+    for name, value in yaml.safe_load((ROLE / "defaults/main.yml").read_text()).items()
+}
+ROUND = yaml.safe_load((ROLE / "tasks/upgrade_round.yml").read_text())[1]["block"]
+TASK_S = 1.0
+"""What Ansible needs to start a task."""
+_NUMBERS = itertools.count(1)
+
+
+class Job(Report):
+    """One run on a controller of its own, unless ``folder`` is given. Hooks are functions that get the node.
+
+    :param before_step: called with the name of each step and its node.
+    """
+
+    def __init__(self, lab, check=False, before_step=lambda _step, _node: None, **variables):
+        self.lab, self.check, self.before_step = lab, check, before_step
+        self.variables = {**DEFAULTS, "folder": tempfile.mkdtemp(dir="."), **variables}
+        number = next(_NUMBERS)
+        self.owner = RecordOwner(str(number), f"job {number}")
+        self.text, self.error, self.result, self.report, self.planned = "", "", {}, None, None
+        self.looked = {"shell": lab.first_node, "began": 0}
+
+    def say(self, text, colour=None):
+        self.text += f"{text}\n"
+
+    def show_plan(self, plan, _state, _policy):
+        self.planned = plan
+        for line in upgrade_lines(plan.as_dict()):
+            self.say(*line)
+
+    confirm = say
+
+    def session(self):
+        hosts = tuple(f"{name}:8006" for name in self.lab.cluster.nodes)
+        return Session(Connection(hosts, "root@pam", token_name="lab", token_secret="-"))
+
+    def task(self, node=None):
+        return UpgradeTask(
+            session=self.session(),
+            request=from_variables(self.variables),
+            owner=self.owner,
+            host=LabHost(self.lab.cluster, node or self.looked["shell"]),
+            report=self,
+            check=self.check,
+        )
+
+    def step(self, step, node=None, **options):
+        self.before_step(step, node)
+        task = self.task(node)
+        task.session.clock.sleep(TASK_S)
+        return run_step(task, self, {"step": step, "node": node, "began": self.looked["began"], **options})
+
+    def run(self):
+        """Return the job, with the message of its first failure in ``error``."""
+        try:
+            self.looked = self.step("look")
+            if self.variables["state"] == "abandoned":
+                self.result = self.step("abandon")
+                return self
+            try:
+                self._upgrade()
+            except MobilityError as error:
+                self.error = error.message
+            self.result = self.step("close")
+        except MobilityError as error:
+            self.error = self.error or error.message
+        if "journal" in self.result:
+            self.report = of_journal(self.result["journal"])
+        return self
+
+    def succeed(self):
+        assert not self.run().error, self.text + self.error
+        return self
+
+    def _upgrade(self):
+        if self.step("resume")["open"]:
+            if self.check:
+                return
+            self._round()
+        self.step("check")
+        needs = {name: self._ask(name) for name in self.looked["waiting"] if name not in self.variables["needs"]}
+        for _round in range(self.step("plan", needs=needs | self.variables["needs"])["rounds"]):
+            self._round()
+        self.step("complete")
+
+    def _ask(self, node):
+        request = packages.PackageRequest(node, **{key: self.looked[key] for key in ("goal", "major", "reboot")})
+        return packages.run(self.session(), LabHost(self.lab.cluster, node), request, self.check, self)
+
+    def _round(self):
+        nodes = [step["node"] for step in self.step("begin_round")["steps"]]
+        for task in ROUND if nodes else ():
+            for node in nodes if "loop" in task else [None]:
+                if "vars" in task:
+                    self._hook(task["vars"]["rolling_upgrade_hook"], node)
+                else:
+                    self.step(task["pve.mobility.upgrade_step"]["step"], node)
+
+    def _hook(self, hook, node):
+        if hook in self.looked["hooks"] and self.step("allow_hook", node, hook=hook)["due"]:
+            try:
+                self.variables[hook](node)
+            except MobilityError as error:
+                self.step("fail_hook", node, hook=hook, why=error.message)
+
+
+def operator_state(lab):
+    """Return what has to be the same after an upgrade as before, read from the lab itself."""
+    cluster, ceph = lab.cluster, lab.cluster.file.get("ceph") or {}
+    manager = lab.get("/cluster/ha/status/manager_status", node=next(n for n, on in cluster.nodes.items() if on.up))
+    nodes = manager["manager_status"].get("node_status", {})
+    guests = cluster.fs.vmlist
+    return {
+        "running": sorted(vmid for vmid, entry in guests.items() if cluster.is_running(entry)),
+        "onboot": sorted(vmid for vmid, entry in guests.items() if cluster.config(entry).current.get("onboot") == "1"),
+        "maintenance": sorted(name for name, state in nodes.items() if state == "maintenance"),
+        "flags": (list(ceph.get("flags", ())), dict(ceph.get("osd_flags", {}))),
+    }
+
+
+def records(lab):
+    """Return the comments of the pools that stand for work."""
+    return {row["poolid"]: row.get("comment", "") for row in lab.get("/pools") if row["poolid"] != "pve-mobility"}
+
+
+def outdated(lab):
+    """Return the nodes with packages to install or a kernel to boot."""
+    return [
+        name for name, node in lab.cluster.nodes.items() if node.packages_pending or boot_kernel(node) != node.kernel
+    ]
