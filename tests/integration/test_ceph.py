@@ -94,6 +94,8 @@ def test_a_recorded_state_is_judged_rightly_and_the_lab_answers_alike(name):
         (RACKS, ["pve1", "pve4"], ""),
         ({"nodes": ["pve1", "pve2", "pve3"]}, ["pve3", "pve4", "pve5"], ""),
         ({"pools": {"vms": {"size": 4}}}, ["pve1", "pve2"], "1 of 3 monitors"),
+        ({"monitors": ["pve1", "pve2"]}, ["pve1"], "1 of 2 monitors"),
+        ({"nodes": ["pve1", "pve2"]}, [], ""),
         ({"metadata_servers": ["pve1"]}, ["pve1"], "no metadata server"),
         ({"metadata_servers": ["pve1", "pve2"], "managers": ["pve1"]}, ["pve1"], ""),
         ({"osd_flags": {"osd.0": ["noout", "noup"]}}, ["pve1"], "osd.0 has flags noout,noup"),
@@ -143,12 +145,14 @@ def test_a_snapshot_carries_ceph_into_a_rehearsal():
     def read(lab):
         return from_plain(call(lab, "cluster_info", {"subset": ["all"]}).result)
 
-    state = read(start(5, **RACKS, osds=2, checks=MUTED, flags=["noout"], metadata_servers=["pve4", "pve5"]))
-    assert len(state.ceph.daemons) == 18
+    state = read(
+        start(5, **RACKS, osds=2, outside_monitors=2, checks=MUTED, flags=["noout"], metadata_servers=["pve4", "pve5"])
+    )
+    assert len(state.ceph.daemons) == 20
     assert read(Lab.from_dict(document(to_plain(state))[0])).ceph == state.ceph
     hidden = to_plain(anonymize(state))
     assert "pve" not in json.dumps(hidden["ceph"])
-    assert len(read(Lab.from_dict(document(hidden)[0])).ceph.daemons) == 18
+    assert len(read(Lab.from_dict(document(hidden)[0])).ceph.daemons) == 20
     assert read(Lab.from_dict({"nodes": ["pve1"]})).ceph is None
 
 

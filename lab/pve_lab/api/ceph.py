@@ -45,6 +45,8 @@ def _ceph(call: Call) -> Ceph:
 
 
 def _version(ceph: Ceph, node: str) -> dict[str, str]:
+    if node not in ceph.cluster.nodes:
+        return {}
     version = ceph.running_version(ceph.cluster.nodes[node])
     return {"ceph_version": f"ceph version {version} (stable)", "ceph_version_short": version}
 

@@ -27,6 +27,7 @@ def read_ceph(top: Map, cluster: Cluster) -> None:
         "nodes": nodes,
         "osds": {str(name): as_int(spec.at("osds"), number, 0) for name, number in osds.items()},
         **{key: _nodes(spec.at(key), spec.names(key), nodes) for key in ("monitors", "managers", "metadata_servers")},
+        "outside_monitors": spec.integer("outside_monitors", minimum=0),
         "racks": {name: _nodes(spec.at("racks"), value, nodes) for name, value in spec.map("racks").rest()},
         "pools": {name: _pool(entry) for name, entry in spec.map("pools").items()},
         "checks": {code: _check(code, entry) for code, entry in spec.map("checks").items()},

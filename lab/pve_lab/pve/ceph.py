@@ -46,9 +46,12 @@ class Ceph:
         counts = self.state.get("osds") or dict.fromkeys(self.nodes, 1)
         osds = [name for name in self.nodes for _osd in range(counts.get(name, 0))]
         monitors = self.state.get("monitors") or self.nodes[:3]
+        outside = self.state.get("outside_monitors")
+        if outside is None:
+            outside = 0 if self.state.get("monitors") else 3 - len(monitors)
         self.daemons: dict[str, dict[str, str]] = {
             "osd": {str(number): name for number, name in enumerate(osds)},
-            "mon": {name: name for name in monitors},
+            "mon": {name: name for name in (*monitors, *(f"outside{number + 1}" for number in range(outside)))},
             "mgr": {name: name for name in self.state.get("managers") or monitors},
             "mds": {name: name for name in self.state.get("metadata_servers", ())},
         }
@@ -60,8 +63,8 @@ class Ceph:
 
     def up(self, kind: str) -> list[str]:
         """Return the IDs of the daemons that run."""
-        nodes = self.cluster.nodes
-        return [name for name, node in self.daemons[kind].items() if nodes[node].up and nodes[node].member]
+        down = {node.name for node in self.cluster.nodes.values() if not (node.up and node.member)}
+        return [name for name, node in self.daemons[kind].items() if node not in down]
 
     def running_version(self, node: Node) -> str:
         """Packages of Ceph do not restart its daemons."""

@@ -19,14 +19,16 @@ def ceph(source: Source, notes: Notes) -> dict[str, Any]:
     spec = source.map("ceph")
     known = [row.text("name") for row in source.rows("nodes")]
     daemons = [(row.text("kind"), row.text("node")) for row in rows(spec.at("daemons"), spec.take("daemons"))]
-    for _kind, node in daemons:
-        if node not in known:
+    outside = sum(kind == "mon" and node not in known for kind, node in daemons)
+    for kind, node in daemons:
+        if kind != "mon" and node not in known:
             notes.add("Ceph daemons outside the cluster are left out: those on {names}.", node)
     daemons = [(kind, node) for kind, node in daemons if node in known]
     if not daemons:
         return {}
     osds = dict(Counter(node for kind, node in daemons if kind == "osd"))
     found: dict[str, Any] = {"nodes": sorted({node for _kind, node in daemons}), "osds": osds, "pools": {}}
+    found["outside_monitors"] = outside
     found |= {key: [node for kind, node in daemons if kind == wanted] for key, wanted in _SERVICES.items()}
     for row in rows(spec.at("pools"), spec.take("pools")):
         name, domain = row.text("name"), row.text("domain", "host")
