@@ -21,6 +21,8 @@
 #   address (its ansible_host or name): address at which the node reaches the host
 #   job (offsite): name of the jobs that made the copies
 #   time (the newest complete one): time of the copy, such as 2026-11-23_02:00:00
+#   powered_off: for a guest of a dead node, your statement that this node has no power (list)
+#   fence: instead, a file with your tasks that cut the power of fence_node, as for recover_node
 - name: Restore a guest from its offsite copy
   hosts: "{{ node | default('localhost') }}"
   gather_facts: false
@@ -28,6 +30,7 @@
     restore_address: >-
       {{ variables.given.address or hostvars[variables.given.host].ansible_host | default(variables.given.host) }}
     restore_source: "{{ '[' ~ restore_address ~ ']' if ':' in restore_address else restore_address }}:{{ variables.given.dataset }}"
+    restore_fenced: "{{ restore_first.failure.offline_node | default('') }}"
   tasks:
     - name: Read the variables
       pve.mobility.variables:
@@ -38,6 +41,8 @@
           address: ""
           job: offsite
           time: ""
+          powered_off: []
+          fence: ""
       register: variables
 
     - name: Make sure that the host is a node of the cluster
@@ -51,7 +56,7 @@
       delegate_to: "{{ variables.given.host }}"
       register: restore_server
 
-    - name: Make sure that the guest can be restored
+    - name: Find out whether the guest is on a node that has to be fenced
       pve.mobility.offsite_restore: &restore
         guest: "{{ variables.given.guest }}"
         source: "{{ restore_source }}"
@@ -59,6 +64,21 @@
         name: "{{ variables.given.job }}"
         time: "{{ variables.given.time }}"
         server_facts: "{{ restore_server }}"
+        powered_off: "{{ variables.given.powered_off + [restore_fenced] | select | list }}"
+      check_mode: true
+      diff: false
+      changed_when: false
+      failed_when: false
+      register: restore_first
+      when: variables.given.fence != ''
+
+    - name: Fence that node
+      ansible.builtin.import_tasks: tasks/fence.yml
+      vars:
+        fence_node: "{{ restore_fenced }}"
+
+    - name: Make sure that the guest can be restored
+      pve.mobility.offsite_restore: *restore
       check_mode: true
       diff: false
       changed_when: false

@@ -23,7 +23,7 @@
 #   guests (all): IDs or names, or a selector such as tags=db
 #   exclude: guests to leave alone
 #   to (all): the only nodes that get guests and new replicas (list)
-#   accept: missing-disk, missing-device, mixed-times, no-room or may-not-start (list)
+#   accept: missing-disk, missing-device, mixed-times, no-room, may-not-start or moved-away (list)
 #   discard: guests, or all, whose data beyond the recovered copy is not kept
 #   start (auto): auto for the guests that ran; all; or none
 #   boot_order (as a node starts them): tags; guests with the first one boot first (list)

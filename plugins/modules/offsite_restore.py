@@ -14,7 +14,8 @@ author: pve.mobility contributors (@pve-mobility)
 description:
   - Creates a guest on a node from the newest complete copy that C(pve-zsync) has made of it. The guest is not started,
     and the copy is not changed.
-  - It never replaces a guest or a volume, not even one that appears during the restore. After a failure, the disks that
+  - It never replaces a volume, or a guest whose node may run, not even one that appears during the restore.
+    After a failure, the disks that
     were copied are removed. After an interruption, the next run keeps those that are complete.
   - Cloud-init drives are created again, and media are ejected. Snapshots of the guest are not part of the copy.
 notes:
@@ -42,6 +43,13 @@ options:
   time:
     description: Time of the copy, such as V(2026-11-23_02:00:00). Defaults to the newest complete one.
     type: str
+  powered_off:
+    description:
+      - Your statement that these nodes have no power. A guest of one of them is replaced, unless the node shows a sign
+        of life. Its old configuration and disks are kept. See M(pve.mobility.recover_node).
+    type: list
+    elements: str
+    default: []
   server_facts:
     description:
       - The result of M(pve.mobility.offsite_info) on the other host. Check mode then needs no SSH login there.
@@ -141,6 +149,7 @@ def main() -> None:
             "storage": {"type": "str", "required": True},
             "name": {"type": "str", "default": "offsite"},
             "time": {"type": "str"},
+            "powered_off": {"type": "list", "elements": "str", "default": []},
             "server_facts": {"type": "dict"},
         },
         supports_check_mode=True,

@@ -13,6 +13,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Con
 from ansible_collections.pve.mobility.plugins.module_utils.execution.offsite import info
 from tests.integration.inprocess import Killed
 from tests.integration.offsite_site import Site
+from tests.integration.recovery_case import bring_back, kill
 
 
 @pytest.fixture
@@ -150,3 +151,26 @@ def test_refusals(site, guest, options, words):
     site.lose(104)
     with pytest.raises(MobilityError, match=words):
         site.restore(guest, check=True, **options)
+
+
+def test_a_guest_of_a_dead_node_is_only_replaced_with_proof(site):
+    cluster = site.lab.cluster
+    old = cluster.fs.read("nodes/pve1/qemu-server/104.conf")
+    with pytest.raises(Conflict, match="Remove it first"):
+        site.restore(104, powered_off=["pve1"])
+    cluster.leave(cluster.nodes["pve1"])
+    with pytest.raises(MobilityError, match="pve1 is not off"):
+        site.restore(104, powered_off=["pve1"])
+    cluster.power_off(cluster.nodes["pve1"])
+    with pytest.raises(Conflict, match="set powered_off=pve1"):
+        site.restore(104)
+    site.restore(104, powered_off=["pve1"])
+    assert (cluster.guest(104).node, cluster.fs.read("nodes/pve1/qemu-server/104.conf.lost")) == ("pve3", old)
+
+
+def test_a_node_that_returns_during_the_restore_keeps_its_guest(site):
+    kill(site.lab)
+    before(site, "zfs receive", lambda: bring_back(site.lab))
+    with pytest.raises(Conflict, match="exists in the cluster, on pve1"):
+        site.restore(104, powered_off=["pve1"])
+    assert (site.lab.cluster.guest(104).node, site.volumes("pve3")) == ("pve1", {})

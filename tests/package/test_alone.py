@@ -10,8 +10,10 @@ from pathlib import Path
 
 import pytest
 
+from pve_lab import node_hosts
 from tests.integration.clusters import STORAGES
 from tests.integration.harness import Lab, running_lab
+from tests.integration.recovery_case import document, vm
 from tests.package.outside import Outside
 
 BELONGS = {
@@ -115,3 +117,15 @@ def test_modules_a_role_and_a_playbook_work_without_the_repository(outside: Outs
     done = outside.run("ansible-playbook", "pve.mobility.audit", environment=lab.environment)
     assert done.returncode == 0, done.stdout + done.stderr
     assert (outside.folder / "audit-localhost.html").is_file()
+
+
+def test_a_dead_node_is_recovered_without_the_repository(outside: Outside, tmp_path: Path) -> None:
+    with running_lab(document({100: vm(name="db")})) as lab:
+        inventory = node_hosts.write(tmp_path, lab.info["control"], lab.info["nodes"])
+        lab.control("POST", "/node", {"node": "pve1", "action": "power-off"})
+        lab.control("POST", "/advance", {"seconds": 30})
+        words = ["-i", str(inventory), "pve.mobility.recover_node", "-e", "node=pve1", "-e", "powered_off=pve1"]
+        done = outside.run("ansible-playbook", *words, environment=lab.environment)
+        assert done.returncode == 0, done.stdout + done.stderr
+        assert "100 db  booted on pve2" in done.stdout
+        assert lab.api("/nodes/pve2/qemu/100/status/current", 1)["status"] == "running"

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import re
 import shlex
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -22,6 +22,8 @@ from ...planning.offsite.jobs import split_destination
 from ...planning.offsite.layout import Datasets
 from ...planning.offsite.restore import RestoredDisk, RestorePlan, SavedCopy, plan_restore
 from ..changes import file_diff
+from ..node.host import Output
+from ..node.life import sign_of_life, still_alive
 from .hosts import FULL, Command, GuestCopies, ZfsHost, checked, config_path
 from .info import from_result, guest_id
 
@@ -36,6 +38,7 @@ def run(command: Command, options: Mapping[str, Any], *, check: bool) -> dict[st
     host = ZfsHost(command)
     copies = GuestCopies(server=ZfsHost(command, address), dataset=dataset, job=job, vmid=vmid)
     restore = Restore(host=host, node=host.node_name(), storage=options["storage"], copies=copies)
+    restore.powered_off = words(options.get("powered_off"))
     try:
         restore.require_free_id()
         found: Iterable[SavedCopy]
@@ -92,24 +95,53 @@ def _choose(copies: GuestCopies, found: Iterable[SavedCopy], time: str | None) -
 
 @dataclass(slots=True, kw_only=True)
 class Restore:
-    """The steps on the node. :ivar created: datasets to remove if the guest cannot be created."""
+    """The steps on the node. :ivar created: datasets to remove if the guest cannot be created.
+
+    :ivar powered_off: nodes that the user says are off. :ivar lost: the configuration of the guest on one of them.
+    """
 
     host: ZfsHost
     node: str
     storage: str
     copies: GuestCopies
     created: list[str] = field(default_factory=list)
+    powered_off: tuple[str, ...] = ()
+    lost: str = ""
 
     def require_free_id(self) -> None:
         """:raises MobilityError: a guest has the ID, or the node cannot know that."""
         vmid = self.copies.vmid
-        if any(row["type"] == "cluster" and not truth(row.get("quorate")) for row in self.host.api("/cluster/status")):
+        status, self.lost = self.host.api("/cluster/status"), ""
+        offline = {row["name"] for row in status if row["type"] == "node" and not row.get("online")}
+        if any(row["type"] == "cluster" and not truth(row.get("quorate")) for row in status):
             raise Blocked(f"{self.node} has no quorum, so it cannot create guests. Bring more nodes online.")
         for row in self.host.api("/cluster/resources", "--type", "vm"):
-            if int(row["vmid"]) == vmid:
+            if int(row["vmid"]) == vmid and row["node"] in offline:
+                self._require_dead(row, status)
+                self.lost = config_path(row["node"], row["type"], vmid)
+            elif int(row["vmid"]) == vmid:
                 raise Conflict(
                     f"{vmid} exists in the cluster, on {row['node']}. Remove it first, if it is really lost."
                 )
+
+    def _require_dead(self, guest: Mapping[str, Any], status: list[dict[str, Any]]) -> None:
+        """:raises MobilityError: the guest may still run on its offline node, or HA may start it."""
+        vmid, node = guest["vmid"], guest["node"]
+        if guest.get("hastate") not in (None, "ignored"):
+            raise Conflict(f"The HA manager may still start {vmid}. Run ha-manager remove {vmid} first.")
+        if node.lower() not in map(str.lower, self.powered_off):
+            raise Conflict(
+                f"{vmid} exists in the cluster, on {node}, which is offline but may still run it. Cut its power and set"
+                f" powered_off={node}, or give the playbook tasks that do it with fence=FILE.",
+                offline_node=node,
+            )
+
+        def ask(*commands: Sequence[str]) -> list[Output]:
+            answers = (self.host.command(list(command)) for command in commands)
+            return [Output(code, output + errors) for code, output, errors in answers]
+
+        if sign := sign_of_life(ask, node, status, self.host.api("/cluster/config/nodes")):
+            raise still_alive(node, sign)
 
     def find_pool(self, guest_type: str) -> str:
         """Return the dataset of the storage. :raises Invalid: the guest could not start from it."""
@@ -159,9 +191,12 @@ class Restore:
                 # The copies have no properties. These are what Proxmox VE gives to the disks of containers.
                 quota = f"{item.disk.size // 1024}K" if item.disk.size else "none"
                 self.host.run("zfs", "set", "acltype=posixacl", "xattr=sa", f"refquota={quota}", staged)
+        lost = self.lost
         try:
             self.require_free_id()
         except Conflict:
+            if lost:
+                raise
             raise Conflict(_TAKEN.format(self.copies.vmid)) from None
         for number, item in enumerate(disks):
             self.host.run("zfs", "rename", self.created[number], f"{pool}/{item.name}")
@@ -185,7 +220,11 @@ class Restore:
 
     def _write_config(self, path: str, text: str) -> None:
         """Create the file exclusively. /etc/pve itself refuses an ID that another node or type of guest has."""
+        if self.lost:
+            self.host.run("mv", self.lost, f"{self.lost}.lost")
         code, output, errors = self.host.command(["dd", f"of={path}", "conv=excl", "obs=1M", "status=none"], data=text)
+        if code and self.lost and self.host.command(["mv", f"{self.lost}.lost", self.lost])[0]:
+            errors += f" (the old configuration is now {self.lost}.lost)"
         if code and "File exists" in output + errors:
             raise Conflict(_TAKEN.format(self.copies.vmid))
         if code:
@@ -207,6 +246,8 @@ def _summary(restore: Restore, copy: SavedCopy, plan: RestorePlan, skipped: list
         parts.append(f"The copy does not include {joined(plan.missing)}: detach {them} lost too.")
     if plan.ejected:
         parts.append(f"The medium in {joined(plan.ejected)} {verb} ejected.")
+    if restore.lost:
+        parts.append(f"Its old configuration {verb} kept as {restore.lost}.lost, and its old disks stay on that node.")
     if not check:
         program = "qm" if copy.type == "qemu" else "pct"
         parts.append(f"Start it when no other copy of it is running: {program} start {vmid}")

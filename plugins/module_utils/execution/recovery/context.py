@@ -96,8 +96,14 @@ class Recovery(Report):
         record = replace(self.record, **changes)
         if _debts(record) != _debts(self.record):
             if not self.check:
-                self.own().save(**changes)
+                self.own().save(step=self._step(record), **changes)
             self.record, self.result.changed = record, True
+
+    def _step(self, record: WorkRecord) -> str:
+        """``status`` chooses the command that goes on by the first word."""
+        first = "starting its guests" if record.stopped else f"waiting for {self.node} to return or to be retired"
+        later = {"returned": f"moving guests back to {self.node}", "retired": f"retiring {self.node}"}
+        return later.get(self.request.state, first)
 
     def is_back(self) -> bool:
         """Whether the node is a member of the cluster at this moment."""

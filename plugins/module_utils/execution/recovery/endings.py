@@ -47,9 +47,7 @@ def returned(run: Recovery) -> None:
     starter.finish()
     guests = list(filter(None, (run.state.guest(debt.vmid) for debt in run.record.away)))
     away = [guest for guest in guests if guest.node != node]
-    if twins := sorted(
-        run.shell.running_on(node, (one.vmid for one in run.state.guests if one.node != node and not one.lock))
-    ):
+    if twins := sorted(run.shell.running_on(node, (guest.vmid for guest in away if not guest.lock))):
         raise Blocked(
             f"{few([str(vmid) for vmid in twins])} still {are(twins, 'runs', 'run')} on {node} too: it was never off."
             f" Restart {node} now, check the disks on shared storage, and run this again."
@@ -69,8 +67,7 @@ def returned(run: Recovery) -> None:
     left = {guest.vmid for guest in away if guest.vmid not in chosen or run.result.of(guest).problem}
     run.save(
         away=[debt for debt in run.record.away if debt.vmid in left],
-        stopped=[debt for debt in run.record.stopped if run.state.guest(debt.vmid)],
-        step=f"moving guests back to {node}",
+        stopped=[debt for debt in run.record.stopped if run.state.guest(debt.vmid) and run.request.start != "none"],
     )
     if any(row["kept_as"] for row in run.result.old_disks):
         run.result.notes.append(
@@ -123,7 +120,6 @@ def retired(run: Recovery) -> None:
         unsaved=[copy for copy in unsaved_copies(run.record) if (copy.vmid, copy.node) in copies],
         away=(),
         stopped=[debt for debt in run.record.stopped if (one := run.state.guest(debt.vmid)) and one.node != node],
-        step=f"retiring {node}",
     )
     done = f"{'Would remove' if run.check else 'Removed'} {count(len(removed), 'replication job')} to {node}."
     result.headline = done if removed else f"No replication job to {node} was removed."

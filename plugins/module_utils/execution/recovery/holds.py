@@ -12,6 +12,7 @@ from functools import cache, partial
 from ...api import read
 from ...api.errors import ApiError, Lost, TaskFailed
 from ...model.cluster import Guest
+from ...model.ha import MOVING
 from ...model.quantity import count, few, gib
 from ...model.record import RecordedGuest
 from ...model.recovery import held_jobs, holder, unsaved_copies, with_holder
@@ -64,7 +65,6 @@ def hold(run: Recovery, holds: Collection[Hold]) -> None:
     run.save(
         held=held_jobs(run.record) | {job.id for job in enabled},
         unsaved={*unsaved_copies(run.record), *(RecordedGuest(job.guest, node) for job, node in holds)},
-        step=f"waiting for {run.node} to return or to be retired",
     )
     for job, _node in holds:
         if not (job.disabled and holder(job)):
@@ -93,13 +93,15 @@ def release(run: Recovery, nodes: Collection[str]) -> list[ReplicationJob]:
             continue
         if guest is not None and guest.node != copy.node:
             try:
+                if guest.lock == "migrate" or guest.hastate in MOVING:
+                    raise TaskFailed("It is migrating, perhaps onto these disks. Run this again afterwards.")
                 old, live = datasets(copy.node), datasets(guest.node)
                 gone |= _keep_old_disks(run, copy, old=old, live=live, discard=guest.vmid in discard, now=now)
             except (Lost, TaskFailed) as error:
                 run.result.failures.append(f"Replication of {guest.label} to {copy.node} stays held. {error.message}")
                 continue
         unsaved.remove(copy)
-    run.save(unsaved=unsaved, step="resuming replication")
+    run.save(unsaved=unsaved)
 
     held, resumed = held_jobs(run.record) & {job.id for job in run.state.replication_jobs}, []
     arriving: dict[str, list[Dataset]] = {node: [] for node in nodes}

@@ -76,7 +76,7 @@ def _plan(run: Recovery, items: list[Casualty]) -> tuple[list[Rescue], list[Casu
     state = run.state = replace(run.state, guests=tuple(named.get(one.vmid, one) for one in run.state.guests))
     chosen = run.chosen()
     owed = owed_starts(run, chosen)
-    items = [replace(item, start=_is_to_run(run, item)) for item in items]
+    items = [_with_start(run, item) for item in items]
     holders = {name for vmid in named for job in state.jobs_of(vmid) for name in (job.source, job.target)}
     # A cloud-init drive may have to be created on any node.
     everywhere = any(disk.volid.endswith("-cloudinit") for item in items for disk in item.config.disks)
@@ -99,11 +99,10 @@ def _plan(run: Recovery, items: list[Casualty]) -> tuple[list[Rescue], list[Casu
     return rescues, owed
 
 
-def _is_to_run(run: Recovery, item: Casualty) -> bool:
-    if item.config.template or run.request.start != "auto":
-        return run.request.start == "all" and not item.config.template
+def _with_start(run: Recovery, item: Casualty) -> Casualty:
     ran = was_running(run.session, item.guest)
-    return item.config.onboot if ran is None else ran
+    start = {"auto": item.config.onboot if ran is None else ran, "all": True, "none": False}[run.request.start]
+    return replace(item, ran=bool(ran), start=start and not item.config.template)
 
 
 def _describe(run: Recovery, rescue: Rescue) -> None:
@@ -142,7 +141,6 @@ def _record(run: Recovery, planned: Sequence[Rescue]) -> None:
             *unsaved_copies(record),
             *(debt for debt, one in debts.items() if one.disks or one.missing or one.create),
         },
-        step=f"waiting for {run.node} to return or to be retired",
     )
 
 

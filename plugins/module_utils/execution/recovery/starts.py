@@ -137,7 +137,7 @@ class Starter:
         def inside(command: str) -> None:
             words = ("timeout", "10", "pct", "exec", str(guest.vmid), "--", "sh", "-c", command)
             if (output := run.shell.run(guest.node, words)[0]).rc:
-                raise TaskFailed(output.reason)
+                raise TaskFailed(output.text)
 
         boot = Boot(
             cluster=ClusterSteps(run.session),

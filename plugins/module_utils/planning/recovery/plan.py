@@ -21,7 +21,7 @@ from ..failover.drill import LAST
 from ..placement.capacity import Ledger, ResourceNeed
 from .datasets import Dataset, DatasetSnapshot, NodeDatasets, lacking_space, newest_common
 
-RISKS = ("missing-disk", "missing-device", "mixed-times", "no-room", "may-not-start")
+RISKS = ("missing-disk", "missing-device", "mixed-times", "no-room", "may-not-start", "moved-away")
 """What keeps a guest from being recovered until the user accepts it."""
 _NO_DATA = (DiskKind.CDROM, DiskKind.CLOUDINIT, DiskKind.UNUSED)
 _MAPPINGS = {"hostpci": "pci", "usb": "usb", "virtiofs": "dir"}
@@ -32,11 +32,13 @@ _UNFINISHED = {"create": "created", "destroyed": "destroyed"}
 class Casualty:
     """A guest of the dead node.
 
+    :ivar ran: it is known to have run when the node died.
     :ivar start: it is to run. :ivar turn: lower ones start first. :ivar delay_s: until the next turn.
     """
 
     guest: Guest
     config: GuestConfig
+    ran: bool = False
     start: bool = False
     turn: tuple[int, int] = (0, LAST)
     delay_s: int = 0
@@ -262,6 +264,8 @@ class RescuePlanner:
 
     def _risks(self, offer: Rescue, data: Sequence[Disk], starts: Starts, ledger: Ledger) -> Iterator[tuple[str, str]]:
         item, node = offer.item, offer.target
+        if item.config.lock == "migrate" and not item.ran and not offer.disks:
+            yield "moved-away", "it is off and locked like a guest that has moved to another cluster, and may run there"
         if keys := [disk.key for disk in data if disk.key in offer.missing]:
             yield "missing-disk", f"{node} has no copy of {joined(keys)}"
         if keys := [device.key for device in item.config.devices if device.key in offer.missing]:
