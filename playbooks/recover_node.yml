@@ -118,7 +118,7 @@
       vars:
         fence_node: "{{ recovery_plan.node if recovery_plan.needs_proof | default(false) else '' }}"
 
-    - name: Carry out the recovery
+    - name: Work on the recovery of {{ variables.given.node }}
       pve.mobility.recover_node:
         powered_off: "{{ variables.given.powered_off + ([recovery_plan.node] if recovery_plan.needs_proof | default(false) else []) }}"
         offsite: "{{ dict(recovery_offsite.results | map(attribute='item') | zip(recovery_offsite.results)) }}"

@@ -17,6 +17,7 @@ sections:
       - replication
       - offsite_copies
       - failover_drills
+      - recovery
       - first_drain
       - rolling_upgrade
       - packages

@@ -13,6 +13,13 @@
     quiet: true
   when: variables.given.fence != ''
 
+- name: Make sure that this is not a rehearsal
+  ansible.builtin.assert:
+    that: not lookup('ansible.builtin.env', 'PVE_MOBILITY_REHEARSAL')
+    fail_msg: The tasks in fence would cut the power of the real node. In a rehearsal, use powered_off instead.
+    quiet: true
+  when: fence_node != ''
+
 - name: Run your tasks that cut the power of the node
   ansible.builtin.include_tasks: "{{ variables.given.fence | expanduser | realpath }}"
   when: fence_node != '' and not ansible_check_mode

@@ -152,7 +152,7 @@ summary:
   description: The result in one line.
   returned: success
   type: str
-  sample: "pve1 is offline since 2026-11-23 03:02 UTC. 3 guests: 2 booted, 1 left to HA."
+  sample: "pve1 has been offline since 2026-11-23 03:02 UTC. 3 guests: 2 booted, 1 left to HA."
 lines:
   description: The whole result for people, with the next steps.
   returned: success, and if only some guests have failed

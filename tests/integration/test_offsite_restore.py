@@ -165,6 +165,7 @@ def test_a_guest_of_a_dead_node_is_only_replaced_with_proof(site):
     with pytest.raises(Conflict, match="set powered_off=pve1"):
         site.restore(104)
     site.restore(104, powered_off=["pve1"])
+    bring_back(site.lab)
     assert (cluster.guest(104).node, cluster.fs.read("nodes/pve1/qemu-server/104.conf.lost")) == ("pve3", old)
 
 

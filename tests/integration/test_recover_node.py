@@ -367,3 +367,11 @@ def test_what_a_move_to_another_cluster_has_left_stays_locked():
 def test_a_missing_bridge_is_found_before_the_guest_is_taken():
     nodes = {"pve1": {"network": {"vmbr0": {"address": "10.0.0.11/24"}, "vmbr7": {}}}, "pve2": {}, "pve3": {}}
     assert "vmbr7" in unchanged(dead({100: vm(net="vmbr7")}, nodes=nodes))["msg"]
+
+
+@pytest.mark.parametrize(
+    ("module", "options"), [("migrate", {"guest": "100", "target": "pve2"}), ("drain", {"node": "pve3"})]
+)
+def test_moves_from_a_dead_node_point_here(module, options):
+    said = call(kill(alive({100: vm(node="pve3")}), "pve3"), module, options, check=True).result["msg"]
+    assert said.endswith("(ansible-playbook pve.mobility.recover_node -e node=pve3 --check). Nothing was changed.")

@@ -102,6 +102,12 @@ class Pmxcfs:
         """File names directly in a folder, in the order in which they were created."""
         return list(self._folders.get(folder, ()))
 
+    def vmids(self, folder: str) -> list[int]:
+        """The guests in a folder. Files such as ``100.conf.bak`` are none."""
+        return [
+            int(name[:-5]) for name in self._folders.get(folder, ()) if name[-5:] == ".conf" and name[:-5].isdigit()
+        ]
+
     def items(self) -> Iterator[tuple[str, str]]:
         return iter(self._files.items())
 

@@ -107,9 +107,8 @@ class Pvestatd:
         memory = 0
         for folder, type in (("qemu-server", "qemu"), ("lxc", "lxc")):
             path = f"nodes/{node.name}/{folder}"
-            for name in cluster.fs.names(path):
-                vmid = int(name[:-5])
-                told = self._guest(view, node, type, vmid, f"{path}/{name}", now)
+            for vmid in cluster.fs.vmids(path):
+                told = self._guest(view, node, type, vmid, f"{path}/{vmid}.conf", now)
                 memory += told.values["mem"] if told.running is not None else 0
         storages = {}
         for storage in cluster.storages.definitions():

@@ -115,8 +115,8 @@ def of_node(cluster: Cluster, node: str) -> list[Job]:
         return []
     found: list[Job] = []
     for folder in ("qemu-server", "lxc"):
-        for name in cluster.fs.names(f"nodes/{node}/{folder}"):
-            found += by_guest.get(int(name.partition(".")[0]), [])
+        for vmid in cluster.fs.vmids(f"nodes/{node}/{folder}"):
+            found += by_guest.get(vmid, [])
     return sorted(found, key=lambda job: job.id)
 
 

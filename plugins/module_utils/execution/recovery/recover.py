@@ -43,8 +43,8 @@ def recover(run: Recovery) -> None:
             " what its failure would cost with pve.mobility.failover_check."
         )
     result.died_at = died_at(run.session, run.state, node) if dead else None
-    since = f" since {utc(result.died_at)}" if result.died_at else ""
-    result.headline = f"{node} is offline{since}." if dead else f"{node} is online again."
+    since = f"has been offline since {utc(result.died_at)}" if result.died_at else "is offline"
+    result.headline = f"{node} {since}." if dead else f"{node} is online again."
     rescues, owed = _plan(run, run.read_configs(run.state.guests_on(node) if dead else ()))
     if not rescues and not owed:
         result.headline += f" No {'selected ' * bool(run.request.guests)}guest is left to recover."
