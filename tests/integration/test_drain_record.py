@@ -154,7 +154,7 @@ def test_status_shows_old_journals_and_the_old_lock_pool(tmp_path, release):
 
 def test_imports_avoid_a_node_that_is_being_emptied():
     lab = imports.lab()
-    source = "esx:web"
+    source = "esx:" + next(iter(imports.CLUSTER["esxi"]["10.0.0.50"]["vms"]))
     best = imports.wave(lab, source, check=True)["vms"][0]["node"]
     Records(session(lab)).acquire("drain", best).save(cordoned=(best,))
     assert imports.wave(lab, source, check=True)["vms"][0]["node"] != best
@@ -204,3 +204,10 @@ def test_a_budget_that_cannot_be_kept_is_a_problem_of_the_plan(journal, guests):
         plan_upgrade(snapshot(lab, "pve1"), Policy(pinned=Pinned.STOP, max_down={"dns": limit})) for limit in (1, 2)
     ]
     assert [plan.ok for plan in plans] == [False, True]
+
+
+def test_a_large_cluster_is_planned_without_the_configurations_of_other_nodes(journal):
+    lab = start(guests={100: VM} | dict.fromkeys(range(200, 510), VM | {"node": "pve2", "memory": "128M"}))
+    used = session(lab)
+    assert [move["guest"] for move in drain(lab, journal(), used, check=True)["plan"]["moves"]] == [100]
+    assert used.sent < 100

@@ -59,7 +59,7 @@ PATIENCE = 900.0
 AHEAD = 16
 """Copies that are brought up to date while other guests move: runs start at full minutes only."""
 SYNC_TIME = 1800.0
-LOG_EVERY = 6.0
+LOG_EVERY = 8.0
 """Seconds after which the log of a move is read again; how the task stands is known for all of them at once."""
 COMES_ALONG = 180.0
 """Seconds after its leader within which the HA manager takes a guest along."""

@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -12,6 +13,7 @@ from ...api.session import Session
 from ...checks.finding import Finding, Severity
 from ...checks.ties import stops_controller
 from ...inputs.guests import select_guests
+from ...model.cluster import Guest
 from ...model.grouped import grouped
 from ...model.quantity import and_more, few
 from ...model.record import cordons, with_cordons
@@ -29,6 +31,8 @@ from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
 from .record import DrainRecord, require_same_cluster
 from .request import DrainRequest
 from .result import check_mode_result
+
+MANY_GUESTS = 300
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -102,9 +106,27 @@ def prepare(work: DrainRecord, request: DrainRequest, report: Report) -> Prepare
 def _plan(work: DrainRecord, request: DrainRequest) -> tuple[ClusterState, JudgedPlan]:
     # What an earlier run has shut down is started again where it is.
     policy = replace(request.policy, off=frozenset(guest.vmid for guest in work.record.stopped))
-    state = collect(work.session, SnapshotParts(EVERYTHING | {"history"}))
-    state = replace(state, nodes=with_cordons(state.nodes, cordons(work.records.all())))
-    return state, judge_drain(state, request.node, policy)
+    states = snapshots(work, lambda guest: guest.node == request.node)
+    state = next(states)
+    judged = judge_drain(state, request.node, policy)
+    if not _is_conclusive(judged.plan, state) and (whole := next(states, None)):
+        return whole, judge_drain(whole, request.node, policy)
+    return state, judged
+
+
+def snapshots(work: DrainRecord, may_move: Callable[[Guest], bool]) -> Iterator[ClusterState]:
+    """Yield snapshots to plan with. In a large cluster, the first lacks the configurations of guests that stay."""
+    seen = read_resources(work.session)
+    few_configs = frozenset(guest.vmid for guest in seen.guests if may_move(guest))
+    for configs in (few_configs, None) if len(seen.guests) > MANY_GUESTS else (None,):
+        state = collect(work.session, SnapshotParts(EVERYTHING | {"history"}, configs=configs), seen)
+        yield replace(state, nodes=with_cordons(state.nodes, cordons(work.records.all())))
+
+
+def _is_conclusive(plan: Plan, state: ClusterState) -> bool:
+    """Return whether the plan needs no further configurations: of guests that move too, or that could make room."""
+    lacks_room = any("memory" in name for stay in plan.stays for name in stay.findings)
+    return not lacks_room and all(state.config(move.guest) is not None for move in plan.moves)
 
 
 def _require_policy_kept(session: Session, request: DrainRequest, plan: Plan, step: Step) -> None:

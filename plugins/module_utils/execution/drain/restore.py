@@ -12,16 +12,16 @@ from ...api.errors import Blocked, Conflict, MobilityError, NotFound, TaskFailed
 from ...api.session import Session
 from ...model.cluster import Guest, Resources
 from ...model.record import RecordFlag, WorkRecord
+from ...planning.placement.plan import Plan
 from ...planning.upgrade.planner import plan_return
 from ...work.engine import wait
 from ...work.report import SILENT, Report, label_of
 from ..locate import find_node, read_resources
 from ..move.in_progress import MOVE_TASKS
-from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
 from .arrivals import Arrivals
 from .drain import DrainRun
 from .journal import Journal
-from .prepare import resolve_exclusions
+from .prepare import resolve_exclusions, snapshots
 from .record import DrainRecord
 from .request import DrainRequest
 from .stop import POLL, guest_row, restart_containers, start_stopped
@@ -149,10 +149,7 @@ def _move_back(work: DrainRecord, request: DrainRequest, report: Report, check: 
     if plan is None:
         if not check:
             _wait_for_returning(work, request, report)
-        state = collect(session, SnapshotParts(EVERYTHING | {"history"}))
-        away = _away(work.record, Resources(state.guests, state.nodes))
-        homes = {guest.vmid: home for guest, home in away if guest.vmid not in request.policy.exclude}
-        plan = plan_return(state, homes, request.policy)
+        plan = _plan_return(work, request)
     if plan.problems and plan.moves:
         report.plan(plan.as_dict(), 1)
         raise Blocked(f"{plan.refusal} No guest was moved back.")
@@ -172,6 +169,14 @@ def _move_back(work: DrainRecord, request: DrainRequest, report: Report, check: 
         if owed != work.record.away or work.record.data:
             work.own().release(away=owed, data={})
     return result
+
+
+def _plan_return(work: DrainRecord, request: DrainRequest) -> Plan:
+    owed = {item.vmid for item in work.record.away} - request.policy.exclude
+    nodes = {item.node for item in work.record.away}
+    state = next(snapshots(work, lambda guest: guest.vmid in owed or guest.node in nodes))
+    away = _away(work.record, Resources(state.guests, state.nodes))
+    return plan_return(state, {guest.vmid: home for guest, home in away if guest.vmid in owed}, request.policy)
 
 
 def _wait_for_returning(work: DrainRecord, request: DrainRequest, report: Report) -> None:

@@ -47,12 +47,14 @@ class SnapshotParts:
     """What to collect. ``history``: how many logs are read of each node, when that part is wanted.
 
     :ivar nodes: those that are asked about themselves, None for all.
+    :ivar configs: the guests whose configurations are read, None for all that are selected.
     """
 
     parts: frozenset[str] = EVERYTHING
     guests: Selector = field(default_factory=Selector)
     history: int = 10
     nodes: frozenset[str] | None = None
+    configs: frozenset[int] | None = None
 
 
 def collect(session: Session, wanted: SnapshotParts, seen: Resources | None = None) -> ClusterState:
@@ -96,7 +98,8 @@ def _read(reader: Reader, wanted: SnapshotParts, asked: tuple[Node, ...], guests
     nodes = NodeReading(reader, parts=parts, nodes=asked, with_jobs=with_jobs)
     configs = GuestReading(reader, guests)
     plan: list[Callable[[], Any]] = []
-    by_node = grouped((guest.node, guest) for guest in guests if "guest_configs" in parts)
+    to_read = (guest for guest in guests if wanted.configs is None or guest.vmid in wanted.configs)
+    by_node = grouped((guest.node, guest) for guest in to_read if "guest_configs" in parts)
     for node in asked:
         steps = nodes.steps(node.name), configs.steps(by_node.get(node.name, ()))
         plan.append(partial(_read_node, reader, node.name, *steps))
