@@ -27,6 +27,8 @@ sections:
       - standards
       - inventory
       - molecule
+      - work_in_progress
+      - awx
       - scale
       - runbooks
   - title: Reference
