@@ -18,7 +18,7 @@
 #   rpo_by_tag: the same for guests with a tag
 #   require_ha (false): also fail if the HA manager may start a guest on a node without a copy
 #   require_backup (false): also fail if a guest has no backup
-#   guests: as in the module failover_info
+#   guests (all): IDs, ranges or names, or conditions such as tags=web
 #   report: a file, .html, .md or .json
 #   previous: output of replication_audit, for a node that has already failed
 #   zfs_nodes (the group pve_nodes, if it exists): inventory hosts to ask for copies and for guests of offline nodes,

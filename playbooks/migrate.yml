@@ -13,7 +13,7 @@
 # an inventory with one host per cluster.
 #
 # Variables, with defaults in parentheses (lists can be separated by commas):
-#   guest: IDs or names of the guests to move (list)
+#   guest: IDs, ranges or names of the guests to move, or conditions such as tags=web (list)
 #   target: the node to move them to, or several, best first (list)
 #   parallel (4): how many guests to move at the same time
 #   mode (auto): online, restart or offline, as in the module migrate

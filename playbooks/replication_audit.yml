@@ -14,7 +14,7 @@
 # Variables, with defaults in parentheses (lists can be separated by commas):
 #   fail_on ([crit, failing, never]): states to fail on; also pending, warn and unknown
 #   warn_after, crit_after (based on the schedule): ages such as 2h
-#   guests: as in the module replication_info
+#   guests (all): IDs, ranges or names, or conditions such as tags=web
 #   bytes (false): show how many bytes are at risk
 #   report: a file, .html, .md or .json
 #   output: JSON file for monitoring. It also remembers the duration of runs, for the trend.

@@ -19,7 +19,6 @@ def today():
 @pytest.mark.parametrize("release", RELEASES)
 def test_the_surface_of_a_release_is_still_there(release, today):
     lost = losses(set((HERE / release / "surface.txt").read_text(encoding="utf-8").splitlines()), today)
-    lost = sorted(set(lost) - set((HERE / "pending.txt").read_text(encoding="utf-8").splitlines()))
     assert not lost, "Deprecate these instead of removing them:\n" + "\n".join(lost)
 
 
