@@ -17,7 +17,8 @@ description:
   - Data that the user may not read, or that an offline node cannot provide, is listed in RV(unknown).
   - V(nodes) and V(guests) alone cost 1 request. V(all) costs at most 22 requests for the cluster, 5 for each online
     node and 1 for each guest, and a few more where versions of QEMU differ, guests are moving, or local storages hold
-    cloud-init drives, hook scripts or disks of guests that the HA manager keeps stopped.
+    cloud-init drives, snippets, unused disks, or disks of stopped or HA guests, or VMs have shared ISO images.
+    A guest with snapshots costs 1 more, and 1 for each snapshot.
   - V(history) costs 2 more requests for each node, and at least one for each log.
   - With a password instead of a token, each of up to 8 parallel connections requests a ticket first.
 notes:
@@ -166,6 +167,9 @@ guest_configs:
     - The active configurations, without changes that take effect after a restart. Memory and sizes are in bytes.
     - C(balloon) is the minimum memory with ballooning, C(cores) is V(0) for a container without a limit, C(snapshot) is
       the one that the current state is based on, C(args) are extra arguments for QEMU.
+    - C(snapshot_disks) is what its snapshots refer to, C(absent) are volumes that its node does not have,
+      C(snippets) the files of C(cicustom), and C(ties) other settings that depend on the node. C(controller) is true
+      if the module seems to run in this guest.
   returned: when V(guest_configs) is in O(subset)
   type: list
   elements: dict

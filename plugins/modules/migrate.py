@@ -57,7 +57,7 @@ options:
   target:
     description:
       - One or more nodes, best first. A guest that is on any of them stays there. Otherwise it moves to the first node
-        that no finding blocks.
+        that no finding blocks. Nodes with the warning C(memory), C(space-unsure) or C(cpu-vendor) come last.
     type: list
     aliases: [targets]
     elements: str

@@ -17,7 +17,8 @@ description:
     copies.
   - VMs may be running. Containers must be stopped; O(allow_stop) shuts them down and starts them again.
   - If the storage of a disk and O(storage) are two IDs of the same pool, export, volume group or directory, nothing is
-    copied. Only the ID in the configuration changes. For that, VMs must be stopped too.
+    copied. Only the ID in the configuration changes. For that, VMs must be stopped too. If the two differ in how they
+    store new volumes, for example in C(data-pool) or C(blocksize), the disk is copied.
   - Before a move starts, the module checks that there is enough space, that the storage supports the format, that no
     snapshot needs a source that would be deleted, and that replication of the guest keeps working.
   - A move that is already in progress is adopted, no matter who started it. After an interruption, run the same task

@@ -162,7 +162,9 @@ refusals:
       unforeseeable: the API does not show whether the kernel module works
     "VM already running":
       unforeseeable: the API does not list a leftover process on a node without the configuration
-    "a file on shared storage was deleted":
+    "volume 'nas:iso/old.iso' does not exist":
+      finding: volume-missing
+    "a disk or script on shared storage was deleted":
       handled: not looked for, and the error names the volume
   LXC/Migrate.pm:
     "live migration is not implemented":
@@ -294,7 +296,9 @@ harm:
   network-unproven: only when that network is being chosen
   no-target: there is no node to move to
   node-cordoned: the node is about to be restarted or worked on
+  node-down: only in an audit, where guests are down
   passthrough-forced: the guest loses its device
   plan-unproven: the plan breaks one of its own rules
+  replica-held: the move overwrites data that only the target has
   shared-flag: the guest arrives without its disks
   vlan-missing: the running guest loses its network

@@ -100,6 +100,19 @@ class World:
             guest["replicate"] = {name: {"schedule": "*/15", "last_sync": "20m"} for name in targets}
         return guest
 
+    def ordinary(self) -> list[Event]:
+        """What real clusters have, and what must not keep a move from working. It is drawn last."""
+        dice = self.dice
+        if dice.random() < 0.3:
+            bridge = {"ports": "nic0", "address": "10.0.0.1<n>/24"}
+            self.cluster["node_defaults"] |= {"address": "10.0.0.1<n>", "network": {"nic0": {}, "vmbr0": bridge}}
+            for guest in self.guests.values():
+                guest["net"] = "vmbr0,tag=20"
+        for guest in self.guests.values():
+            if guest["type"] == "vm" and dice.random() < 0.1:
+                guest |= dice.choice(({"affinity": "0,900"}, {"dirty_rate": "100G", "working_set": "256M"}))
+        return [Event(0.0, "handover", {})] if dice.random() < 0.08 else []
+
     def busy(self) -> str:
         """A node that has guests."""
         return str(self.dice.choice(list(self.guests.values()))["node"])
@@ -274,6 +287,7 @@ def draw(seed: int) -> Case:
             # Most work takes less than two minutes, much of it a few seconds.
             fault = dice.choices(list(FAULTS), list(FAULTS.values()))[0]
             events += fault(world, round(10 ** dice.uniform(-0.5, 2), 1))
+    events += world.ordinary()
     events.sort(key=lambda event: event.at)
     if work is World.restart_node:
         # Each controller brings back what it has moved itself.

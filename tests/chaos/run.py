@@ -79,8 +79,20 @@ class Run:
 
     def happen(self, event: Event) -> Sim:
         yield self.cluster.engine.sleep(event.at)
-        if not self.repaired:
+        if event.path == "handover":
+            yield from self.die_after_handover()
+        elif not self.repaired:
             self.say(self.order(event.path, event.fields))
+
+    def die_after_handover(self) -> Sim:
+        """The source of the first live migration loses its power when the target runs the VM, which is still locked."""
+        while not self.repaired and self.lab.now - self.began < 120:
+            for task in [task for task in self.cluster.tasks.running() if task.type == "qmigrate"]:
+                node = self.cluster.nodes[self.cluster.fs.vmlist[int(task.id)].node]
+                if node.name != task.node and getattr(node.running.get(int(task.id)), "qmpstatus", "") == "running":
+                    self.say(self.order("/lab/node", {"node": task.node, "action": "power-off"}))
+                    return
+            yield self.cluster.engine.sleep(0.5)
 
     def order(self, path: str, fields: Mapping[str, Any]) -> str:
         """Do what the control path does, and what needs no path. Return it, and its answer."""
@@ -243,6 +255,13 @@ class Run:
             for volid in stale[1].split(","):
                 self.say(f"delete {volid} on {facts['target']}")
                 self.cluster.storages.free(volid, facts["target"])
+        for sid in [sid for sid, service in self.cluster.ha.status.services.items() if service.state == "fence"]:
+            if self.cluster.fs.vmlist[int(sid.partition(":")[2])].node != self.cluster.ha.status.services[sid].node:
+                self.say(f"ha-manager remove {sid}, ha-manager add {sid}")
+                self.lab.delete(f"/cluster/ha/resources/{sid}")
+                self.lab.advance(30.0)
+                self.lab.post("/cluster/ha/resources", {"sid": sid})
+                self.lab.advance(SETTLE)
         for sid in [sid for sid, service in self.cluster.ha.status.services.items() if service.state == "error"]:
             for state in ("disabled", "started"):
                 self.say(f"ha-manager set {sid} --state {state}")

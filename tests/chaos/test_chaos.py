@@ -22,6 +22,7 @@ from tools.area import COLLECTIONS
 RUNS = 50
 FOUND = {
     127: "no word about containers that were off when the cluster ceased to answer",
+    139: "of several moves one was not started, and the error said that nothing was changed",
     468: "guests that a failed drain had moved were forgotten by the next one, and did not return",
     2080: "a guest that was away when its node died did not return, because its move had failed",
     10340: "a drain said that nothing had changed, because its own move seemed to have failed",

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blocked, MobilityError
+from ansible_collections.pve.mobility.plugins.module_utils.api.errors import MobilityError
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import drain_storage
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.move_disk import run
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.request import DiskRequest
@@ -202,13 +202,11 @@ def test_a_source_that_may_be_misspelt_is_named() -> None:
     assert result["warnings"] == [f"No disk of 100 g100 is on tnak: {why}. Did you mean tank?"]
 
 
-def test_replication_is_only_left_by_name() -> None:
+def test_replication_is_left_for_shared_storage_with_a_warning() -> None:
     guest = {"disk": {"storage": "tank", "size": "4G", "used": "1G"}, "replicate": ["pve2"], "running": False}
     lab = start({100: guest})
-    with pytest.raises(Blocked) as error:
-        move(lab, "scsi0")
-    assert "disk-leaves-replication" in error.value.message
-    assert move(lab, "scsi0", accept=frozenset({"disk-leaves-replication"}))["changed"]
+    result = move(lab, "scsi0")
+    assert result["changed"] and [item["id"] for item in result["findings"]] == ["disk-leaves-replication"]
 
 
 # ---------------------------------------------------------------- a whole storage

@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -14,6 +15,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.move.reques
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import Report
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.progress import line
 from tests.conformance.client import Lab
+from tests.integration.drain_case import drain
 from tests.integration.inprocess import LabSession, reading
 
 BUSY = {"memory": "4G", "memory_used": "2G", "dirty_rate": "100G", "working_set": "500M"}
@@ -87,3 +89,25 @@ def test_connections_move_where_both_nodes_support_it(source: str, options: dict
     lab = start({"pve1": {"release": source}, "pve2": {"release": "9.2"}})
     migrate(lab, **options)
     assert ("conntrack state entries" in logs(lab)[0]) is moves
+
+
+def test_a_drain_cancels_such_a_move_once_and_tries_no_other_target(tmp_path: Path) -> None:
+    lab = start(**BUSY)
+    with pytest.raises(TaskFailed, match="above max_pause"):
+        drain(lab, tmp_path / "journal", max_pause=0.5)
+    assert len(logs(lab)) == 1 and 100 in lab.cluster.nodes["pve1"].running
+
+
+@pytest.mark.parametrize("wanted", [True, False])
+def test_a_drain_moves_connections(wanted: bool, tmp_path: Path) -> None:
+    lab = start()
+    drain(lab, tmp_path / "journal", with_conntrack_state=wanted)
+    assert ("conntrack state entries" in logs(lab)[0]) is wanted
+
+
+def test_a_drain_by_a_saved_plan_reports_its_warnings(tmp_path: Path) -> None:
+    lab = start(hugepages="2")
+    plan = drain(lab, tmp_path / "journal", check=True)["plan"]
+    assert [item["id"] for item in drain(lab, tmp_path / "journal", plan=plan, check=True)["findings"]] == [
+        "node-setting"
+    ]

@@ -129,7 +129,7 @@ REFUSED: dict[str, dict[str, Any]] = {
         "words": ["disk-snapshots", "before"],
     },
     "a replicated disk leaves ZFS": {
-        "move": {"guest": 104, "disk": "scsi0", "storage": "ceph"},
+        "move": {"guest": 104, "disk": "scsi0", "storage": "tiny"},
         "kind": "blocked",
         "words": ["disk-leaves-replication", "104-0"],
     },

@@ -12,9 +12,13 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.execution.controller import controller_warnings
 from ansible_collections.pve.mobility.plugins.module_utils.model.schedule import longest_gap
+from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import to_plain
 from ansible_collections.pve.mobility.plugins.module_utils.planning.drain import plan_drain
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Pinned, Policy
+from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.planner import plan_upgrade
 from ansible_collections.pve.mobility.plugins.module_utils.work.engine import wait
+from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.plan import upgrade_lines
+from pve_lab.snapshot import document
 from tests.agreement.case import Case
 from tests.agreement.run import run
 from tests.agreement.session import snapshot
@@ -64,6 +68,11 @@ BLOCKS = {
     "disk in a snapshot": (snapshotted("", f"scsi1: {LOCAL},size=1G"), "snapshot-live"),
     "device in a snapshot": (snapshotted("", "scsi1: /dev/sdx"), "local-path"),
     "disk newer than the snapshot": (snapshotted(f"scsi1: {LOCAL},size=1G", ""), None),
+    "deleted image": (
+        cluster({"iso": "nas:iso/a.iso", "missing": ["nas:iso/a.iso"]}, storages={"nas": NFS}),
+        "volume-missing",
+    ),
+    "shared image": (cluster({"iso": "nas:iso/a.iso"}, storages={"nas": NFS}), None),
     "deleted unused disk": (cluster({"unused0": LOCAL, "missing": [LOCAL]}), "volume-missing"),
     "started HA guest without its disk": (
         cluster({"scsi0": f"{LOCAL},size=1G", "missing": [LOCAL], "ha": True}),
@@ -86,6 +95,17 @@ def test_prediction_and_outcome(name: str) -> None:
     result = run(Case(0, described, 100, "pve2"))
     assert [item.id for item in result.blocking] == ([finding] if finding else [])
     assert not result.bad, result.text()
+
+
+def test_a_copy_of_the_cluster_has_the_same_ties() -> None:
+    raw = "rootfs: local-zfs:subvol-200-disk-0,size=1G\nlxc.mount.entry: /dev/dri dev/dri none bind\n"
+    vm = {"cicustom": "user=local:snippets/a.yml", "numa0": "cpus=0,hostnodes=1", "unused0": LOCAL, "missing": [LOCAL]}
+    original = snapshot(start(vm, guests={200: {"node": "pve1", "type": "ct", "config": raw}}), "pve1")
+    for state in (original, snapshot(Lab.from_dict(document(to_plain(original))[0]), "pve1")):
+        assert [(config.ties, config.snippets, config.absent) for config in state.guest_configs] == [
+            ({"numa0": "1"}, {"user": "local:snippets/a.yml"}, (LOCAL,)),
+            ({"lxc.mount.entry": "/dev/dri"}, {}, ()),
+        ]
 
 
 def test_the_snapshot_is_named_as_the_place_of_an_image() -> None:
@@ -129,6 +149,11 @@ def test_a_plan_that_stops_the_controller_warns(guest: Any, warns: bool, monkeyp
     monkeypatch.setattr(socket, "gethostname", lambda: "Admin.example.org")
     state = snapshot(start({"name": "admin", "disk": "shared:1G", **guest}), "pve1")
     assert len(controller_warnings(plan_drain(state, "pve1", Policy(pinned=Pinned.STOP)))) == warns
+
+
+def test_the_plan_of_an_upgrade_shows_the_warnings_of_its_moves() -> None:
+    plan = plan_upgrade(snapshot(start({"name": "db", "hugepages": "2"}), "pve1")).as_dict()
+    assert ("  Warning node-setting for 100 db: check that the target provides it", "yellow") in upgrade_lines(plan)
 
 
 def test_another_cpu_vendor_is_the_last_choice() -> None:

@@ -90,9 +90,14 @@ def target(move: DiskMove) -> Iterator[Finding]:
 
 def same(move: DiskMove) -> Iterator[Finding]:
     """Report that both IDs belong to the same storage."""
+    differs = move.guest.type == "qemu" and move.source is not None and move.source.thin is not move.target.thin
+    stays, reservation = ("thick", "none") if move.target.thin else ("thin", "auto")
     yield SAME.found(
         f"{move.disk.storage} and {move.target.id} are two IDs of the same storage: only the storage ID of"
-        f" {move.disk.key} changes in the configuration of {move.guest.label}, and nothing is copied",
+        f" {move.disk.key} changes in the configuration of {move.guest.label}, and nothing is copied"
+        + (f", so the volume stays {stays}" if differs else ""),
+        f"to change that, run zfs set refreservation={reservation} on the volume" if differs else None,
+        severity=Severity.WARN if differs else None,
         storage=move.target.id,
         ids=sorted({str(move.disk.storage), move.target.id}),
     )

@@ -108,6 +108,9 @@ SCOPE_CHECKS: tuple[ScopeCheck, ...] = (
 )
 """Checks of the cluster, its nodes, and guests, whatever their target."""
 
+RISKS = frozenset(kind.id for kind in (cpu.VENDOR, capacity.MEMORY, space.SPACE_UNSURE))
+"""Warnings of possible harm: a target with one of them is only used if there is no other."""
+
 PREVENTS_START = frozenset(
     kind.id
     for kind in (
@@ -146,9 +149,9 @@ def judge_move(move: MoveFacts) -> Iterator[Finding]:
 
 def judge_start(move: MoveFacts) -> Iterator[Finding]:
     """Return what prevents a start of the guest on the target without a move, for example after its node failed."""
-    return (
-        item for item in _alone(move, _START_CHECKS) if item.id in PREVENTS_START and "snapshots" not in item.evidence
-    )
+    found = (item for item in _alone(move, _START_CHECKS) if item.id in PREVENTS_START)
+    # A start does not need what only snapshots have.
+    return (item for item in found if "snapshots" not in item.evidence and item.evidence.get("certain", True))
 
 
 def _alone(move: MoveFacts, checks: Iterable[MoveCheck] = MOVE_CHECKS) -> Iterator[Finding]:

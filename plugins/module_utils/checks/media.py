@@ -31,7 +31,7 @@ def local_media(move: MoveFacts) -> Iterator[Finding]:
         if disk.volid == "cdrom":
             what = f"{drive} of {move.guest.label} uses the physical CD drive of {move.guest.node}"
         else:
-            what = f"{drive} of {move.guest.label} holds {disk.volid}, which is on a local storage of {move.guest.node}"
+            what = f"{drive} holds {disk.volid}, which is on a local storage of {move.guest.node}"
         remedy, held = f"eject it ({drive}: none), or use an image on shared storage", ", ".join(disk.snapshots)
         evidence: dict[str, Any] = {}
         if held and disk.attached:

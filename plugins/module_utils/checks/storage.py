@@ -231,9 +231,19 @@ def twice(scope: Scope) -> Iterator[Finding]:
 
 
 def volumes_are_there(move: MoveFacts) -> Iterator[Finding]:
-    """Check that local volumes exist on the node of the guest."""
+    """Check that ISO images exist, and that the node of the guest has its local volumes."""
     state, guest, config = move.state, move.guest, move.config
     absent = config.absent if config is not None and config.node == guest.node else ()
+    for disk in config.disks if config is not None and absent else ():
+        if disk.kind is DiskKind.CDROM and disk.volid in absent:
+            yield VOLUME_MISSING.found(
+                f"{disk.key} of {guest.label} holds {disk.volid}, which no longer exists, so the VM cannot start",
+                f"eject it ({disk.key}: none)",
+                severity=None if move.live else Severity.WARN,
+                storage=disk.storage,
+                key=disk.key,
+                volid=disk.volid,
+            )
     resource = state.ha_resource(guest.sid)
     # Snapshots of earlier releases only say which disks the guests have that the HA manager keeps stopped.
     resting = resource is not None and resource.state in ("stopped", "disabled")

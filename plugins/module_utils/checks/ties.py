@@ -49,6 +49,7 @@ def files(move: MoveFacts) -> Iterator[Finding]:
                 node=move.target.name,
                 storage=snippet.partition(":")[0],
                 snippet=snippet,
+                certain=missing[1],
             )
 
 

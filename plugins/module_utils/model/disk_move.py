@@ -26,7 +26,7 @@ _NOT_LAYOUT = frozenset(
     """
     storage type digest content nodes disable shared bwlimit format prune-backups max-protected-backups maxfiles
     path pool vgname thinpool server export share subdir volume fs-name monhost namespace portal is_mountpoint mkdir
-    create-base-path create-subdirs mountpoint options username domain smbversion krbd fuse saferemove
+    create-base-path create-subdirs mountpoint options username domain smbversion krbd fuse saferemove sparse
     """.split()
 )
 """Options that are part of :attr:`Storage.backing`, or do not change where and how a new volume is stored."""

@@ -8,6 +8,9 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
+from ...module_utils.checks.finding import Severity
+from ...module_utils.checks.judge import kinds
+from ...module_utils.checks.ties import CONTROLLER
 from ...module_utils.model.grouped import grouped
 from ...module_utils.model.propstring import natural
 from ...module_utils.model.quantity import count, duration, few, joined
@@ -69,11 +72,22 @@ def upgrade_lines(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
         if left["node"] not in held:
             yield f"  {left['node']} is skipped: {left['why']}", None
     yield from _stays(plan)
+    yield from _warnings(plan)
     problems = untold(plan, holding[:ROWS])
     for problem in problems[:ROWS]:
         yield f"  {problem}", "red"
     if len(problems) > ROWS:
         yield f"  … and {len(problems) - ROWS} more problems", "red"
+
+
+def _warnings(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
+    """Return a line for each kind of warning about the moves. The one about the controller has its own sentence."""
+    known = kinds()
+    for name, labels in grouped((name, _label(move)) for move in plan["moves"] for name in move["warnings"]).items():
+        kind = known.get(name)
+        if kind is not None and kind.severity is not Severity.INFO and kind is not CONTROLLER:
+            advice = kind.remedy or "see the list of findings in the documentation"
+            yield f"  Warning {name} for {few(list(dict.fromkeys(labels)))}: {advice}", "yellow"
 
 
 def peak(plan: Mapping[str, Any], number: int) -> str:

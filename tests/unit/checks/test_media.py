@@ -53,7 +53,7 @@ FIXTURES = [
 @pytest.mark.parametrize(
     ("value", "text"),
     [
-        ("local:iso/a.iso", "ide2 of 104 billing-db holds local:iso/a.iso, which is on a local storage of pve1"),
+        ("local:iso/a.iso", "ide2 holds local:iso/a.iso, which is on a local storage of pve1"),
         ("cdrom", "ide2 of 104 billing-db uses the physical CD drive of pve1"),
     ],
 )

@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -20,6 +20,7 @@ from ...model.record import cordons, with_cordons
 from ...model.state import ClusterState
 from ...planning.drain import JudgedPlan, judge_drain
 from ...planning.placement.budgets import budget_problems
+from ...planning.placement.moves import Movers
 from ...planning.placement.plan import Fate, Move, Plan, Step, StepKind
 from ...planning.placement.versions import one_way
 from ...work.report import Report
@@ -79,6 +80,7 @@ def prepare(work: DrainRecord, request: DrainRequest, report: Report) -> Prepare
         _require_policy_kept(session, request, plan, step)
         sources = {move.source for move in plan.moves_of(step)} | set(request.emptied)
         state = collect(session, SnapshotParts(EVERYTHING, Selector(nodes=frozenset(sources))))
+        findings = _planned_findings(state, request, plan.moves_of(step))
     stopping = [stay.guest for stay in plan.stays if stay.step == step.number and stay.fate is Fate.STOP]
     _require_privileges(rights, plan.moves_of(step), stopping, state, request)
     report.plan(plan.as_dict(), step.number)
@@ -101,6 +103,16 @@ def prepare(work: DrainRecord, request: DrainRequest, report: Report) -> Prepare
         warnings=_warnings(plan, step, state),
         findings=[item.as_dict() for item in findings],
     )
+
+
+def _planned_findings(state: ClusterState, request: DrainRequest, moves: Iterable[Move]) -> list[Finding]:
+    """Return the warnings of a saved plan that still apply. The plan only has their IDs."""
+    movers, found = Movers(state, request.policy.judge), []
+    for move in moves:
+        guest, target = state.guest(move.guest), state.node(move.target)
+        if move.warnings and guest is not None and target is not None:
+            found += [item for item in movers.judge(movers.move(guest, target)).findings if item.id in move.warnings]
+    return found
 
 
 def _plan(work: DrainRecord, request: DrainRequest) -> tuple[ClusterState, JudgedPlan]:

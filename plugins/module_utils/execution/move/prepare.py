@@ -28,7 +28,7 @@ from ...api.errors import (
 from ...api.session import Session
 from ...checks.condition import stranded
 from ...checks.finding import Finding
-from ...checks.judge import judge_move
+from ...checks.judge import RISKS, judge_move
 from ...checks.locks import remedy
 from ...model.cluster import Guest, Resources
 from ...model.condition import Condition, guest_status
@@ -221,6 +221,7 @@ def _judge(session: Session, request: MoveRequest, around: Around, guest: Guest,
         state = ClusterState() if skips else _known(session, around, guest, request.targets, before)
     check_storages(state, request.storage_map)
     judged: list[tuple[MoveFacts, list[Finding]]] = []
+    chosen: tuple[MoveFacts, list[Finding]] | None = None
     for name in request.targets:
         target = find_node(around.seen, name)
         facts = MoveFacts(
@@ -242,13 +243,19 @@ def _judge(session: Session, request: MoveRequest, around: Around, guest: Guest,
             findings += judge_around(state, around.judge, {guest.node, name}, [guest])
         judged.append((facts, findings))
         if request.preflight != "enforce" or not Options(request.accept).blocking(findings):
-            moving = Moving.of(guest, name, mode=mode, was_running=before.running, ha=facts.managed)
-            moving.storage_map = dict(request.storage_map)
-            moving.conntrack = _takes_conntrack(session, request, facts)
-            return MoveDecision(
-                guest=guest, target=name, mode=mode.value, moving=moving, facts=facts, findings=findings
-            )
-    raise _blocked(guest, request, judged)
+            if request.preflight != "enforce" or not any(item.id in RISKS - request.accept for item in findings):
+                chosen = facts, findings
+                break
+            chosen = chosen or (facts, findings)
+    if chosen is None:
+        raise _blocked(guest, request, judged)
+    facts, findings = chosen
+    moving = Moving.of(guest, facts.target.name, mode=mode, was_running=before.running, ha=facts.managed)
+    moving.storage_map = dict(request.storage_map)
+    moving.conntrack = _takes_conntrack(session, request, facts)
+    return MoveDecision(
+        guest=guest, target=moving.target, mode=mode.value, moving=moving, facts=facts, findings=findings
+    )
 
 
 def _takes_conntrack(session: Session, request: MoveRequest, facts: MoveFacts) -> bool:

@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Volumes on local storage whose presence decides whether a guest can move: which nodes have them?
+"""Volumes whose presence decides whether a guest can move: which nodes have them?
 
 A cloud-init drive keeps its name when it is copied, so an existing volume with that name prevents the copy. A hook
 script or cloud-init snippet must exist on the target. And a volume that no running guest has open may be gone: the HA
@@ -35,7 +35,8 @@ class VolumeReading:
     ) -> None:
         """:param resting: guests that the HA manager is told to keep stopped."""
         self.reader = reader
-        self._local = {item.id: item for item in storages if not item.shared}
+        self._defined = {item.id: item for item in storages}
+        self._local = {name for name, item in self._defined.items() if not item.shared}
         self._everywhere: dict[Place, set[str]] = {}
         self._at_home: dict[str, dict[Place, set[str]]] = {}
         self._homes: dict[str, set[str]] = {}
@@ -60,12 +61,16 @@ class VolumeReading:
                 self._everywhere.setdefault((script.partition(":")[0], "snippets"), set()).add(script)
 
     def verify(self, config: GuestConfig, running: bool) -> None:
-        """Also check that the local volumes exist that are not in use. Only for users who see all volumes."""
+        """Also check that idle local volumes and shared ISO images exist. Only for users who see all volumes."""
         for disk in config.all_disks:
             idle = not (running and disk.attached) and disk.kind not in (DiskKind.CDROM, DiskKind.CLOUDINIT)
             if idle and disk.storage in self._local and owner_of(disk.volid) == config.vmid:
                 place = (disk.storage or "", DISK_CONTENT[config.type])
                 self._idle.setdefault(config.node, {}).setdefault(place, set()).add(disk.volid)
+        for disk in config.disks:
+            shared = disk.storage in self._defined and disk.storage not in self._local
+            if shared and disk.format == "iso" and disk.volid.count("/") == 1:
+                self._idle.setdefault(config.node, {}).setdefault((disk.storage or "", "iso"), set()).add(disk.volid)
 
     def verified(self, config: GuestConfig) -> GuestConfig:
         """Return the configuration with the volumes that :meth:`verify` did not find."""
@@ -87,7 +92,7 @@ class VolumeReading:
             steps += [
                 partial(self._read, node, place, self._everywhere.get(place, set()) | at_home.get(place, set()))
                 for place in sorted({*self._everywhere, *at_home, *self._idle.get(node, ())})
-                if place[0] in active and self._local[place[0]].on(node)
+                if place[0] in active and self._defined[place[0]].on(node)
             ]
         return steps
 
@@ -98,7 +103,8 @@ class VolumeReading:
         path = f"/nodes/{node}/storage/{place[0]}/content"
         rows = self.reader.get("storages.volumes", path, {"content": place[1]})
         seen = {str(row.get("volid")) for row in rows or ()}
-        if rows is not None and place[1] in takes_disks(self._local[place[0]].content):
+        content = self._defined[place[0]].content
+        if rows is not None and place[1] in content | takes_disks(content):
             names = set(map(_name, seen))
             idle = self._idle.get(node, {}).get(place, ())
             self._absent.update([(node, volid) for volid in idle if _name(volid) not in names])

@@ -7,9 +7,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass, field
 
-from ...checks.cpu import VENDOR
 from ...checks.finding import Finding, Severity
-from ...checks.judge import judge_move, judge_scope
+from ...checks.judge import RISKS, judge_move, judge_scope
 from ...checks.scope import Scope
 from ...model.cluster import Guest, Node, unnamed
 from ...model.errors import Invalid
@@ -35,8 +34,8 @@ class Judged:
 
     @property
     def risky(self) -> bool:
-        """Whether the guest may crash, so that any other target is better."""
-        return any(item.id == VENDOR.id for item in self.findings)
+        """Whether the move may do harm, so that any other target is better."""
+        return any(item.id in RISKS for item in self.findings)
 
     @property
     def warnings(self) -> int:
