@@ -51,13 +51,15 @@ def test_only_a_proof_counts_as_booted() -> None:
     cluster = lab(
         good={},
         hangs={"boot_time": "never"},
+        stuck={"boot_time": "never", "agent": 0},
         silent={"guest_agent": False},
         old={"agent": 0},
         ct={"type": "ct", "agent": None},
     )
     assert results(cluster) == {
         "good": ("booted", None),
-        "hangs": ("started", "it seems to hang while it boots (60 MiB read from its disks, nothing written)"),
+        "hangs": ("started", "the guest agent does not answer, still running after N s, with disk reads"),
+        "stuck": ("started", "it seems to hang while it boots (60 MiB read from its disks, nothing written)"),
         "silent": ("started", "the guest agent does not answer, still running after N s, with disk reads"),
         "old": ("started", None),
         "ct": ("booted", None),

@@ -386,7 +386,9 @@ def test_an_export_of_rvtools_is_imported_from_several_hosts(tmp_path):
 
 
 def test_names_in_a_table_are_checked(tmp_path):
-    text = "source,name,node,memory\nesx:VM0,,\nesx:vm1,My DB_1,\nesx:vm2,,PVE2,16\nesx:vm3,vm2\n"
-    case, name, node, twice = from_table(lab(**small(4)), tmp_path / "a.csv", text)["vms"]
+    text = "source,name,node,memory,owner\nesx:VM0,,\nesx:vm1,My DB_1,\nesx:vm2,,PVE2,16\nesx:vm3,vm2\n"
+    result = from_table(lab(**small(4)), tmp_path / "a.csv", text)
+    assert result["warnings"] == [f"{tmp_path / 'a.csv'}: unknown columns are ignored: owner."]
+    case, name, node, twice = result["vms"]
     assert case["problem"].endswith("Did you mean esx:vm0?") and name["problem"].endswith("such as My-DB-1.")
     assert (node["node"], findings(node), findings(twice)) == ("pve2", ["import-memory-low"], ["import-name"])

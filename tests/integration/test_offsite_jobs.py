@@ -242,3 +242,9 @@ def test_check_mode_promises_no_copy_that_pve_zsync_refuses(site):
     assert (result["changed"], result["diff"]["after"]) == (False, "")
     assert [step["kind"] for step in result["failed_steps"]] == ["unsupported", "unsupported", "not_found"]
     assert "scsi1 is not on a ZFS storage (thin:vm-105-disk-0)" in result["msg"]
+
+
+def test_check_mode_names_disks_that_the_copy_will_lack(site):
+    site.add_disk(104, scsi1="local:1", scsi2="local:1,backup=0")
+    (warning,) = site.keep("pve1", 104, check=True)["warnings"]
+    assert "skips files and linked clones (scsi1)" in warning

@@ -28,15 +28,17 @@
     src: ~/.ssh/id_rsa.pub
   register: offsite_copies_node_key
 
-- name: Authorize the SSH key of a node for root
+- name: Authorize the SSH keys of the nodes for root
   ansible.builtin.lineinfile:
     path: ~/.ssh/authorized_keys
-    line: "{{ offsite_copies_node_key.content | b64decode | trim }}"
+    line: "{{ hostvars[item].offsite_copies_node_key.content | b64decode | trim }}"
     create: true
     # A node of another cluster has a link here, which matches this mode but not 0600.
     mode: u+rw
   delegate_to: "{{ offsite_copies_host }}"
-  throttle: 1
+  run_once: true
+  loop: "{{ ansible_play_batch }}"
+  when: hostvars[item].offsite_copies_node_key.content is defined
 
 - name: Look for the dataset
   ansible.builtin.command:

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from ...api.errors import ApiError, MobilityError, PermissionDenied, TaskFailed
-from ...planning.failover.boot import boot_problem
+from ...planning.failover.boot import FIRMWARE_READS, boot_problem
 from ...work.steps import ClusterSteps, Steps
 
 POLL = 3.0
@@ -92,8 +92,9 @@ class Boot:
             yield POLL
         reads = int(status.get("diskread") or 0)
         problem = None if self.inside else boot_problem(reads, int(status.get("diskwrite") or 0))
-        seen = f"still running after {seconds} s{'' if problem or self.inside else ', with disk reads'}"
-        if provable and not problem:
+        empty = self.inside is None and reads < FIRMWARE_READS
+        seen = f"still running after {seconds} s{'' if empty or self.inside else ', with disk reads'}"
+        if provable and not empty:
             missing = "its services have not started" if self.inside else "the guest agent does not answer"
             problem = f"{f'{self.proof} did not succeed' if self.proof else missing}, {seen}"
         return BootResult(state="started", proof=seen, problem=problem, read=reads)

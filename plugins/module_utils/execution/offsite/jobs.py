@@ -10,7 +10,7 @@ from dataclasses import asdict, dataclass, field, replace
 from typing import Any
 
 from ...api.errors import Invalid, MobilityError
-from ...model.quantity import kib
+from ...model.quantity import joined, kib
 from ...planning.offsite.cron import check_schedule
 from ...planning.offsite.jobs import (
     CopyLayout,
@@ -134,8 +134,12 @@ def _layouts(
     for vmid, row in rows.items():
         for kind in ("qemu", "lxc"):
             if config := node.text(config_path(name, kind, vmid)):
-                disks = list(filter(is_sent, disks_of(kind, volume_lines(kind, config))))
-                own = {key: held for disk in disks for key, held in copies.get(owner(disk.volid), {}).items()}
+                disks = disks_of(kind, volume_lines(kind, config))
+                own = {
+                    key: held
+                    for disk in filter(is_sent, disks)
+                    for key, held in copies.get(owner(disk.volid), {}).items()
+                }
                 found[vmid] = plan_layout(wanted, disks, pools, here=here, there=own, running=_is_running(row))
                 break
     return found
@@ -175,6 +179,11 @@ class NodeJobs:
             if obstacle.harmful and row is not None and row["enabled"]:
                 self.apply(JobStep("disable", vmid, "it could overwrite data on the server"), layout)
             return
+        if layout.skipped:
+            self.warnings.append(
+                f"The copies of {vmid} are incomplete: pve-zsync skips files and linked clones"
+                f" ({joined(layout.skipped)}). Move them to ZFS volumes of their own, or set backup=0."
+            )
         for step in steps(row, replace(self.wanted, by_storage=layout.by_storage), vmid, rename=bool(layout.renames)):
             if not self.apply(step, layout):
                 return

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from ...model.disk import Disk
-from .layout import Datasets, leaf, names_collide, times
+from .layout import Datasets, holds_data, is_sent, leaf, names_collide, times
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -63,11 +63,15 @@ class CopyObstacle:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CopyLayout:
-    """Where the copies of a guest go. ``renames``: old and new names of copies, so that they continue incrementally."""
+    """Where the copies of a guest go. ``renames``: old and new names of copies, so that they continue incrementally.
+
+    ``skipped``: keys of disks that belong in a backup, but that pve-zsync leaves out.
+    """
 
     by_storage: bool = False
     renames: tuple[tuple[str, str], ...] = ()
     obstacle: CopyObstacle | None = None
+    skipped: tuple[str, ...] = ()
 
 
 def own_jobs(rows: Iterable[Mapping[str, Any]], name: str) -> dict[int, Mapping[str, Any]]:
@@ -98,10 +102,12 @@ def plan_layout(
 ) -> CopyLayout:
     """Compare the disks of a guest with what the server has.
 
-    :param disks: those that pve-zsync sends. :param pools: the dataset of each ZFS storage.
+    :param pools: the dataset of each ZFS storage.
     :param here: datasets of the node. :param there: those of the guest on the server, relative to the destination.
     :param running: its job is copying, so snapshots come and go.
     """
+    skipped = tuple(disk.key for disk in disks if holds_data(disk) and disk.backup and not is_sent(disk))
+    disks = list(filter(is_sent, disks))
     others = [disk for disk in disks if disk.storage not in pools]
     if len(others) == len(disks):
         cause = "none of its disks is on a ZFS storage, or they are linked clones or have backup=0"
@@ -124,7 +130,7 @@ def plan_layout(
         elif not (running and times(own, job.name)) and (found := _obstacle(job, disk, own, target, there[target])):
             obstacles.append(found)
     worst = max(obstacles, key=lambda item: item.harmful, default=None)
-    return CopyLayout(by_storage=by_storage, renames=tuple(renames), obstacle=worst)
+    return CopyLayout(by_storage=by_storage, renames=tuple(renames), obstacle=worst, skipped=skipped)
 
 
 def _obstacle(
