@@ -65,6 +65,11 @@ copies:
       problem: null
       datasets: [vm-104-disk-0]
       volumes: {scsi0: "tank:vm-104-disk-0,size=8G"}
+failure:
+  description: Details. C(kind) is one of R(these errors, ansible_collections.pve.mobility.docsite.errors).
+  returned: failure
+  type: dict
+  sample: {kind: invalid}
 """
 
 from ansible.module_utils.basic import AnsibleModule
