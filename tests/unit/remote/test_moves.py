@@ -17,6 +17,7 @@ from tests.bench.remote import requests_per_guest
 from tests.chaos.remote import campaign
 from tests.chaos.two_clusters import TwoClusters, running, shipped
 from tests.conformance.test_remote import recorded
+from tests.integration.as_user import call
 from tests.integration.inprocess import Killed, LabSession
 
 SMALL = {"memory": "1G", "disk": "tank:1G"}
@@ -157,6 +158,7 @@ def test_a_source_that_somebody_started_again_is_not_touched(lab):
     lab.cluster.set_lock(lab.cluster.guest(100), None)
     lab.wait_task(lab.post("/nodes/pve1/qemu/100/status/start"))
     assert truth(one(lab.migrate(guests=100, delete=True))) == ("unfinished", "both", "unknown")
+    assert lab.ran_twice == lab.went_back == {"web"}
     assert "it had: HA" in lab.migrate(state="abandoned")["msg"] and not records(lab)
 
 
@@ -213,6 +215,11 @@ def test_a_group_of_release_8_is_restored_or_joins_the_rule_of_its_name():
     assert lab.migrate(guests=100)["failed"] and lab.get("/cluster/ha/resources/vm:100")["group"] == "left"
     assert one(lab.migrate(guests=100))["target"] == "new1" and ties(lab.target, 100)["rules"] == [["new1"]]
     assert lab.target.get("/cluster/ha/resources/vm:100")["max_restart"] == 3
+
+
+def test_status_shows_an_interrupted_move(lab):
+    kill_when(lab, lambda: not lab.cluster.ha.resources(), guests=100)
+    assert "moving 100 web to new" in call(lab, "status", {}).said
 
 
 def test_abandoning_restores_what_was_detached(lab):

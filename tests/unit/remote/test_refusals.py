@@ -117,7 +117,8 @@ def test_an_address_that_the_source_cannot_reach_is_found():
 
 def test_guests_that_only_fit_one_by_one_are_refused_together():
     small = {"nodes": ["new1"], "node_defaults": NET | {"memory": "16G"}}
-    lab = clusters({"memory": "8G"}, {101: {"node": "pve2", "memory": "8G"}}, small)
+    lab = clusters({"memory": "12G"}, {101: {"node": "pve2", "memory": "12G"}}, small)
+    assert not lab.migrate(guests=101, check=True).get("failed")
     assert "(memory)" in lab.migrate(guests="100,101")["msg"] and not lab.writes
 
 

@@ -11,8 +11,10 @@ from dataclasses import dataclass, replace
 from ...api import read, tasks
 from ...api.errors import ApiError, Lost, MaybeSent, MobilityError, TaskFailed
 from ...model.cluster import Guest
+from ...model.propstring import words
 from ...model.quantity import few
 from ...model.remote import GuestCopy, Transfer
+from ...model.storage import takes_disks
 from ...work.owner import NotOwner
 from ...work.steps import ClusterSteps, Steps
 from . import belongings
@@ -196,13 +198,15 @@ class Settlement:
             with contextlib.suppress(ApiError):
                 target.write(tasks.cancel, target.session, received.upid)
             yield 6.0
-        named, steps = {disk.volid for disk in remains.volumes}, []
+        steps = []
         rows = yield from target.ask(target.session.get, f"/nodes/{node}/storage")
-        for storage in (row["storage"] for row in rows if row.get("active") and self.new is None):
+        storages = [row["storage"] for row in rows if row.get("active") and takes_disks(words(row.get("content")))]
+        # Once the configuration has arrived, it names all volumes.
+        for storage in storages if self.new is None else ():
             for volume in (yield from target.ask(read.volumes, target.session, node, storage, remains.guest.vmid)):
-                if volume.volid in attempt.volumes and volume.volid not in named:
+                if volume.volid in attempt.volumes:
                     steps.append(f"pvesm free {shlex.quote(volume.volid)}")
-                elif volume.content != "backup" and volume.volid not in named:
+                elif volume.content != "backup":
                     self.result.notes.append(f"{volume.volid} on {node} may be a partial copy, and was not removed.")
         if not self._command(target, node, " && ".join([*steps, remains.removal()]), "remove the incomplete copy"):
             self.result.problems.append(f"An incomplete, locked copy remains on {node}.")

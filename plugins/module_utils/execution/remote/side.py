@@ -17,6 +17,7 @@ from ...model.condition import guest_status
 from ...model.guest_config import guest_config
 from ...model.remote import GuestCopy
 from ...work.steps import ClusterSteps, Steps
+from ..controller import is_controller
 from ..locate import read_resources
 from ..node.shell import Shell
 from ..replication.writes import Raced
@@ -73,6 +74,7 @@ class Side:
     def read_copy(self, guest: Guest) -> GuestCopy:
         raw = self.session.get(f"{guest.path}/config", {"current": True})
         status, config = read.current(self.session, guest), guest_config(guest.vmid, guest.type, guest.node, raw)
+        config = replace(config, controller=is_controller(config.name, config.nics))
         exact = replace(guest, status=guest_status(status), lock=config.lock, name=config.name or guest.name)
         return GuestCopy(exact, config, raw, machine=status.get("running-machine"))
 

@@ -30,6 +30,8 @@ from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
 from .request import RemoteRequest, mapped
 from .side import Side
 
+MOST_FAILED_PROBES = 3
+"""Each can take half a minute, so the other pairs of nodes are not tried if all of these fail."""
 _ESSENTIAL = ("cluster", "cluster.ca_fingerprint", "storages", "replication", "ha", "backup", "tasks", "network")
 
 
@@ -212,6 +214,8 @@ class Survey:
     def reach(self, source: str, node: str) -> list[Finding]:
         """Let a node of the source try to connect. Nothing secret is sent, and only a failed connection counts."""
         if (source, node) not in self._reach:
+            if len(self._reach) >= MOST_FAILED_PROBES and all(self._reach.values()):
+                return next(iter(self._reach.values()))
             self._reach[source, node], address = [], ":".join(self.address(node))
             try:
                 if not self.here.datacenter.get("http_proxy"):
@@ -220,7 +224,7 @@ class Survey:
             except ApiError as error:
                 # If a firewall drops the packets, the API gives up before the node does.
                 if "Can't connect" in error.reason or isinstance(error, NodeUnreachable):
-                    remedy = f"open that port, or set another address: target_address={node}:HOST"
+                    remedy = f"open that port, choose nodes with target, or set target_address={node}:HOST"
                     message = f"{source} cannot connect to {node} at {address}"
                     self._reach[source, node] = [UNREACHABLE.found(message, remedy)]
         return self._reach[source, node]

@@ -7,7 +7,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from ...checks import capacity, condition, cpu, devices, formats, locks, network, nodes, releases, space, tasks
+from ...checks import capacity, condition, cpu, devices, formats, locks, network, nodes, releases, space, tasks, ties
 from ...checks.finding import Finding
 from ...checks.remote import judge_guest, judge_node
 from ...model.cluster import Guest, Node
@@ -22,7 +22,7 @@ from ..placement.capacity import Ledger, need_of
 from ..preflight.request import Options
 from .rebuild import TOGETHER_OR_APART, Rebuild, namesake, suits
 
-_ON_SOURCE = (condition.condition, locks.guest_lock, tasks.guest_tasks, devices.passthrough)
+_ON_SOURCE = (condition.condition, locks.guest_lock, tasks.guest_tasks, devices.passthrough, ties.controller)
 _ON_TARGET = (
     nodes.target_takes_guests,
     releases.machine,
