@@ -8,7 +8,7 @@
     that:
       - variables.given.fence | expanduser is file
       # Ansible would run an empty file without a complaint, and that would pass for a proof.
-      - lookup('ansible.builtin.file', variables.given.fence | expanduser | realpath) is search('(?m)^ *(- |\[\s*{)')
+      - lookup('ansible.builtin.file', variables.given.fence | expanduser | realpath) is search('(?m)^[^ -~]? *(- |\[\s*{)')
     fail_msg: "fence must be a file with tasks that cut the power of a node, and {{ variables.given.fence | expanduser | realpath }} is not."
     quiet: true
   when: variables.given.fence != ''

@@ -100,7 +100,7 @@ options:
     type: dict
     default: {}
   boot_timeout:
-    description: How long to wait for the proof of each guest.
+    description: Seconds to wait for the proof of each guest, or a duration such as V(10m).
     type: str
     default: 5m
   parallel:
@@ -116,7 +116,7 @@ options:
     type: bool
     default: true
   timeout:
-    description: How long to wait for replication, and for the moves home. V(0) means no limit.
+    description: Seconds to wait for replication, and for the moves home. V(0) means no limit.
     type: str
     default: "0"
   offsite:

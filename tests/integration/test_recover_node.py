@@ -8,6 +8,10 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blocked, Conflict, MobilityError, NoQuorum
 from ansible_collections.pve.mobility.plugins.module_utils.work.record import Records
+from pve_lab.rehearsal import phrases
+from pve_lab.rehearsal.record import Record
+from pve_lab.snapshot import document
+from tests.conformance.client import Lab
 from tests.integration.as_user import call
 from tests.integration.inprocess import LabSession
 from tests.integration.lab_host import LabHost
@@ -375,3 +379,11 @@ def test_a_missing_bridge_is_found_before_the_guest_is_taken():
 def test_moves_from_a_dead_node_point_here(module, options):
     said = call(kill(alive({100: vm(node="pve3")}), "pve3"), module, options, check=True).result["msg"]
     assert said.endswith("(ansible-playbook pve.mobility.recover_node -e node=pve3 --check). Nothing was changed.")
+
+
+def test_a_copy_of_the_cluster_recovers_like_the_original():
+    lab = alive(GUESTS)
+    copy = Lab.from_dict(document(call(lab, "cluster_info", {"subset": ["all"]}).result)[0])
+    phrases.apply(Record(copy.cluster), "node pve1 is dead")
+    facts = ("state", "target", "start_order", "data_time")
+    assert by_id(recover(copy), *facts) == by_id(recover(kill(lab)), *facts)

@@ -132,6 +132,7 @@ def _config(vmid: int, kind: str, row: Map, now: int) -> dict[str, Any]:
         "cpulimit": row.number("cpulimit"),
         "ostype": row.text("ostype"),
         "onboot": row.flag("onboot"),
+        "startup": row.text("startup"),
         "template": row.flag("template"),
         "protection": row.flag("protection"),
         "lock": row.text("lock"),

@@ -160,6 +160,7 @@ class GuestConfig:
     arch: str = "x86_64"
     agent: bool = False
     onboot: bool = False
+    startup: str | None = None
     template: bool = False
     protection: bool = False
     lock: str | None = None

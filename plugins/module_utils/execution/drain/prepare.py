@@ -17,6 +17,7 @@ from ...model.cluster import Guest
 from ...model.grouped import grouped
 from ...model.quantity import and_more, few
 from ...model.record import cordons, with_cordons
+from ...model.recovery import dead_node_remedy
 from ...model.state import ClusterState
 from ...planning.drain import JudgedPlan, judge_drain
 from ...planning.placement.budgets import budget_problems
@@ -83,6 +84,9 @@ def prepare(work: DrainRecord, request: DrainRequest, report: Report) -> Prepare
         findings = _planned_findings(state, request, plan.moves_of(step))
     stopping = [stay.guest for stay in plan.stays if stay.step == step.number and stay.fate is Fate.STOP]
     _require_privileges(rights, plan.moves_of(step), stopping, state, request)
+    if plan.problems and plan.kind == "drain" and request.node in state.offline:
+        why = f"{request.node} is offline, so its guests cannot be moved: {dead_node_remedy(request.node)}."
+        raise Blocked(f"{why} Nothing was changed.", **check_mode_result(plan, step, work.path))
     report.plan(plan.as_dict(), step.number)
     if plan.problems and plan.kind == "drain":
         raise Blocked(f"{plan.refusal} Nothing was changed.", **check_mode_result(plan, step, work.path))

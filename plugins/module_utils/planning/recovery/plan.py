@@ -50,7 +50,7 @@ def casualty(guest: Guest, text: str, boot_order: Sequence[str] = ()) -> Casualt
     lines = (line.partition(":") for line in text.partition("\n[")[0].splitlines() if not line.startswith("#"))
     row = {key: value.strip() for key, colon, value in lines if colon}
     config = guest_config(guest.vmid, guest.type, guest.node, row)
-    startup = properties(row.get("startup", ""), "order")
+    startup = properties(config.startup or "", "order")
     rank = next((number for number, tag in enumerate(boot_order) if tag in guest.tags), len(boot_order))
     return Casualty(
         guest=replace(guest, name=config.name or guest.name, maxmem=config.memory, template=config.template),
