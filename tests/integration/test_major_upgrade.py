@@ -54,17 +54,18 @@ def test_nothing_is_changed_for_a_node_that_is_not_ready(tmp_path: Path) -> None
 
         lab.delete("/storage/old")
         missing = {"fail": "E: The repository 'https://example.org trixie Release' does not have a Release file."}
-        lab.control("POST", "/fault", {"shell": "apt-get .*Error-Mode.*update", "effect": missing})
+        lab.control("POST", "/fault", {"shell": "apt-get .*SourceParts.*update", "effect": missing})
         stopped = run(lab, tmp_path, major=True)
         assert stopped.code != 0
-        assert "The package sources cannot be used with Debian 13: E: The repository" in stopped, stopped.text
-        assert "It is in service again." in stopped
+        assert "The package sources cannot be used with Debian 13. pve1 cannot read" in stopped, stopped.text
+        assert [row["method"] for row in lab.writes()] == ["DELETE"], "no guest has moved"
         assert all(version.startswith("8.4.") for version in versions(lab))
-        assert suites(lab, "pve1") | suites(lab, "pve2") == {"bookworm"}, "they were restored"
+        assert suites(lab, "pve1") | suites(lab, "pve2") == {"bookworm"}
 
 
 def test_an_upgrade_that_was_interrupted_after_the_switch_is_resumed(tmp_path: Path) -> None:
-    nodes = {**CLUSTER["nodes"], "pve2": {"release": NEW.text}}
+    pinned = {**CLUSTER["nodes"]["pve1"], "pinned_kernel": profile((8, 4)).kernel}
+    nodes = {**CLUSTER["nodes"], "pve1": pinned, "pve2": {"release": NEW.text}}
     storages = {"shared": CLUSTER["storages"]["shared"]}
     with running_lab({**CLUSTER, "nodes": nodes, "storages": storages}, speed=60.0) as lab:
         # The first one brings the node to the newest packages of 8.
@@ -78,8 +79,8 @@ def test_an_upgrade_that_was_interrupted_after_the_switch_is_resumed(tmp_path: P
         done = run(lab, tmp_path)
         assert done.code == 0, done.text
         assert versions(lab) == [NEW.version, NEW.version]
-        assert {lab.api(f"/nodes/{name}/status")["current-kernel"]["release"] for name in NODES} == {NEW.kernel}
+        assert lab.api("/nodes/pve1/status")["uptime"] < 10 * 86400, "it was restarted although its kernel is pinned"
         assert all("group" not in row for row in lab.api("/cluster/ha/resources"))
         (rule,) = lab.api("/cluster/ha/rules")
         assert (rule["type"], rule["resources"]) == ("node-affinity", "vm:100")
-        assert lab.api("/pools") == []
+        assert [row["poolid"] for row in lab.api("/pools")] == ["pve-mobility"], "no record is left"

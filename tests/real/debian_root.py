@@ -46,7 +46,7 @@ touch var/lib/dpkg/status throw-away
 read -r pid rest </proc/self/stat
 exec chroot . sh -c "echo $pid; sleep infinity & wait"
 """
-_OF_THE_LAB = ("corosync-quorumtool", "ha-manager", "proxmox-boot-tool", "pve8to9", "pvesh", "systemctl", "uname")
+_OF_THE_LAB = "ceph corosync-quorumtool ha-manager proxmox-boot-tool pve8to9 pvesh systemctl uname".split()
 _PATH = {"PATH": "/usr/local/bin:/usr/sbin:/usr/bin"}
 
 

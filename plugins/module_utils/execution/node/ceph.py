@@ -97,7 +97,9 @@ class LiveCeph:
                 output = outputs[number]
                 said = re.search(r"Error \w+: (.*)", output.text)
                 why = "" if not output.rc else said[1] if said else output.reason
-                remedy = remedy if output.rc == errno.EBUSY else "see ceph -s"
+                if output.rc not in (0, errno.EBUSY):
+                    yield f"Ceph does not say whether {joined(names)} may stop: {why}", "see ceph -s"
+                    return
             else:
                 # The API asks about one daemon, and yes for each is not yes for all. That follows from the rules.
                 why = self._refusal(kind, ids if nodes else ids[:1]) or (foreseen if len(ids) > 1 else "")

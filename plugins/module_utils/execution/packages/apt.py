@@ -157,7 +157,9 @@ class Apt:
 
 def cause(output: Output) -> str:
     """Return the first errors of apt and dpkg, as part of a sentence."""
-    errors = re.findall(r"^(?:E: |dpkg: (?:error|unrecoverable)| \S+ : ).*(?:\n .*)?", output.text, re.M)
+    errors = re.findall(
+        r"^(?:E: (?!Some (?:index )?files)|dpkg: (?:error|unrecoverable)| \S+ : ).*(?:\n .*)?", output.text, re.M
+    )
     text = several(list(dict.fromkeys(" ".join(error.split()).rstrip(".") for error in errors)), 2) or output.reason
     return re.sub(r"://[^/\s]+@", "://", text)
 
