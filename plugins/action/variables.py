@@ -77,14 +77,16 @@ class ActionModule(Action):
 
         :raises Invalid: the playbook would not do what was probably meant.
         """
+        # A value from a vault is no str, and stays encrypted.
+        values = [value for value in given.values() if isinstance(value, str)]
         # The user's own playbook, and files of tasks such as those of hooks, may use other variables.
-        files = {str(self.playbook), *context.CLIARGS.get("args", ()), *map(str, given.values())}
+        files = {str(self.playbook), *context.CLIARGS.get("args", ()), *values}
         text = "".join(_playbook_text(file) for file in files)
         roles = _role_variables(self._loader)
-        taken = {name for name in given if _spelled(name, takes)}
+        taken = {spelling for name in takes if (spelling := _spelled(name, given))}
         ours = {*taken, *_COMMON, *_names_in(_playbook_text(str(self.playbook)))}
         ours.update(*(names for role, names in roles.items() if f"pve.mobility.{role}\n" in text))
-        used = ours | _names_in(f"{text} {given}")
+        used = ours | _names_in(" ".join([text, *values]))
         whole = uncut(context.CLIARGS.get("extra_vars", ()), given, used)
         for name, value in whole.items():
             if not name or (name in ours and (name not in taken or " --" in value or "{{" in value)):

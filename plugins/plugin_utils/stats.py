@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from typing import Any
 
 STATS = "pve_mobility"
-_HELPERS = frozenset({"cluster_info", "cluster_ready", "node_identity", "variables"})
+_HELPERS = frozenset({"cluster_info", "cluster_ready", "node_identity", "node_packages", "variables"})
 # Text is taken only by name, because a result may hold the secret of a new token.
 _TEXTS = frozenset({"answer", "counts", "node", "report", "source", "state", "storage", "summary", "target", "title"})
 
@@ -23,4 +23,7 @@ def published(host: str, module: str, result: Mapping[str, Any], *, check: bool)
             short[f"{name}_count"] = len(value)
         elif name in _TEXTS or (isinstance(value, int | float) and not name.startswith("_")):
             short[name] = value
+    if module == "upgrade_step":
+        # It would tell only of the last step.
+        del short["changed"]
     return {"ansible_stats": {"data": {STATS: {host: {module: short}}}, "per_host": False, "aggregate": True}}

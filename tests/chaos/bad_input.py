@@ -172,7 +172,7 @@ def tried(seed: int, count: int) -> Iterator[Refusal]:
             if lab is None or lab.gateway.log.writes:
                 lab = Lab.from_dict(CLUSTER)
                 lab.advance(30.0)
-            options = spoilt(dice, known[name]["options"], GOOD.get(name, {}))
+            options = spoilt(dice, known[name].get("options", {"api_timeout": {"type": "str"}}), GOOD.get(name, {}))
             if "pve.mobility.api" in known[name]["extends_documentation_fragment"]:
                 options |= {**ACCESS, "api_host": list(lab.cluster.nodes)}
             steps = itertools.count()

@@ -72,6 +72,11 @@ def test_what_would_not_work_as_meant_is_refused(typed, cause):
     assert cause in read("evacuate_node", "node=pve1", typed)["msg"]
 
 
+def test_the_second_spelling_of_a_variable_is_not_dropped_silently():
+    (warning,) = read("migrate", "guest=100 guests=101 target=pve2")["warnings"]
+    assert "does not use guests." in warning
+
+
 def test_dry_run_is_accepted_where_it_is_true():
     assert "given" in read("evacuate_node", "node=pve1 dry_run=true", check=True)
     assert "given" in read("evacuate_node", "node=pve1 dry_run=no")
