@@ -61,7 +61,8 @@
       vars:
         notify_text: >-
           Rolling upgrade of {{ rolling_upgrade_cluster.name | default('a cluster', true) }}:
-          {{ rolling_upgrade_reported.answer | default(rolling_upgrade_abandoned.answer) | default('no node was upgraded') }}
+          {{ rolling_upgrade_reported.answer | default(rolling_upgrade_abandoned.answer)
+             | default('this run has stopped; see pve.mobility.status' if rolling_upgrade_round is defined else 'no node was upgraded') }}
   tasks:
     - name: Read the variables
       pve.mobility.variables:

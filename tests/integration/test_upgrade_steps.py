@@ -6,17 +6,20 @@ from __future__ import annotations
 
 import copy
 import itertools
-from contextlib import ExitStack
+from contextlib import ExitStack, nullcontext
+from functools import partial
 
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import MobilityError, NodeUnreachable
+from ansible_collections.pve.mobility.plugins.module_utils.model.privileges import FEATURES, needs_of
 from ansible_collections.pve.mobility.plugins.module_utils.work.record import Records
 from ansible_collections.pve.mobility.plugins.plugin_utils.reports import maintenance
 from pve_lab.pve.ceph import Ceph
 from tests.chaos.wire import connected, scratch
 from tests.conformance.client import Lab
-from tests.integration.inprocess import Killed
+from tests.integration.as_user import grant
+from tests.integration.inprocess import Killed, together
 from tests.integration.lab_host import LabHost
 from tests.integration.upgrade_job import Job, operator_state, outdated, records
 from tests.releases.stored import RELEASES, unpack
@@ -153,7 +156,7 @@ def test_a_paused_job_starts_nothing_after_a_takeover(start):
     assert (lab.gateway.log.writes, outdated(lab)) == (0, ["pve2"])
 
 
-@pytest.mark.parametrize("cause", ["installation", "before", "after", "ssh"])
+@pytest.mark.parametrize("cause", ["installation", "install", "after", "ssh"])
 def test_a_node_that_is_not_proven_healthy_stays_out_of_service(start, monkeypatch, cause):
     lab = start()
     before = operator_state(lab)
@@ -167,7 +170,7 @@ def test_a_node_that_is_not_proven_healthy_stays_out_of_service(start, monkeypat
         elif (cause, step) == ("ssh", "finish_installation"):
             monkeypatch.setattr(LabHost, "run", no_route)
 
-    failed = job(lab, before_step=trouble, **({cause: refuse} if cause in ("before", "after") else {})).run()
+    failed = job(lab, before_step=trouble, **({cause: refuse} if cause in ("install", "after") else {})).run()
     held = "pve1 stays out of service: HA maintenance mode stays on; noout is set for osd.0; 120 gpu is shut down"
     assert held in failed.error
     assert held in failed.report["answer"]
@@ -187,6 +190,38 @@ def test_a_node_that_could_not_be_emptied_returns_to_service(start):
     before = operator_state(lab)
     assert "pve1 is in service again; nothing was installed on it." in job(lab).run().error
     assert operator_state(lab) == before
+
+
+def test_a_failure_before_the_installation_is_undone(start):
+    lab = start()
+    before = operator_state(lab)
+    assert "the fan is broken.\npve1 is in service again" in job(lab, before=refuse).run().error
+    assert operator_state(lab) == before
+
+
+def test_the_wrong_kernel_has_to_be_pinned(start):
+    lab = start()
+    node = lab.cluster.nodes["pve1"]
+    old = node.kernel
+    killed(lab, "wait")
+    lab.advance(300)
+    node.kernel = old
+    assert f"pve1 has booted kernel {old}, not 7.0.2-1-pve" in job(lab, take_over=True).run().error
+    node.pinned_kernel = old
+    job(lab).succeed()
+
+
+def test_there_is_a_report_without_quorum(start):
+    lab = start(guests={100: VM})
+
+    def lose_two(_node):
+        for name in ("pve2", "pve3"):
+            lab.cluster.power_off(lab.cluster.nodes[name])
+        lab.advance(30)
+
+    failed = job(lab, after=lose_two).run()
+    assert "quorum" in failed.report["answer"]
+    assert "pve1 stays out of service" in failed.report["answer"]
 
 
 def test_no_restart_with_a_guest_or_without_quorum(start):
@@ -238,32 +273,60 @@ def test_onboot_is_announced(start):
     assert "101 retired was stopped and has onboot, so the restart starts it." in done.report["nodes"][0]["notes"]
 
 
-def test_onboot_is_changed_on_the_node_if_the_token_may_not(start):
-    match = {"method": "PUT", "path": "/config$", "user": "root@pam!lab"}
-    lab = start(faults=[{"match": match, "effect": {"status": 403, "reason": "Permission check failed"}}])
+@pytest.mark.parametrize("lacking", [(), ("record", "node_restart.api")])
+def test_the_privileges_of_the_feature_are_enough(start, monkeypatch, lacking):
+    """The shell of a node does the rest: onboot, the lock pool, and restarts."""
+    lab = start()
     before = operator_state(lab)
-    job(lab).succeed()
+    needs = needs_of({*FEATURES["upgrade"], *FEATURES["stop"]}.difference(lacking))
+    auth = grant(lab, {(need.path.partition("/{")[0], need.privilege) for need in needs})
+    lab.post("/pools", {"poolid": "pve-mobility"})
+    monkeypatch.setattr(lab, "request", partial(lab.request, auth=auth))
+    assert ("only recorded on this machine" in job(lab, start_until="9h").succeed().text) == bool(lacking)
+    monkeypatch.undo()
+    assert_finished(lab, before)
+
+
+def test_a_guest_that_maintenance_mode_moves_is_reported_as_moved(start):
+    lab = start()
+    lab.post("/cluster/ha/rules", {"rule": "home", "type": "node-affinity", "resources": "vm:100", "nodes": "pve1"})
+    lab.advance(30)
+    (node,) = job(lab, nodes=["pve1"]).succeed().report["nodes"]
+    assert {move["vmid"] for move in node["moves"] if move["state"] == "moved"} == {100, 200}
+    assert ([item["vmid"] for item in node["left"]], places(lab)[100]) == ([101], "pve1")
+
+
+def back_up(lab, vmid=200):
+    cluster = lab.cluster
+
+    def backup(_task):
+        cluster.set_lock(cluster.guest(vmid), "backup")
+        yield cluster.engine.sleep(2000)
+        cluster.set_lock(cluster.guest(vmid), None)
+
+    cluster.tasks.fork_worker(cluster.nodes["pve1"], "vzdump", str(vmid), "root@pam", backup)
+    lab.advance(20)
+
+
+@pytest.mark.parametrize("vmid", [200, 120])
+def test_a_backup_that_starts_during_the_drain_is_waited_for(start, vmid):
+    lab = start()
+    before, running = operator_state(lab), job(lab)
+    running.say = lambda text, _colour=None: "Upgrading pve1" in text and back_up(lab, vmid)
+    assert running.succeed().report["shut_down"] == ["120 gpu"]
+    assert lab.now > 2000
     assert_finished(lab, before)
 
 
 def test_a_backup_is_waited_for(start):
     lab = start()
-    cluster, before = lab.cluster, operator_state(lab)
-
-    def backup(_task):
-        cluster.set_lock(cluster.guest(200), "backup")
-        yield cluster.engine.sleep(3000)
-        cluster.set_lock(cluster.guest(200), None)
-
-    cluster.tasks.fork_worker(cluster.nodes["pve1"], "vzdump", "200", "root@pam", backup)
-    lab.advance(20)
+    before = operator_state(lab)
+    back_up(lab)
     assert "A backup is still running on pve1 after 1 min" in job(lab, backup_timeout="1m").run().error
     assert job(lab, start_until="5m").succeed().result["remaining"] == ["pve1", "pve2"]
 
-    def rival(_node):
-        assert "is at work" in Job(lab).run().error
-
-    done = job(lab, before_step=lambda step, node: step == "start_installation" and rival(node)).succeed()
+    done, rival = together(lab, job(lab).succeed, Job(lab).run, apart=900, using=nullcontext())
+    assert "is at work" in rival.error, "the lease is renewed while the first job waits"
     assert (done.report["shut_down"], done.report["restarted"]) == (["120 gpu"], ["200 dns"])
     assert_finished(lab, before)
 
@@ -298,6 +361,14 @@ def test_giving_up_undoes_what_is_safe(start):
     assert not Job(lab, state="abandoned").succeed().result["changed"]
 
 
+def test_giving_up_waits_for_a_node_that_restarts(start):
+    lab = start()
+    before = operator_state(lab)
+    killed(lab, "wait")
+    assert "Not upgraded: pve2." in Job(lab, state="abandoned", take_over=True).succeed().text
+    assert (operator_state(lab), outdated(lab), records(lab)) == (before, ["pve2"], {})
+
+
 def test_giving_up_lists_what_is_not_safe(start):
     lab = start()
     before = operator_state(lab)
@@ -312,7 +383,7 @@ def test_giving_up_lists_what_is_not_safe(start):
 @pytest.mark.parametrize("edit", ["text", "data"])
 def test_an_edited_record_can_only_be_given_up(start, edit):
     lab = start()
-    first = job(lab, before=refuse).run()
+    first = job(lab, install=refuse).run()
     if edit == "text":
         lab.put("/pools", {"poolid": next(iter(records(lab))), "comment": "what is this?"})
     else:

@@ -5,7 +5,7 @@
   ansible.builtin.import_playbook: ../shared/nodes.yml
   vars:
     nodes_names: [pve1, pve2, pve3]
-    nodes_programs: [apt-get, dpkg, pveversion, uname, proxmox-boot-tool, systemctl, ha-manager, pvesh, ceph]
+    nodes_programs: [setsid, systemctl, ha-manager]
 
 - name: Upgrade the cluster
   ansible.builtin.import_playbook: pve.mobility.rolling_upgrade

@@ -105,11 +105,11 @@ argument_specs:
         type: bool
         default: false
       rolling_upgrade_parallel:
-        description: Maximum number of simultaneous moves from one node; 0 means no limit.
+        description: Maximum number of simultaneous moves from one node.
         type: int
         default: 4
       rolling_upgrade_parallel_target:
-        description: Maximum number of simultaneous moves to one node; 0 means no limit.
+        description: Maximum number of simultaneous moves to one node.
         type: int
         default: 4
       rolling_upgrade_parallel_cluster:

@@ -98,8 +98,8 @@ def test_moving_guests_back_is_no_node() -> None:
     made = work_report.of_nodes("Upgrade", nodes)
     assert [" ".join(line.split()) for line in work_report.lines(made)] == [
         "Upgrade: 1 of 1 node done.",
-        "pve1 done 0 moves",
-        "guests moved back done 0 moves",
+        "pve1 done",
+        "guests moved back done",
     ]
     nodes[1]["state"] = "open"
     made = work_report.of_nodes("Upgrade", nodes)

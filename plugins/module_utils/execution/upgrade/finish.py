@@ -7,19 +7,23 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import Any
 
-from ...api.errors import Invalid, MobilityError
+from ...api.errors import ApiError, Invalid, MobilityError
 from ...compat.upgrade import is_unfinished_state
 from ...model.quantity import count, few
 from ...planning.placement.policy import Homing
 from ...planning.upgrade.next_step import may_be_released
-from ...planning.upgrade.progress import NodeStep
+from ...planning.upgrade.progress import NodeStep, UpgradeProgress
 from ...work.owner import NotOwner
+from ...work.record import Lease
 from . import guests, lock_pool, moves, service
 from .journal import read_journal, writable, write_journal
-from .readiness import look_at, window_of
+from .readiness import look_at, require_ready, window_of
 from .round import give_back
-from .run import KIND, UpgradeRun, UpgradeTask
+from .run import KIND, UpgradeRun, UpgradeTask, progress_of
 from .unfinished import ABANDON, acquire, find_unfinished
+
+_BOOT_S = 300
+"""How long giving up waits for a node that restarts."""
 
 
 def complete(run: UpgradeRun) -> None:
@@ -52,8 +56,16 @@ def explain_stop(run: UpgradeRun, error: MobilityError) -> None:
         write_journal(run.task.journal_path, run.journal)
 
 
-def close(run: UpgradeRun, began: int) -> dict[str, Any]:
+def close(task: UpgradeTask, began: int) -> dict[str, Any]:
     """End this run, however it went, and return the journal for the report."""
+    record = task.record()
+    if record is None or not task.owns(record):
+        return {}
+    try:
+        run = task.attach()
+    except ApiError:
+        # The lease cannot be renewed, so the record is only read.
+        run = UpgradeRun(task, Lease(task.records, task.records.pools, task.owner, record=record), progress_of(record))
     progress, journal = run.progress, run.journal
     for name, node in progress.nodes.items():
         state = "failed" if node.failure else "open" if node.open else node.step.value
@@ -76,7 +88,9 @@ def close(run: UpgradeRun, began: int) -> dict[str, Any]:
     if progress.complete:
         run.lease.close()
     else:
-        run.lease.release()
+        # Without quorum nothing can be written. The report matters more, and the lease runs out by itself.
+        with suppress(ApiError):
+            run.lease.release()
     return {"journal": journal, "finished": progress.complete, "remaining": waiting}
 
 
@@ -88,8 +102,9 @@ def abandon(task: UpgradeTask) -> dict[str, Any]:
     if task.check:
         say("The upgrade would be given up. Guests would stay on the nodes where they are.")
         for name in found.progress.open:
-            safe = may_be_released(found.progress.nodes[name])
-            say(f"  {name} would {'return to service' if safe else 'stay out of service: it is not proven healthy'}.")
+            safe = may_be_released(found.progress.nodes[name]) or _only_checks_are_left(found.progress, name)
+            fate = "return to service if it is healthy" if safe else "stay out of service: it is not proven healthy"
+            say(f"  {name} would {fate}.")
         return {"changed": True, "left": []}
     run = acquire(task, found)
     left = [text for name in run.progress.open for text in _settle_node(run, name)]
@@ -109,9 +124,21 @@ def abandon(task: UpgradeTask) -> dict[str, Any]:
     return result
 
 
+def _only_checks_are_left(progress: UpgradeProgress, name: str) -> bool:
+    """Return whether the node can prove its health without the user's own tasks."""
+    node = progress.nodes[name]
+    restarting = node.step is NodeStep.RESTART and node.restarted_at > 0
+    return (restarting or node.step is NodeStep.VERIFY) and "after" not in progress.hooks
+
+
 def _settle_node(run: UpgradeRun, name: str) -> list[str]:
     """Return the node to service, or else return what its administrator has to do."""
+    node = run.progress.nodes[name]
     try:
+        if _only_checks_are_left(run.progress, name):
+            expected = {"booted_after": node.restarted_at or None, "kernel": node.kernel or None}
+            require_ready(run.task, ["quorum", "ceph"], node=name, timeout=_BOOT_S, **expected)
+            node.step = NodeStep.RELEASE
         give_back(run, name)
     except NotOwner:
         raise

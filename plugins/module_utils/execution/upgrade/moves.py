@@ -58,6 +58,16 @@ def empty(run: UpgradeRun, names: Sequence[str], plan: Plan | None) -> None:
         _drain(run, [name], plan=None)
 
 
+def note_moves_by_ha(run: UpgradeRun, names: Sequence[str]) -> None:
+    """Correct the report for guests that the drain has left to maintenance mode."""
+    for name in names:
+        row = run.journal["nodes"][name]
+        if due := {move["vmid"]: move for move in row["moves"] if move["state"] == "maintenance"}:
+            gone = {guest.vmid: guest.node for guest in run.task.resources().guests if guest.node != name}
+            moved = [{**move, "state": "moved", "target": gone[vmid]} for vmid, move in due.items() if vmid in gone]
+            run.note(name, moves=moved, left=[item for item in row["left"] if item["vmid"] not in gone])
+
+
 def bring_home(run: UpgradeRun) -> None:
     """Move guests back to the nodes that are not waiting for their upgrade. Those that cannot return are reported."""
     nodes, seen = run.progress.nodes, {guest.vmid: guest.node for guest in run.task.resources().guests}

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from ...api.errors import NodeUnreachable, TimedOut
+from ...api.errors import ApiError, Invalid, NodeUnreachable, TaskFailed, TimedOut
 from ...model.quantity import duration
 from ...planning.upgrade.next_step import next_step
 from ...planning.upgrade.progress import NodeStep
@@ -35,12 +35,12 @@ def allow_hook(run: UpgradeRun, name: str, hook: str) -> bool:
     node = run.progress.nodes[name]
     if node.step is not _HOOK_STEPS[hook] or (hook == "restart" and not _restart_is_due(run, name)):
         return False
-    if hook == "install":
-        # A half-installed node cannot show its certificates. It has done so before this step was recorded.
-        run.host.read("uname", "-n")
-    else:
+    try:
         run.host.prove(run.session, name)
-    node.modified = True
+    except (Invalid, ApiError):
+        # A half-installed node cannot show its certificates. It has done so before this step was recorded.
+        if hook != "install" or run.host.read("uname", "-n").strip().partition(".")[0] != name:
+            raise
     run.save(lease_s=HOOK_LEASE_S)
     return True
 
@@ -121,7 +121,6 @@ def wait_until_back(run: UpgradeRun, name: str) -> None:
         ["quorum"],
         node=name,
         booted_after=node.restarted_at or None,
-        kernel=node.kernel or None,
         version=progress.choices.goal or ("9.0" if progress.is_major(name) else None),
         without=progress.open,
         timeout=timeout,
@@ -138,5 +137,11 @@ def wait_until_back(run: UpgradeRun, name: str) -> None:
 
     if not wait(answers, clock, clock.monotonic() + timeout, SSH_POLL_S, f"SSH on {name}"):
         raise TimedOut(f"After {duration(timeout)}, {why}")
-    node.after = back["version"]
+    # The operator may have pinned the old kernel since, because the new one does not boot.
+    if node.kernel not in ("", back["kernel"]) and _packages(run, name, "inspected")["next_kernel"] != back["kernel"]:
+        raise TaskFailed(
+            f"{name} has booted kernel {back['kernel']}, not {node.kernel}. Check its boot loader and restart it, or"
+            " pin the running kernel (proxmox-boot-tool kernel pin)."
+        )
+    node.kernel, node.after = "", back["version"]
     run.advance([name], NodeStep.VERIFY, "reboot" if node.restarted_at else "checks")

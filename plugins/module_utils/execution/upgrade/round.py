@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import re
 from contextlib import suppress
 from functools import partial
 from typing import Any
@@ -46,6 +47,7 @@ def begin(run: UpgradeRun, began: int) -> dict[str, Any]:
                 # Guests first, maintenance mode second: what the HA manager moves on its own comes back.
                 moves.empty(run, emptied, plan)
                 service.take_out(run, emptied)
+                moves.note_moves_by_ha(run, emptied)
             run.advance(names, NodeStep.PREPARE, "drain")
     return {"id": progress.id, "steps": [_step_for_hooks(run, name, plan) for name in progress.open]}
 
@@ -171,7 +173,10 @@ def end(run: UpgradeRun) -> None:
         rows = run.journal["nodes"]
         causes = grouped((rows.get(name, {}).get("why", "it failed").rstrip("."), name) for name in progress.failed)
         texts = [
-            f"{why}." if why.startswith(f"{few(names)} ") else f"{few(names)}: {why}." for why, names in causes.items()
+            f"{why}."
+            if re.match(rf"(The installation failed on )?{re.escape(few(names))}\b", why)
+            else f"{few(names)}: {why}."
+            for why, names in causes.items()
         ]
         error = TaskFailed("\n".join(texts), nodes=progress.failed)
         error.kind = progress.nodes[progress.failed[0]].failure

@@ -17,7 +17,7 @@ from ...api.session import Session
 from ...model.cluster import Resources
 from ...model.codec import Malformed
 from ...model.grouped import grouped
-from ...model.quantity import few
+from ...model.quantity import count, few
 from ...model.record import RecordFlag, RecordOwner, WorkRecord, printable
 from ...planning.placement.plan import Plan
 from ...planning.placement.policy import Policy
@@ -104,7 +104,8 @@ class UpgradeRun:
         found: dict[str, Any] = {}
         with suppress(Invalid):
             found = read_journal(self.task.journal_path)
-        new = {"id": self.progress.id, "plan": Plan("upgrade", "").as_dict(), "nodes": {}, "started": [], "stopped": ""}
+        plan = Plan("upgrade", "", goal=self.progress.target or None)
+        new = {"id": self.progress.id, "plan": plan.as_dict(), "nodes": {}, "started": [], "stopped": ""}
         return (
             new | (found if str(found.get("id")) == self.progress.id else {}) | {"version": VERSION, "finished": False}
         )
@@ -207,5 +208,5 @@ def describe(progress: UpgradeProgress) -> str:
         for name, node in progress.nodes.items()
         if node.open
     )
-    done = f"{len(progress.at(NodeStep.DONE))} of {len(progress.nodes)} nodes done"
+    done = f"{len(progress.at(NodeStep.DONE))} of {count(len(progress.nodes), 'node')} done"
     return ", ".join([done, *(f"{words} {few(names)}" for words, names in doing.items())])

@@ -205,6 +205,7 @@ def _record(task: UpgradeTask, found: UnfinishedUpgrade | None, made: Plan, need
     request, new = task.request, found is None
     found = found or UnfinishedUpgrade(UpgradeProgress(uuid.uuid4().hex[:12], {}, request.choices, hooks=request.hooks))
     progress = found.progress
+    progress.target = (made.goal or progress.target).strip()
     progress.nodes = {name: node for name, node in progress.nodes.items() if node.step is NodeStep.DONE}
     for step in made.steps:
         if step.node and not step.skipped:

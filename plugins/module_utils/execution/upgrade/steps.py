@@ -39,11 +39,11 @@ def run_step(task: UpgradeTask, operator: start.Operator, options: Mapping[str, 
             return start.resume(task, operator)
         case "check" | "plan":
             return _prepare(task, operator, options)
-    if task.check or (step in ("complete", "close") and not task.owns(task.record())):
+        case "close" if not task.check:
+            return finish.close(task, options["began"])
+    if task.check or (step == "complete" and not task.owns(task.record())):
         return {}
     run = task.attach()
-    if step == "close":
-        return finish.close(run, options["began"])
     before = run.lease.record.data
     try:
         result = _work(run, options)

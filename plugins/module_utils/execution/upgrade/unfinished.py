@@ -112,6 +112,7 @@ def acquire(task: UpgradeTask, found: UnfinishedUpgrade) -> UpgradeRun:
     run = UpgradeRun(task, lease, progress)
     if not task.owns(found.record):
         run.journal.update(started=[], stopped="", nodes=current_rows(run.journal["nodes"]))
+    progress.hooks = tuple(dict.fromkeys((*progress.hooks, *task.request.hooks)))
     for node in progress.nodes.values():
         node.failure = ""
     run.save(**found.debts)

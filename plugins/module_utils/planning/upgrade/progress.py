@@ -99,7 +99,7 @@ class UpgradeProgress:
     :ivar id: the same for all of its runs. :ivar hooks: which files of tasks it was given, such as ``after``.
     :ivar running: guests that ran when the open round began. :ivar affected: those of them that were on its nodes.
     :ivar round_began: Unix time in the cluster. :ivar marked: it owns the pool that ``rolling_upgrade_mark`` names.
-    :ivar complete: only the report is left.
+    :ivar complete: only the report is left. :ivar target: the version of pve-manager that the plan expects.
     """
 
     id: str
@@ -111,6 +111,7 @@ class UpgradeProgress:
     round_began: int = 0
     marked: bool = False
     complete: bool = False
+    target: str = ""
 
     @property
     def open(self) -> list[str]:
@@ -152,6 +153,7 @@ def from_record(data: Any) -> UpgradeProgress:
     names = [progress.id, *progress.nodes, *progress.hooks]
     names += [*choices.nodes, *choices.to, *choices.order, *choices.last]
     names += filter(None, [choices.goal, *(text for node in nodes for text in (node.before, node.after, node.kernel))])
+    names += [progress.target] if progress.target else []
     wrong = [name for name in names if not _NAME.fullmatch(name)]
     wrong += [flag for node in nodes for flag in node.noout if not _FLAG.fullmatch(flag)]
     wrong += [node.failure for node in nodes if not node.failure.isprintable()]
