@@ -69,6 +69,11 @@ lines:
   type: list
   elements: str
   sample: [No work is in progress.]
+failure:
+  description: C(kind) is one of R(these errors, ansible_collections.pve.mobility.docsite.errors).
+  returned: failure
+  type: dict
+  sample: {kind: permission}
 """
 
 from typing import Any

@@ -32,6 +32,8 @@ TITLES = {
 """The kinds of work, as people call them. The subject follows."""
 EMPTIED = "emptied"
 """The flag of a node that was drained and is not back in service yet."""
+RESTORED = "restored"
+"""The step of a drain whose node is back in service, and whose guests need not return."""
 
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,99}")
 _POOL = re.compile(rf"{PARENT_POOL}/([a-z]+)(?:-({_NAME.pattern}))?-r([1-9][0-9]{{0,17}})")
@@ -142,7 +144,7 @@ def summaries(records: Iterable[WorkRecord]) -> tuple[WorkSummary, ...]:
             readable=not record.problem,
         )
         for record in records
-        if not (replace(record, away=()) if record.kind == "drain" else record).settled
+        if not (replace(record, away=()) if (record.kind, record.step) == ("drain", RESTORED) else record).settled
     )
 
 

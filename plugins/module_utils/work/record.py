@@ -124,7 +124,14 @@ class Records:
         :raises Conflict: another run is at work, or the record is damaged. :raises Unsupported: it is too new.
         """
         require_controller()
-        owner = owner or task_owner()
+        if owner is None:
+            owner = task_owner()
+            with contextlib.ExitStack() as on_failure:
+                # The write may have succeeded although it could not be read back.
+                on_failure.callback(ENDED_RUNS.add, owner.run)
+                lease = self.acquire(kind, subject, owner=owner, take_over=take_over, discard=discard, lease_s=lease_s)
+                on_failure.pop_all()
+                return lease
         for _attempt in range(3):
             store, head = self.session.insist(lambda: self._locate(kind, subject))
             previous = decode(head) if head is not None else None

@@ -12,7 +12,7 @@ from ...api.session import Session
 from ...model.codec import plain
 from ...model.move import Mode
 from ...model.quantity import count
-from ...model.record import EMPTIED, RecordFlag, summaries
+from ...model.record import EMPTIED, RESTORED, RecordFlag
 from ...work.engine import wait
 from ...work.record import Lease
 from ...work.report import SILENT, Report
@@ -167,7 +167,7 @@ class DrainRun:
         changes: dict[str, Any] = {}
         if self.nodes:
             # Guests that were left elsewhere when the node was restored have their home there now.
-            restored = not work.borrowed and work.found is not None and not summaries([lease.record])
+            restored = not work.borrowed and lease.record.step == RESTORED
             changes["away"] = union(() if restored else lease.record.away, work.leaving(moves))
         if not work.borrowed:
             restarts = tuple(move.guest for move in moves if move.mode is Mode.RESTART and not move.ha)

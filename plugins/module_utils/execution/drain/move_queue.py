@@ -26,7 +26,7 @@ from ...planning.placement.plan import ParallelLimits
 from ..move.follow import Follower
 from ..move.moving import Moving
 from .ha_rounds import EARLY, HaRounds
-from .state import DrainState, MoveState
+from .state import DrainMove, DrainState
 from .view import ClusterView
 
 HA_WORKERS = 4
@@ -45,7 +45,7 @@ QUEUE = 6
 With fewer its workers would look after guests that stay instead, one by one, before they begin the next move.
 """
 
-Chosen = tuple[MoveState, tuple[str, ...]]
+Chosen = tuple[DrainMove, tuple[str, ...]]
 """A move, and the targets that have a place for it, best first."""
 Way = tuple[str, str, bool]
 """Source and target of a move, and whether the HA manager carries it out."""
@@ -99,12 +99,12 @@ class MoveQueue:
     begins: dict[int, float] = field(default_factory=dict)
     read_at: float | None = None
 
-    def asked(self, entry: MoveState, moving: Moving, now: float) -> None:
+    def asked(self, entry: DrainMove, moving: Moving, now: float) -> None:
         """Note that a move was requested."""
         if moving.ha:
             self.begins[entry.move.id] = self.rounds.begins(moving.source, now)
 
-    def started(self, entry: MoveState, moving: Moving, now: float) -> None:
+    def started(self, entry: DrainMove, moving: Moving, now: float) -> None:
         """Its task is known now."""
         foreseen = self.begins.pop(entry.move.id, None)
         if foreseen is None or moving.task is None:
@@ -118,7 +118,7 @@ class MoveQueue:
             # It had not to wait for another one, so a round was when it began.
             self.rounds.began(moving.source, at)
 
-    def targets(self, entry: MoveState) -> tuple[str, ...]:
+    def targets(self, entry: DrainMove) -> tuple[str, ...]:
         """Return the remaining targets, best first: planned ones, then any with room if the node must be emptied."""
         move = entry.move
         wanted = [move.target, *move.others]
@@ -145,7 +145,7 @@ class MoveQueue:
                 return entry, free
         return None
 
-    def _in_order(self, going: Mapping[int, Follower]) -> list[MoveState]:
+    def _in_order(self, going: Mapping[int, Follower]) -> list[DrainMove]:
         """Sort by the order that the user has given, then by the plan.
 
         Moves to replicas copy little, and the HA manager takes its time. Where little is left to copy, others come
@@ -159,17 +159,17 @@ class MoveQueue:
                 left[move.source] += max(0, move.bytes - follower.progress.carried)
         enough = BUSY * self.state.plan.rate if self.state.plan is not None else 0.0
 
-        def place(entry: MoveState) -> tuple[int, bool]:
+        def place(entry: DrainMove) -> tuple[int, bool]:
             move = entry.move
             return rank.get(move.guest, len(rank)), left[move.source] < enough and (move.replica or move.ha)
 
         return sorted(self.state.waiting, key=place)
 
-    def _after_others(self, entry: MoveState) -> bool:
+    def _after_others(self, entry: DrainMove) -> bool:
         others = (self.state.entries.get(number) for number in entry.move.after)
         return not any(other is not None and other.open for other in others)
 
-    def _free(self, entry: MoveState, places: MoveSlots | None) -> tuple[str, ...]:
+    def _free(self, entry: DrainMove, places: MoveSlots | None) -> tuple[str, ...]:
         """Targets that have a place now, best first; none unless the best one has."""
         if places is None:
             return ()
@@ -178,8 +178,8 @@ class MoveQueue:
         return free if free and free[0] == wanted[0] else ()
 
     def _places(
-        self, all_going: Mapping[int, Follower], waiting: Iterable[MoveState], now: float
-    ) -> Callable[[MoveState], MoveSlots | None]:
+        self, all_going: Mapping[int, Follower], waiting: Iterable[DrainMove], now: float
+    ) -> Callable[[DrainMove], MoveSlots | None]:
         """Return the slots that a move would use when it starts; None if it may not be requested yet.
 
         Moves that only the HA manager has to notice copy nothing any more. Those that are over when the HA manager
@@ -196,7 +196,7 @@ class MoveQueue:
         short = self._taken(item for number, item in going.items() if number not in pending)
         managed = self._for_the_manager(going, waiting, now)
 
-        def places(entry: MoveState) -> MoveSlots | None:
+        def places(entry: DrainMove) -> MoveSlots | None:
             if entry.move.ha:
                 return managed.get(entry.move.source)
             return short if entry.move.seconds <= meanwhile else plain
@@ -204,7 +204,7 @@ class MoveQueue:
         return places
 
     def _for_the_manager(
-        self, going: Mapping[int, Follower], waiting: Iterable[MoveState], now: float
+        self, going: Mapping[int, Follower], waiting: Iterable[DrainMove], now: float
     ) -> dict[str, MoveSlots]:
         """Return, by source, the slots that will be in use when the HA manager starts what is requested now.
 

@@ -49,7 +49,7 @@ from ..move.start import start
 from ..node.cordon import FRESH_S
 from .move_queue import MoveQueue
 from .other_runs import OtherRuns
-from .state import ALONG, DONE, FAILED, MOVING, SYNCING, WAITING, DrainState, MoveState, cause
+from .state import ALONG, DONE, FAILED, MOVING, SYNCING, WAITING, DrainMove, DrainState, cause
 from .view import ClusterView
 
 REST = 10.0
@@ -142,7 +142,7 @@ class StepMoves:
             self.lease.check()
             raise
 
-    def _ended(self, entry: MoveState, follower: Follower, error: MobilityError | None) -> None:
+    def _ended(self, entry: DrainMove, follower: Follower, error: MobilityError | None) -> None:
         if isinstance(error, Passing):
             # Nobody has answered for minutes. Once somebody does, the move is found again, or what it came to.
             self._postpone(entry, "nobody answers")
@@ -161,20 +161,20 @@ class StepMoves:
                 self.state.change(entry, handle=moving.as_dict())
                 self.queue.started(entry, moving, self.session.clock.monotonic())
 
-    def _arrived(self, entry: MoveState, row: Mapping[str, Any]) -> None:
+    def _arrived(self, entry: DrainMove, row: Mapping[str, Any]) -> None:
         self.view.forget()
         row = {**entry.base(), **row, "attempts": len(entry.failed) + 1}
         self.state.change(entry, stage=DONE, row=row, handle=None, target=row["target"])
         self._news.append({**row, "state": "there" if row["state"] == "there" else "done"})
 
-    def _found_elsewhere(self, entry: MoveState, guest: Guest | None, row: Mapping[str, Any]) -> None:
+    def _found_elsewhere(self, entry: DrainMove, guest: Guest | None, row: Mapping[str, Any]) -> None:
         """Handle a guest that has left its node, but not by a move that was seen to succeed."""
         if guest is not None and guest.condition is Condition.STRANDED:
             found = stranded(guest)
             return self._give_up(entry, f"{found.message}; {found.remedy}")
         self._arrived(entry, {**row, "warnings": list(entry.failed.values())[-1:]})
 
-    def _handle_failure(self, entry: MoveState, error: MobilityError, targets: tuple[str, ...] = ()) -> None:
+    def _handle_failure(self, entry: DrainMove, error: MobilityError, targets: tuple[str, ...] = ()) -> None:
         """Handle a move that failed. Another target may work."""
         self.view.forget()
         # Read before anything is noted: when nobody answers, this is done once more.
@@ -199,13 +199,13 @@ class StepMoves:
         if lost or error.details.get("retry") is False or not self.queue.targets(entry):
             self._give_up(entry, error.message)
 
-    def _give_up(self, entry: MoveState, why: str) -> None:
+    def _give_up(self, entry: DrainMove, why: str) -> None:
         row = {**entry.base(), "state": "failed", "msg": outcome.without_unchanged(why), "tried": dict(entry.failed)}
         self.state.change(entry, stage=FAILED, row=row, handle=None)
         # The cause of the last attempt has its own line.
         self._news.append(row | ({"msg": "no further target is tried"} if why in entry.failed.values() else {}))
 
-    def _postpone(self, entry: MoveState, why: str) -> None:
+    def _postpone(self, entry: DrainMove, why: str) -> None:
         """Postpone a move that cannot start now, for a reason that may pass."""
         now = self.session.clock.monotonic()
         entry.stage, entry.why = WAITING, why
@@ -252,7 +252,7 @@ class StepMoves:
             if entry.move.sync and not entry.synced and not entry.failed and self._copy(entry):
                 places -= 1
 
-    def _copy(self, entry: MoveState) -> bool:
+    def _copy(self, entry: DrainMove) -> bool:
         """Ask for a run of the job to the target; whether there is one to wait for."""
         entry.synced = True
         guest = self.view.guest(entry.move.guest)
@@ -301,7 +301,7 @@ class StepMoves:
             tried.add(entry.move.id)
             self._begin(entry, targets)
 
-    def _begin(self, entry: MoveState, targets: tuple[str, ...]) -> None:
+    def _begin(self, entry: DrainMove, targets: tuple[str, ...]) -> None:
         guest = self.view.guest(entry.move.guest)
         if guest is None:
             return self._arrived(entry, {"state": "gone", "node": None})
@@ -325,7 +325,7 @@ class StepMoves:
             return self._handle_failure(entry, error, targets[:1])
         self._start(entry, decision)
 
-    def _within_budgets(self, entry: MoveState, guest: Guest) -> bool:
+    def _within_budgets(self, entry: DrainMove, guest: Guest) -> bool:
         """Return whether the move keeps the disruption budgets now. Otherwise it is postponed."""
         if not self.view.policy.max_down or not _calm(guest):
             return True
@@ -361,7 +361,7 @@ class StepMoves:
         found = grouped((item.moving.target, item.moving.vmid) for item in self.followers.values())
         return {name: frozenset(vmids) for name, vmids in found.items()}
 
-    def _start(self, entry: MoveState, decision: MoveDecision) -> None:
+    def _start(self, entry: DrainMove, decision: MoveDecision) -> None:
         moving = decision.moving
         if moving is None:
             state = "moved" if entry.asked else "there"

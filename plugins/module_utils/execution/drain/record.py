@@ -12,7 +12,7 @@ from pathlib import Path
 from ...api.errors import Conflict, Invalid
 from ...api.session import Session
 from ...model.codec import Malformed, built
-from ...model.record import RecordedGuest, WorkRecord, printable, summaries
+from ...model.record import RESTORED, RecordedGuest, WorkRecord, printable, summaries
 from ...planning.placement.plan import How, Move, Plan
 from ...work.record import Lease, Records
 from ...work.stores import state_folder
@@ -91,7 +91,13 @@ class DrainRecord(ExitStack):
             self.lease = self.enter_context(lease)
             if self._journal_has_debts:
                 merged = self._with_journal(lease.record)
-                lease.save(away=merged.away, stopped=merged.stopped, cordoned=merged.cordoned, data=merged.data)
+                lease.save(
+                    away=merged.away,
+                    stopped=merged.stopped,
+                    cordoned=merged.cordoned,
+                    data=merged.data,
+                    step=merged.step,
+                )
                 if self.journal.journal.unfinished:
                     self.journal.note("recorded", id=open_moves(merged).journal)
                 else:
@@ -158,6 +164,10 @@ class DrainRecord(ExitStack):
         record = replace(
             record, away=union(record.away, away if state.nodes else ()), stopped=union(record.stopped, stopped)
         )
+        ends = [row["outcome"] for row in state.journal.events if row["event"] == "end"]
+        if self.found is None and ends and ends[-1].get("empty") and not stopped:
+            # Such a journal may be months old, and does not say whether the node is back in service.
+            record = replace(record, step=RESTORED)
         if not state.journal.unfinished or record.data:
             return record
         options = {name: printable(str(value)) for name, value in state.options.items()}

@@ -11,7 +11,7 @@ from ...api import tasks
 from ...api.errors import Blocked, Conflict, MobilityError, NotFound, TaskFailed
 from ...api.session import Session
 from ...model.cluster import Guest, Resources
-from ...model.record import RecordFlag, WorkRecord
+from ...model.record import RESTORED, RecordFlag, WorkRecord
 from ...planning.placement.plan import Plan
 from ...planning.upgrade.planner import plan_return
 from ...work.engine import wait
@@ -31,7 +31,7 @@ from .view import ClusterView
 def restore(session: Session, request: DrainRequest, report: Report = SILENT, *, check: bool = False) -> dict[str, Any]:
     """Start the guests that a drain has shut down. The others stay in the record, and can still be brought back."""
     with DrainRecord(session, request) as work:
-        result = _back_in_service(work, request, report, check)
+        result = _back_in_service(work, request, report, check, RESTORED)
         if work.record.settled and work.lease is None and not _would_know(work):
             result["warnings"].append(_unknown(work, "were shut down"))
         return result
@@ -52,7 +52,7 @@ def bring_back(
                 " it up with state=abandoned."
             )
         recorded = not work.record.settled
-        result = _back_in_service(work, request, report, check) | {"moves": [], "left": []}
+        result = _back_in_service(work, request, report, check, "partly returned") | {"moves": [], "left": []}
         if not recorded:
             return result | {"warnings": [_nothing_recorded(work)]}
         try:
@@ -109,15 +109,18 @@ def abandon(session: Session, request: DrainRequest, report: Report = SILENT, *,
         return result | {"changed": True, "warnings": warnings}
 
 
-def _back_in_service(work: DrainRecord, request: DrainRequest, report: Report, check: bool) -> dict[str, Any]:
+def _back_in_service(
+    work: DrainRecord, request: DrainRequest, report: Report, check: bool, step: str
+) -> dict[str, Any]:
     work.require_node_not_held()
     seen, record = read_resources(work.session), work.record
     if request.node:
         find_node(seen, request.node)
     started = _start(work, seen, report, check)
     flags = _flags_in_force(record, seen)
-    if not check and (flags != record.flags or (work.found is not None and record.settled)):
-        work.own().save(flags=flags, step=record.step if record.data else "restored")
+    step = record.step if record.data else step
+    if not check and (work.found or started) and ((flags, step) != (record.flags, record.step) or record.settled):
+        work.own().save(flags=flags, step=step)
     warnings = [*work.warnings, *map(_still_set, () if check else flags)]
     if record.cordoned:
         warnings.append(f"{work.subject} takes no guests until its interrupted drain is finished or abandoned.")

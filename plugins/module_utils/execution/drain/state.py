@@ -19,7 +19,7 @@ MAINTENANCE, DONE, FAILED = "maintenance", "done", "failed"
 
 
 @dataclass(slots=True)
-class MoveState:
+class DrainMove:
     """A planned move and its state.
 
     :ivar target: where it was asked to go last. :ivar asked: this work has asked for it, or was just about to.
@@ -82,7 +82,7 @@ class DrainState:
     nodes: tuple[str, ...] = ()
     id: str = ""
     options: dict[str, Any] = field(default_factory=dict)
-    entries: dict[int, MoveState] = field(default_factory=dict)
+    entries: dict[int, DrainMove] = field(default_factory=dict)
     stays: list[Stay] = field(default_factory=list)
     stopped: dict[int, dict[str, Any]] = field(default_factory=dict)
     earlier: dict[int, tuple[str, str]] = field(default_factory=dict)
@@ -115,12 +115,12 @@ class DrainState:
         self.journal.note(event, **values)
         self._apply(self.journal.events[-1])
 
-    def change(self, entry: MoveState, **now: Any) -> None:
+    def change(self, entry: DrainMove, **now: Any) -> None:
         """Note new values of some fields, and set them."""
         self.note("change", move=entry.move.id, now=now)
 
     @property
-    def waiting(self) -> list[MoveState]:
+    def waiting(self) -> list[DrainMove]:
         """Moves that may begin, in the order of the plan."""
         return [entry for entry in self.entries.values() if entry.stage == WAITING]
 
@@ -147,7 +147,7 @@ class DrainState:
         over = [entry for entry in self.entries.values() if entry.stage in (DONE, FAILED)]
         return self.earlier | {entry.move.guest: (entry.move.source, entry.target) for entry in over}
 
-    def of_guest(self, vmid: int) -> MoveState | None:
+    def of_guest(self, vmid: int) -> DrainMove | None:
         """Its latest entry."""
         return next((entry for entry in reversed(self.entries.values()) if entry.move.guest == vmid), None)
 
@@ -191,7 +191,7 @@ class DrainState:
 
     def _take(self, moves: Iterable[Move]) -> None:
         for move in moves:
-            self.entries[move.id] = MoveState(move, _START.get(move.how, WAITING))
+            self.entries[move.id] = DrainMove(move, _START.get(move.how, WAITING))
 
     def _change(self, row: Mapping[str, Any]) -> None:
         entry = self.entries[row["move"]]
