@@ -10,12 +10,14 @@ from typing import Any
 from ..module_utils.api.connection import from_options
 from ..module_utils.api.session import Session
 from ..module_utils.execution.zfs.over_shell import read_over_shell
-from ..plugin_utils.node_action import NodeAction
+from ..plugin_utils.action import Action
 from ..plugin_utils.node_host import host_of
 
 
-class ActionModule(NodeAction):
+class ActionModule(Action):
     """A host that cannot be reached is a failure like any other: ``rescue`` sees it, and the play does not end."""
+
+    _supports_async = False
 
     def act(self) -> dict[str, Any]:
         with self._environment():

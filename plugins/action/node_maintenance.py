@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from dataclasses import astuple
 from functools import partial
 from importlib import import_module
 from types import ModuleType
@@ -12,22 +13,25 @@ from typing import Any
 
 from ..module_utils.compat.pvesh import PveshSession
 from ..module_utils.surface import Call, Work
-from ..plugin_utils.action import MODULES
-from ..plugin_utils.node_action import NodeAction
+from ..plugin_utils.action import MODULES, Action
+from ..plugin_utils.node_host import host_of
 
 
-class ActionModule(NodeAction):
+class ActionModule(Action):
     """Their ``work`` gets the shell of the host."""
+
+    _supports_async = False
 
     def work_of(self, module: ModuleType) -> Work:
         """Reports also need ``cluster_info``, which has no use for a shell."""
-        return partial(module.work, shell=self.on_node) if module.__name__.endswith(self.name) else module.work
+        return partial(module.work, shell=host_of(self).shell) if module.__name__.endswith(self.name) else module.work
 
     def ordinary(self, name: str, arguments: dict[str, Any]) -> dict[str, Any]:
         """Without an API host, a module would run on the node, where it has no shell for ``ha-manager``."""
         if name != "pve.mobility.node_maintenance":
             return super().ordinary(name, arguments)
-        session = PveshSession(str(self._task.delegate_to or self._vars["inventory_hostname"]), self._said)
+        host = host_of(self)
+        session = PveshSession(host.name, lambda command: astuple(host.query(command)))
         call = Call(params=self.options(), check=self._task.check_mode, session=session, report=self._report())
         return self.work_of(import_module(f"{MODULES}.{self.name}"))(call)
 

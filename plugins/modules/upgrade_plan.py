@@ -43,7 +43,7 @@ attributes:
       - Shows how the plan in O(dest) changes.
 options:
   bwlimit:
-    description: Limit of each move, such as V(100M), for the estimates. It does not apply to guests under HA.
+    description: Limit of each move for the estimates, in KiB/s or such as V(100M). Not for guests under HA.
     type: str
   nodes:
     description: The only nodes to upgrade. Defaults to all that need it.

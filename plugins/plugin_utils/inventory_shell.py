@@ -16,8 +16,9 @@ from ansible.plugins.loader import become_loader, connection_loader
 
 from ..module_utils.api.errors import MobilityError, NodeUnreachable, NotFound
 from ..module_utils.api.session import Session
+from ..module_utils.execution.node.host import Host
 from .action import Action
-from .node_action import NodeAction
+from .node_host import host_of
 
 
 class InventoryShell:
@@ -25,17 +26,18 @@ class InventoryShell:
 
     def __init__(self, action: Action) -> None:
         self._action = action
-        self._proven: dict[tuple[Session, str | None], NodeAction] = {}
+        self._proven: dict[tuple[Session, str | None], Host] = {}
+        self._connected: list[Action] = []
 
     def __call__(self, session: Session, node: str | None, command: str) -> str:
         try:
             if (session, node) not in self._proven:
                 self._proven[session, node] = self._find(session, str(node))
-            return self._proven[session, node].on_node(session, node, command)
+            return self._proven[session, node].shell(session, node, command)
         except AnsibleError as problem:
             raise NodeUnreachable(f"The shell of {node} cannot be used: {problem.message}") from None
 
-    def _find(self, session: Session, node: str) -> NodeAction:
+    def _find(self, session: Session, node: str) -> Host:
         """Both clusters may have a node of this name; its certificate tells them apart."""
         variables = self._action._vars
         hosts = [host for host in variables["groups"]["all"] if host.partition(".")[0].lower() == node.lower()]
@@ -47,16 +49,16 @@ class InventoryShell:
         )
         problem: MobilityError = NotFound(f"the inventory has no host for {node}")
         for host in chain(hosts, by_address):
-            action = self._connect(host)
+            found = self._connect(host)
             try:
-                action.on_node(session, node)
+                found.prove(session, node)
             except MobilityError as error:
                 problem = error
             else:
-                return action
+                return found
         raise problem
 
-    def _connect(self, host: str) -> NodeAction:
+    def _connect(self, host: str) -> Host:
         """Set up the host's connection and privilege escalation, as Ansible does for a delegated task."""
         parent = self._action
         known = parent._vars["hostvars"][host]
@@ -79,12 +81,13 @@ class InventoryShell:
             become.set_options(task_keys={"become_pass": parent._play_context.become_pass}, var_options=variables)
             connection.set_become_plugin(become)
         templar = parent._templar.copy_with_new_env(available_variables=variables)
-        action = NodeAction(task, connection, context, loader=parent._loader, templar=templar)
+        action = Action(task, connection, context, loader=parent._loader, templar=templar)
         action._vars = variables
-        return action
+        self._connected.append(action)
+        return host_of(action)
 
     def close(self) -> None:
-        for action in self._proven.values():
+        for action in self._connected:
             with contextlib.suppress(AnsibleError):
                 action.cleanup()
                 action._connection.close()

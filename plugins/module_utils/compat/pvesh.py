@@ -4,8 +4,7 @@
 
 from __future__ import annotations
 
-import shlex
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from typing import Any
 
 from ..api.connection import Connection
@@ -17,10 +16,10 @@ from ..inputs.files import parse_json
 class PveshSession(Session):
     """Reads with ``pvesh``. It refuses writes as an old release does, so that the module runs ``ha-manager``.
 
-    :param run: returns the result of Ansible's module ``command`` on the host.
+    :param run: runs a command on the host, and returns its exit status and output.
     """
 
-    def __init__(self, host: str, run: Callable[[str], Mapping[str, Any]]) -> None:
+    def __init__(self, host: str, run: Callable[[list[str]], tuple[int, str]]) -> None:
         super().__init__(Connection((host,), "root@pam"))
         self._run = run
 
@@ -28,10 +27,10 @@ class PveshSession(Session):
         if method != "GET":
             raise NotImplementedByRelease("api_host is not set.")
         options = [word for name, value in params.items() for word in (f"--{name}", str(value))]
-        result = self._run(shlex.join(["pvesh", "get", path, *options, "--output-format", "json"]))
-        if result.get("rc") == 0:
-            return parse_json(result["stdout"] or "null", f"answer of pvesh on {self.host}")
-        why = " ".join(str(result.get("stderr") or result.get("msg")).split())
+        status, text = self._run(["pvesh", "get", path, *options, "--output-format", "json"])
+        if status == 0:
+            return parse_json(text or "null", f"answer of pvesh on {self.host}")
+        why = " ".join(text.split())
         if self._answered:
             raise NodeUnreachable(f"pvesh get {path} failed on {self.host}: {why}")
         raise Invalid(

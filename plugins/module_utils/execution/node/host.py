@@ -56,6 +56,10 @@ class Host(ABC):
             raise MobilityError(f"A command failed on {self.name}: {output.reason}.")
         return output.text
 
+    def query(self, command: Argv) -> Output:
+        """Run a command whose output is parsed: standard error is included only if it fails."""
+        return self.run_line(f'{{ why=$({shlex.join(command)} 2>&1 >&3); }} 3>&1 || {{ echo "$why"; false; }}')
+
     def prove(self, session: Session, node: str | None) -> str:
         """Return the node that the host is. :raises MobilityError: it is not ``node``, or not of this cluster."""
         if self._node is None or node not in (None, self._node):

@@ -17,8 +17,7 @@ def read_over_shell(host: Host, root: str = "/") -> dict[str, Any]:
     """Return what ``zfs_info`` returns without options. :raises MobilityError: a command or the connection fails."""
 
     def run(command: Sequence[str]) -> tuple[int, str, str]:
-        # Warnings must not be taken for rows.
-        output = host.run_line(f'{{ why=$({shlex.join(command)} 2>&1 >&3); }} 3>&1 || {{ echo "$why"; false; }}')
+        output = host.query(command)
         return (1, "", output.reason) if output.rc else (0, output.text, "")
 
     def files(patterns: Sequence[str], start: str) -> dict[str, str]:
