@@ -83,6 +83,7 @@ def test_a_feature_is_enough_for_what_it_says(feature: str, release: str, tmp_pa
         ("migrate", "migrate.sync"),
     ],
 )
+@pytest.mark.main_path
 def test_a_feature_that_adds_is_needed_and_enough(feature: str, id: str, tmp_path: Path) -> None:
     case = next(case for case in cases(tmp_path) if case.id == id)
     adding = next(name for name, uses in FEATURES.items() if id in uses and name != feature)

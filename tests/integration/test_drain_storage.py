@@ -100,6 +100,7 @@ def most_at_once(lab: Lab) -> int:
     return max(sum(1 for other in moves if other["starttime"] <= row["starttime"] < other["endtime"]) for row in moves)
 
 
+@pytest.mark.main_path
 def test_the_storage_is_empty_afterwards_and_a_second_run_does_nothing() -> None:
     lab = start()
     plan = drain(lab, check=True)

@@ -78,6 +78,7 @@ def rows(result: dict[str, Any]) -> dict[int, dict[str, Any]]:
     return {row["vmid"]: row for row in result["guests"]}
 
 
+@pytest.mark.main_path
 def test_each_guest_says_who_has_it_and_what_would_be_lost() -> None:
     found = rows(look(start(), node="pve1"))
     assert set(found) == {100, 101, 102, 103, 104, 105}

@@ -47,6 +47,7 @@ def test_a_killed_drill_leaves_nothing_after_the_next(seed: int) -> None:
     assert result["problems"] == []
 
 
+@pytest.mark.main_path
 def test_only_a_proof_counts_as_booted() -> None:
     cluster = lab(
         good={},

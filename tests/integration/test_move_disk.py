@@ -153,6 +153,7 @@ def test_what_must_fail_is_refused_before_anything_is_sent(lab: Lab) -> None:
     assert lab.writes() == []
 
 
+@pytest.mark.main_path
 def test_disks_move_and_stay_where_they_are(lab: Lab) -> None:
     outcome = run("move_disk", lab)
     assert outcome.code == 0, outcome.text

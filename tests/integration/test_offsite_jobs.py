@@ -22,6 +22,7 @@ def site() -> Site:
     return Site()
 
 
+@pytest.mark.main_path
 def test_a_second_run_does_nothing(site: Site) -> None:
     assert site.steps("pve1", 104) == FIRST
     before = site.copies(104)

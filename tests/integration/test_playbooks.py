@@ -27,6 +27,7 @@ def nodes(lab: Lab) -> dict[int, str]:
     return {row["vmid"]: row["node"] for row in lab.api("/cluster/resources?type=vm")}
 
 
+@pytest.mark.main_path
 def test_guests_move_and_only_that_is_printed(lab: Lab) -> None:
     given = {"guests": "web,dns", "target": "pve3"}
     foretold = play("pve.mobility.migrate", lab, "--check", variables=given)

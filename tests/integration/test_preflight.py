@@ -82,6 +82,7 @@ def lab() -> Iterator[Lab]:
         yield running
 
 
+@pytest.mark.main_path
 def test_moves_drains_and_the_cluster_are_judged(lab: Lab, tmp_path: Path) -> None:
     outcome = play(
         HERE / "playbooks" / "preflight.yml",

@@ -74,6 +74,7 @@ def test_what_cannot_be_is_refused_before_anything_is_sent(lab: Lab) -> None:
     assert lab.writes() == []
 
 
+@pytest.mark.main_path
 def test_a_set_is_declared_survives_a_migration_changes_and_goes(lab: Lab) -> None:
     outcome = run("replication_job", lab)
     assert outcome.code == 0, outcome.text

@@ -109,6 +109,7 @@ def token(user: str, secret: dict[str, Any]) -> dict[str, str]:
     return {"api_user": user, "api_token_id": "t", "api_token_secret": secret["secret"]}
 
 
+@pytest.mark.main_path
 def test_what_the_roles_would_do_is_shown_line_by_line(lab: Lab) -> None:
     """First of all: the cluster is still as its file says."""
     lab.control("DELETE", "/requests")

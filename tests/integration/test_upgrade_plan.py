@@ -8,6 +8,8 @@ import json
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from tests.integration.harness import HERE, play, running_lab
 
 CLUSTER: dict[str, Any] = {
@@ -46,6 +48,7 @@ NONSENSE: list[dict[str, Any]] = [
 ]
 
 
+@pytest.mark.main_path
 def test_an_upgrade_is_planned(tmp_path: Path) -> None:
     with running_lab(CLUSTER) as lab:
         outcome = play(

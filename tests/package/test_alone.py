@@ -4,6 +4,9 @@
 
 from __future__ import annotations
 
+import os
+import shutil
+import subprocess
 import tarfile
 from collections.abc import Iterator
 from pathlib import Path
@@ -15,6 +18,7 @@ from tests.integration.clusters import STORAGES
 from tests.integration.harness import Lab, running_lab
 from tests.integration.recovery_case import document, vm
 from tests.package.outside import Outside
+from tools.tree import sync
 
 BELONGS = {
     *("CODE_OF_CONDUCT.md", "CONTRIBUTING.md", "COPYING", "FILES.json", "LICENSES", "MANIFEST.json", "README.md"),
@@ -57,7 +61,20 @@ PLAYBOOK = """\
 """
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture(scope="module", params=["archive", "git"])
+def installed(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Outside:
+    if request.param == "archive":
+        return request.getfixturevalue("outside")
+    place = Outside(tmp_path_factory.mktemp("from-git"), os.environ["PATH"])
+    repository = shutil.copytree(sync(), tmp_path_factory.mktemp("git") / "mobility")
+    commit = "git init -q && git add -A && git -c user.name=test -c user.email=test@example.org commit -qm All"
+    subprocess.run(commit, shell=True, cwd=repository, env=place.environment(), check=True)
+    done = place.run("ansible-galaxy", "collection", "install", "-p", "collections", f"git+file://{repository}")
+    assert done.returncode == 0, done.stdout + done.stderr
+    return place
+
+
+@pytest.fixture
 def lab() -> Iterator[Lab]:
     guests = {
         100: {"node": "pve1", "name": "web", "memory": "1G", "disk": "ceph:8G"},
@@ -108,24 +125,24 @@ def test_paths_are_relative_to_the_folder_of_the_user(outside: Outside, lab: Lab
     assert files() == before
 
 
-def test_modules_a_role_and_a_playbook_work_without_the_repository(outside: Outside, lab: Lab) -> None:
-    outside.write("site.yml", PLAYBOOK)
-    done = outside.run("ansible-playbook", "site.yml", environment=lab.environment)
+def test_modules_a_role_and_a_playbook_work_without_the_repository(installed: Outside, lab: Lab) -> None:
+    installed.write("site.yml", PLAYBOOK)
+    done = installed.run("ansible-playbook", "site.yml", environment=lab.environment)
     assert done.returncode == 0, done.stdout + done.stderr
     nodes = {row["vmid"]: row["node"] for row in lab.api("/cluster/resources?type=vm")}
     assert "pve1" not in nodes.values(), "the role has emptied the node"
-    done = outside.run("ansible-playbook", "pve.mobility.audit", environment=lab.environment)
+    done = installed.run("ansible-playbook", "pve.mobility.audit", environment=lab.environment)
     assert done.returncode == 0, done.stdout + done.stderr
-    assert (outside.folder / "audit-localhost.html").is_file()
+    assert (installed.folder / "audit-localhost.html").is_file()
 
 
-def test_a_dead_node_is_recovered_without_the_repository(outside: Outside, tmp_path: Path) -> None:
+def test_a_dead_node_is_recovered_without_the_repository(installed: Outside, tmp_path: Path) -> None:
     with running_lab(document({100: vm(name="db")})) as lab:
         inventory = node_hosts.write(tmp_path, lab.info["control"], lab.info["nodes"])
         lab.control("POST", "/node", {"node": "pve1", "action": "power-off"})
         lab.control("POST", "/advance", {"seconds": 30})
         words = ["-i", str(inventory), "pve.mobility.recover_node", "-e", "node=pve1", "-e", "powered_off=pve1"]
-        done = outside.run("ansible-playbook", *words, environment=lab.environment)
+        done = installed.run("ansible-playbook", *words, environment=lab.environment)
         assert done.returncode == 0, done.stdout + done.stderr
         assert "100 db  booted on pve2" in done.stdout
         assert lab.api("/nodes/pve2/qemu/100/status/current", 1)["status"] == "running"
