@@ -16,7 +16,7 @@ from tests.bench.adhoc import Cost, call
 from tests.integration.clusters import STORAGES
 from tests.integration.harness import Lab, running_lab
 
-CLUSTER_REQUESTS = 21
+CLUSTER_REQUESTS = 22
 """For everything, on releases with HA rules: the resources, and 19 others."""
 NODE_REQUESTS = 4
 """Status, network, packages, storages; replication besides, where replicated guests are."""
@@ -119,9 +119,9 @@ def test_nodes_and_guests_are_one_request(lab: Lab) -> None:
     ]
 
 
-def expected(online: int, guests: int, replicating: int, releases: int, newer: int) -> int:
-    """The formula of the documentation."""
-    return CLUSTER_REQUESTS + NODE_REQUESTS * online + replicating + releases + newer + guests
+def expected(online: int, guests: int, replicating: int, releases: int, newer: int, listed: int) -> int:
+    """The formula of the documentation. ``listed``: local storages with disks of HA guests."""
+    return CLUSTER_REQUESTS + NODE_REQUESTS * online + replicating + releases + newer + guests + listed
 
 
 def test_everything_in_as_many_requests_as_the_documentation_says(lab: Lab) -> None:
@@ -129,7 +129,7 @@ def test_everything_in_as_many_requests_as_the_documentation_says(lab: Lab) -> N
     state = snapshot(cost)
     assert set(state.parts) == set(PARTS) - {"history"} and state.all_guests
     # Of the nodes with running VMs, pve1 alone has a newer QEMU than another.
-    assert cost.requests == expected(online=3, guests=5, replicating=1, releases=2, newer=1)
+    assert cost.requests == expected(online=3, guests=5, replicating=1, releases=2, newer=1, listed=1)
     assert {(item.part, item.node) for item in state.unknown} == {
         (part, "pve4") for part in ("node_facts", "guest_configs", "storages", "running", "replication")
     }

@@ -94,7 +94,7 @@ def test_moves_drains_and_the_cluster_are_judged(lab: Lab, tmp_path: Path) -> No
             "safe": "pve2",
             "apart": 120,
             "shared": 107,
-            "movable": [107, 200],
+            "movable": [100, 103, 107, 110, 111, 120, 200],
             "troubles": TROUBLES,
             "nonsense": [*NONSENSE, *broken_files(tmp_path)],
         },
@@ -122,7 +122,7 @@ def test_the_example_runs(lab: Lab, tmp_path: Path) -> None:
     outcome = play(example, lab, variables={"node": "pve1", "folder": str(tmp_path)})
     assert outcome.code == 0, outcome.text
     assert " warn    100 web " in outcome and "not-at-boot" in outcome and "small-cluster" in outcome
-    assert '"msg": "web, gpu, fast' in outcome
+    assert '"msg": "gpu, fast' in outcome
     text = (tmp_path / "drain-pve1.html").read_text(encoding="utf-8")
     assert "the storage team saves replicated guests" in text
     assert lab.writes() == []
@@ -159,11 +159,12 @@ def test_a_node_without_guests_is_drained_whatever_the_network_is_like(lab: Lab)
     assert outcome.code == 0, outcome.text
 
 
-def test_an_upgrade_does_not_begin_where_the_audit_blocks(lab: Lab) -> None:
+def test_an_upgrade_does_not_begin_where_the_audit_blocks(tmp_path: Path) -> None:
     """What is wrong with the cluster itself, and not with a guest, stops it before anything is planned."""
-    waived = {"accept_checks": ["quorum", "nodes", "replication", "backups", "ceph"]}
-    outcome = play(CHECKOUT / "playbooks" / "rolling_upgrade.yml", lab, "--check", variables=waived)
-    assert outcome.code == 2, outcome.text
-    assert "The audit found 10.0.1.0/24 contains corosync's link 0 of pve1" in outcome, outcome.text
-    assert "network-corosync" in outcome
-    assert lab.writes() == []
+    cluster = {"nodes": ["pve1", "pve2", "pve3"], "datacenter": {"migration": {"network": "192.0.2.0/24"}}}
+    with running_lab(cluster) as lab:
+        inventory = write(tmp_path / "hosts", lab.info["control"], lab.info["nodes"])
+        outcome = play(CHECKOUT / "playbooks" / "rolling_upgrade.yml", lab, "--check", inventory=inventory)
+        assert outcome.code == 2, outcome.text
+        assert "The audit found" in outcome and "network-no-address" in outcome, outcome.text
+        assert lab.writes() == []

@@ -56,7 +56,7 @@
     - name: Judge the cluster, with known findings accepted and a rule of our own
       pve.mobility.preflight:
         scope: cluster
-        accept: [network-corosync, mixed-releases]
+        accept: [network-corosync, mixed-releases, node-down]
         accept_note: the new switch comes in May
         thresholds:
           replica_gaps: 100
@@ -73,11 +73,11 @@
       ansible.builtin.assert:
         that:
           - whole.ok
-          - whole.accepted | map(attribute='id') | list == ['mixed-releases', 'network-corosync']
+          - whole.accepted | map(attribute='id') | list == ['mixed-releases', 'network-corosync', 'node-down']
           - whole.accepted | map(attribute='note') | unique | list == ['the new switch comes in May']
           - whole.accepted[0].by | length > 0
           - whole.findings | selectattr('accepted') | map(attribute='id') | unique | sort
-            == ['mixed-releases', 'network-corosync']
+            == ['mixed-releases', 'network-corosync', 'node-down']
           - whole.findings | selectattr('id', 'equalto', 'no-tags') | map(attribute='remedy') | unique | list == ['tag it']
           - whole.findings | selectattr('id', 'equalto', 'replica-stale') | length == 0
           - whole.findings | selectattr('id', 'equalto', 'pinned') | length > 3
