@@ -10,9 +10,9 @@ from collections.abc import Iterator
 
 from ..model.disk import CT_KEYS, VM_KEYS, Disk, DiskKind
 from ..model.disk_move import FILES
-from ..model.propstring import truth, words
+from ..model.propstring import properties, truth, words
 from ..model.quantity import few
-from ..model.release import GUEST_IDENTITY, parse_version
+from ..model.release import parse_version
 from ..model.remote import ClusterFacts, Departure
 from ..model.storage import DISK_CONTENT, MOVABLE, Storage, same_volume, takes_disks
 from ..model.travel import Travel
@@ -25,6 +25,7 @@ TAKEN = Kind("remote-vmid-taken", Severity.BLOCK)
 TWIN = Kind("remote-twin", Severity.BLOCK)
 SNAPSHOTS = Kind("remote-snapshots", Severity.BLOCK, "delete the snapshots")
 VOLUME = Kind("remote-volume", Severity.BLOCK)
+SETTING = Kind("remote-setting", Severity.BLOCK, "correct this, because the target refuses it after the copy")
 DEVICE = Kind("remote-mapped-device", Severity.BLOCK, "remove the device for the move, and add it again on the target")
 CPU_MODEL = Kind("remote-cpu-model", Severity.BLOCK, "define the same model in both clusters")
 HA_BUSY = Kind("remote-ha-busy", Severity.BLOCK, "wait until the HA state is started or stopped, or fix its error")
@@ -44,8 +45,12 @@ _OWNER = re.compile(r"[:/](?:vm|base|subvol|basevol)-(\d+)-[^/]*$|:(\d+)/[^/]*$"
 _NEW_KEYS = {
     "allow-ksm": ("qemu-server", "9.0.30"),
     **dict.fromkeys(("entrypoint", "env", "host-managed"), ("pve-container", "6.0.15")),
+    "keepattrs": ("pve-container", "6.1.2"),
+    "idmap": ("pve-container", "6.1.6"),
+    "ms-cert=2023w": ("qemu-server", "9.1.4"),
+    "ms-cert=2023k": ("qemu-server", "9.1.5"),
 }
-"""Keys and properties, with the first version in which a token can set them."""
+"""Keys, properties and values, with the first version in which a token can set them."""
 _IMPORT_RAW = frozenset({*FILES, "btrfs", "lvm", "lvmthin", "rbd"})
 _EXPORT_RAW = _IMPORT_RAW | {"iscsi", "iscsidirect"}
 
@@ -54,6 +59,7 @@ def judge_guest(departure: Departure, source: ClusterFacts, target: ClusterFacts
     """Return the findings that hold for every node of the target."""
     yield from _identity(departure, target)
     yield from _volumes(departure, source)
+    yield from _settings(departure)
     yield from root_only(departure)
     yield from privileges(departure, source, target)
     yield from _dropped(departure, source, target)
@@ -114,9 +120,8 @@ def _volumes(departure: Departure, source: ClusterFacts) -> Iterator[Finding]:
         place, status = state.storage(disk.storage or ""), state.storage_on(disk.storage or "", guest.node)
         if place is None or not place.on(guest.node) or (status is not None and not status.active):
             yield storage.NOT_ON_SOURCE.found(f"{what} is on a storage that is not active on {guest.node}")
-        elif DISK_CONTENT[guest.type] not in takes_disks(place.content):
-            if guest.type == "lxc":
-                yield storage.CONTENT.found(f"{what} is on a storage without rootdir", "add that content type")
+        elif guest.type == "lxc" and "rootdir" not in takes_disks(place.content):
+            yield storage.CONTENT.found(f"{what} is on a storage without rootdir", "add that content type")
         elif owner is None or int(owner[1] or owner[2]) != guest.vmid:
             yield VOLUME.found(f"{what} does not belong to this guest", "detach it for the move")
         elif disk.base is not None:
@@ -127,6 +132,15 @@ def _volumes(departure: Departure, source: ClusterFacts) -> Iterator[Finding]:
             yield formats.SOURCE_TYPE.found(f"{what} cannot be copied from storage of type {place.type}")
         elif disk.volid not in departure.stored and source.may(f"/vms/{guest.vmid}", "VM.Config.Disk"):
             yield VOLUME.found(f"{what} does not exist on {guest.node}", "restore it, or remove it from the guest")
+
+
+def _settings(departure: Departure) -> Iterator[Finding]:
+    label, raw = departure.guest.label, departure.copy.raw
+    order = words(properties(str(raw.get("boot", "")), "legacy").get("order"))
+    if missing := [key for key in order if key not in raw]:
+        yield SETTING.found(f"the boot order of {label} names {few(missing)}, which it does not have")
+    if int(raw.get("balloon", 0)) * 2**20 > departure.copy.config.memory:
+        yield SETTING.found(f"the balloon of {label} is larger than its memory")
 
 
 def _dropped(departure: Departure, source: ClusterFacts, target: ClusterFacts) -> Iterator[Finding]:
@@ -173,20 +187,28 @@ def judge_node(departure: Departure, source: ClusterFacts, target: ClusterFacts,
                     f"{device.key} of {guest.label} uses the mapping {device.mapping}, which Proxmox VE requires for"
                     f" a node called {node} in both clusters"
                 )
+    yield from _versions(departure, source, target, node)
+
+
+def _versions(departure: Departure, source: ClusterFacts, target: ClusterFacts, node: str) -> Iterator[Finding]:
+    """The target parses strictly, and cannot be asked what it knows. So any older release blocks."""
+    guest, config = departure.guest, departure.copy.config
     here, there = source.state.facts(guest.node), target.state.facts(node)
     if here is None or there is None:
         return
     raw = departure.copy.raw
-    keys = {*raw, *(name for nic in departure.copy.config.nics for name in re.findall(r"([\w-]+)=", raw[nic.key]))}
-    new_keys = [
-        key
+    keys = [*(nic.key for nic in config.nics), *(disk.key for disk in config.disks)]
+    pairs = [pair for key in keys for pair in str(raw[key]).split(",")]
+    used = {*raw, *pairs, *(pair.partition("=")[0] for pair in pairs)}
+    unknown = [
+        f"{key} needs {package} {since}"
         for key, (package, since) in _NEW_KEYS.items()
-        if key in keys and older(there.packages.get(package, since), since)
+        if key in used and older(there.packages.get(package, since), since)
     ]
-    if new_keys or () < parse_version(there.version) < GUEST_IDENTITY <= parse_version(here.version):
+    if unknown or () < parse_version(there.version)[:2] < parse_version(here.version)[:2]:
+        why = few(unknown) or f"it runs Proxmox VE {there.version}, the source {here.version}"
         yield releases.BACKWARDS.found(
-            f"{node} runs Proxmox VE {there.version}, which cannot receive {guest.label} from {here.version}"
-            + (f" with {few(new_keys)}" if new_keys else ""),
+            f"{node} is too old for {guest.label}: {why}",
             f"upgrade {node} first",
             severity=Severity.BLOCK,
         )

@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import pytest
 
+from ansible_collections.pve.mobility.plugins.module_utils.checks.network import NIC_MTU
 from ansible_collections.pve.mobility.plugins.module_utils.model.privileges import needs_of
 from tests.chaos.remote import STORAGES
 from tests.chaos.two_clusters import TwoClusters, shipped
@@ -14,6 +15,7 @@ from tests.integration.as_user import call, grant
 
 CT, OFF = {"type": "ct"}, {"running": False}
 NET = shipped()["remote"]["node_defaults"]
+BARE = {"guests": {}, "backup_jobs": {}}
 TEMPLATE = {"node": "pve1", "disk": "ceph:1G", "template": True}
 
 
@@ -46,6 +48,10 @@ def least_token(lab, *features, **scope):
 REFUSED = [
     ("guest-locked", {"guest": {"lock": "backup"}}, {}),
     ("passthrough", {"guest": {"serial0": "/dev/ttyS0"}}, {}),
+    ("passthrough", {"guest": OFF | {"usb0": "host=1234:5678"}}, {}),
+    ("passthrough", {"guest": OFF | {"hostpci0": "0000:01:00.0"}}, {}),
+    ("local-media", {"guest": {"ide2": "cdrom,media=cdrom"}}, {}),
+    ("storage-not-on-target", {"remote": {"storages": {"fast": STORAGES["tank"] | {"disable": 1}}, **BARE}}, {}),
     ("remote-vmid-taken", {}, {"target_vmid": 200}),
     ("storage-not-on-target", {}, {"target_storage": "missing"}),
     ("storage-not-on-target", {}, {"target_storage": "nas"}),
@@ -62,6 +68,8 @@ REFUSED = [
         for guest in (
             {"args": "-no-reboot"},
             {"affinity": "0-1"},
+            {"scsi1": "/dev/sdb,shared=1"},
+            *(kind | OFF | {"hookscript": "nas:snippets/hook.sh"} for kind in ({}, CT)),
             {"spice_enhancements": "foldersharing=1"},
             CT | {"features": "nesting=1,keyctl=1"},
             CT | {"features": "nesting=1", "unprivileged": 0},
@@ -71,7 +79,7 @@ REFUSED = [
     ),
     ("remote-cpu-model", {"guest": {"cpu": "custom-avx"}, "cpu_models": {"avx": {"flags": "+avx"}}}, {}),
     ("memory-too-big", {"guest": {"memory": "16G"}, "remote": {"node_defaults": NET | {"memory": "8G"}}}, {}),
-    ("machine-too-new", {"remote": {"node_defaults": NET | {"release": "9.0"}}}, {}),
+    ("machine-too-new version-backwards", {"remote": {"node_defaults": NET | {"release": "9.0"}}}, {}),
     (
         "remote-mapped-device",
         {"guest": OFF | {"usb0": "mapping=key"}, "mappings": {"usb": {"key": {"pve1": {"id": "1234:5678"}}}}},
@@ -83,7 +91,7 @@ REFUSED = [
 @pytest.mark.parametrize(("finding", "situation", "options"), REFUSED)
 def test_a_refusal_is_foreseen(finding, situation, options):
     lab = clusters(**situation)
-    assert blocks(lab, **options) == {finding}
+    assert blocks(lab, **options) == set(finding.split())
     assert refused(lab, **options)
 
 
@@ -102,6 +110,69 @@ def test_a_silent_loss_blocks_until_accepted(finding, situation):
     lab = clusters(**situation)
     assert blocks(lab) == {finding}
     assert lab.migrate(guests=100, accept=[finding])["guests"][0]["state"] == "moved"
+
+
+@pytest.mark.parametrize(
+    ("finding", "guest"),
+    [
+        ("remote-setting", {"boot": "order=scsi0;ide3"}),
+        ("remote-setting", {"balloon": 2048}),
+        ("remote-root-only", {"hugepages": "2"}),
+        ("remote-volume", {"pending": {"scsi1": "tank:vm-100-disk-7"}}),
+        (NIC_MTU.id, CT | {"net0": "name=eth0,bridge=vmbr0,mtu=9000,type=veth"}),
+    ],
+)
+def test_what_upstream_validates_after_the_copy_is_foreseen(finding, guest):
+    assert blocks(clusters(OFF | guest)) - {"remote-pending"} == {finding}
+
+
+@pytest.mark.parametrize(
+    ("guest", "words"),
+    [
+        ({"allow-ksm": 0}, "allow-ksm needs qemu-server 9.0.30"),
+        ({"efidisk0": "tank:vm-100-disk-5,ms-cert=2023k,size=1M"}, "ms-cert=2023k needs qemu-server 9.1.5"),
+        (CT | {"mp0": "tank:subvol-100-disk-5,mp=/srv,keepattrs=1,size=1G"}, "keepattrs needs pve-container 6.1.2"),
+        (CT | {"entrypoint": "/init"}, "entrypoint needs pve-container 6.0.15"),
+        ({}, "it runs Proxmox VE 9.0"),
+    ],
+)
+def test_a_target_that_may_not_know_a_key_is_too_old(guest, words):
+    lab = clusters(OFF | guest, remote={"node_defaults": NET | {"release": "9.0"}})
+    assert f"is too old for 100 one: {words}" in lab.migrate(guests=100)["msg"] and not lab.writes
+
+
+def test_a_guest_that_ha_is_moving_is_left_alone():
+    lab = clusters({"ha": True, "memory": "32G", "disk": "ceph:1G"}, datacenter={"bwlimit": "migration=1024"})
+    lab.post("/cluster/ha/resources/vm:100/migrate", {"node": "pve2"})
+    lab.advance(40)
+    assert "remote-ha-busy" in blocks(lab)
+
+
+def test_a_replica_on_an_offline_node_blocks_until_the_remedy_is_followed():
+    lab = clusters({"replicate": ["pve3"]})
+    lab.cluster.power_off(lab.cluster.nodes["pve3"])
+    lab.advance(60)
+    assert blocks(lab) == {"remote-replica-offline"}
+    lab.delete("/cluster/replication/100-0", {"keep": 1})
+    assert lab.migrate(guests=100)["guests"][0]["state"] == "moved"
+
+
+@pytest.mark.parametrize("side", ["source", "target"])
+def test_both_clusters_need_quorum(side):
+    lab = clusters()
+    cluster = (lab if side == "source" else lab.target).cluster
+    for node in list(cluster.nodes.values())[1:]:
+        cluster.power_off(node)
+    lab.advance(30)
+    assert "quorum" in lab.migrate(guests=100)["msg"] and not lab.writes
+
+
+@pytest.mark.parametrize("guest", [{"ha": {"state": "ignored"}}, {"replicate": {"pve2": {"disable": True}}}])
+def test_ha_and_replication_that_do_nothing_are_detached_too(guest):
+    lab = clusters(guest)
+    assert refused(lab)
+    (row,) = lab.migrate(guests=100)["guests"]
+    assert (row["state"], len(row["rebuilt"])) == ("moved", 1)
 
 
 def test_what_the_target_has_too_does_not_block():

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from ...checks import capacity, condition, cpu, devices, formats, locks, network, nodes, releases, space, tasks, ties
-from ...checks.finding import Finding
+from ...checks.finding import Finding, Severity
 from ...checks.remote import judge_guest, judge_node
 from ...model.cluster import Guest, Node
 from ...model.foresee import foresee
@@ -127,7 +127,7 @@ class RemotePlanner:
             special = list(judge_node(item, self.source, self.target, node.name))
             covered = {found.id for found in special}
             usual = [found for check in _ON_TARGET for found in check(facts) if found.id not in covered]
-            judged[node.name] = usual + special
+            judged[node.name] = [*(_stricter(found, guest) for found in usual), *special]
             if not self.options.blocking(judged[node.name]):
                 judged[node.name] += self.reach(guest.node, node.name)
             if not self.options.blocking(judged[node.name]):
@@ -158,6 +158,12 @@ class RemotePlanner:
             storages=(*target.storages, *(replace(item, id=_foreign(item.id), shared=False) for item in home.storages)),
             replication_jobs=(),
         )
+
+
+def _stricter(finding: Finding, guest: Guest) -> Finding:
+    """The target checks the MTU of a container with its configuration, and so that of a stopped one too."""
+    refused = guest.type == "lxc" and finding.id == network.NIC_MTU.id
+    return replace(finding, severity=Severity.BLOCK) if refused else finding
 
 
 def _foreign(name: str) -> str:
