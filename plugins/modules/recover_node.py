@@ -73,7 +73,7 @@ options:
       mixed-times: Start a guest whose replica is older than its disks on shared storage.
       no-room: Start a guest although the memory of the target is assigned to others.
       may-not-start: Take a guest although the target lacks something else, such as a bridge.
-      moved-away: Take and unlock a guest that looks like what a move to another cluster leaves behind.
+      moved-away: Take a guest that may have moved to another cluster. If it was off, it stays off and locked.
     default: []
   discard:
     description:

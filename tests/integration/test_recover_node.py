@@ -363,11 +363,6 @@ def test_failover_info_counts_the_loss_until_the_node_died(ha):
     assert 590 <= row["expected_loss_s"] <= 660
 
 
-def test_what_a_move_to_another_cluster_has_left_stays_locked():
-    lab = dead({100: vm(disks={"scsi0": "nas:8G"}, replicate=[], running=False, lock="migrate", onboot=1)})
-    assert "accept=moved-away" in unchanged(lab, start="all")["msg"]
-
-
 def test_a_missing_bridge_is_found_before_the_guest_is_taken():
     nodes = {"pve1": {"network": {"vmbr0": {"address": "10.0.0.11/24"}, "vmbr7": {}}}, "pve2": {}, "pve3": {}}
     assert "vmbr7" in unchanged(dead({100: vm(net="vmbr7")}, nodes=nodes))["msg"]

@@ -185,9 +185,10 @@ def from_answer(
         return NotImplementedByRelease(f"This release of Proxmox VE does not support {method} {path}.", **facts)
     lowered = reason.lower()
     if match := _LOCK.search(reason):
+        twice = " Never unlock a guest that has moved to another cluster." if match[1] == "migrate" else ""
         return Locked(
             f"{reason} ({where}): wait until the task that holds the lock has finished, or remove a stale lock with"
-            " qm unlock / pct unlock on the guest's node.",
+            f" qm unlock / pct unlock on the guest's node.{twice}",
             lock=match[1],
             **facts,
         )

@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from ..model.cluster import Guest
 from ..model.move import MoveFacts
@@ -34,6 +35,8 @@ def guest_lock(move: MoveFacts) -> Iterator[Finding]:
     lock = config.lock if config is not None else guest.lock
     if lock:
         meaning = _MEANINGS.get(lock)
+        if replace(guest, lock=lock).maybe_moved_away:
+            meaning = "it is being moved, or has moved to another cluster"
         yield LOCKED.found(
             f"{guest.label} on {guest.node} is locked ({lock}{f': {meaning}' if meaning else ''})",
             remedy(guest, lock),
@@ -48,8 +51,15 @@ def remedy(guest: Guest, lock: str) -> str:
         return "resume it, or shut it down cleanly, before the move"
     if lock == "mounted":
         return f"pct unmount {guest.vmid} on {guest.node}"
-    tool = "qm" if guest.type == "qemu" else "pct"
+    return f"wait until the task that holds the lock has finished, or {stale_remedy(guest, lock)}"
+
+
+def stale_remedy(guest: Guest, lock: str) -> str:
+    """Return what to do about a lock that no task holds. That of a kept source is all that keeps it from starting."""
+    unlock = f"{'qm' if guest.type == 'qemu' else 'pct'} unlock {guest.vmid} on {guest.node}"
+    if lock != "migrate" or guest.status == "running" or guest.managed:
+        return f"remove a stale lock: {unlock}"
     return (
-        "wait until the task that holds the lock has finished, or remove a stale lock:"
-        f" {tool} unlock {guest.vmid} on {guest.node}"
+        "find out whether it lives in another cluster now. If so, it would run twice once unlocked: leave this copy,"
+        f" or delete it with remote_migrate and delete=true. Only otherwise: {unlock}"
     )

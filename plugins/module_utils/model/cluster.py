@@ -62,6 +62,11 @@ class Guest:
         return self.hastate not in (None, "ignored")
 
     @property
+    def maybe_moved_away(self) -> bool:
+        """Whether it looks like the source that a move to another cluster keeps. So does a guest that moves offline."""
+        return self.lock == "migrate" and self.status == "stopped" and not self.managed
+
+    @property
     def memory_in_use(self) -> int:
         """Return the bytes that a live migration sends first: all of its memory if the use is unknown."""
         return min(self.maxmem, self.memhost or self.mem) or self.maxmem

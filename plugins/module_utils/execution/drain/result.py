@@ -8,7 +8,9 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
+from ...api import tasks
 from ...api.errors import MobilityError, TaskFailed
+from ...model.cluster import Guest
 from ...model.quantity import count, duration, few
 from ...planning.placement.plan import Fate, Move, Plan, Step
 from ...planning.placement.targets import EXCLUDED
@@ -96,6 +98,17 @@ def final_result(state: DrainState, view: ClusterView, shutdowns: Shutdowns, sec
     return result
 
 
+def _is_moving(view: ClusterView, guest: Guest, fate: str) -> bool:
+    """The source that a move to another cluster keeps is locked for ever, so only a task tells them apart."""
+    if not guest.maybe_moved_away or fate != Fate.STAYS.value:
+        return guest.lock == "migrate"
+    try:
+        rows = tasks.listed(view.session, guest.node, vmid=guest.vmid)
+    except MobilityError:
+        return True
+    return any(row["type"] == guest.task_type and tasks.listed_status(row).running for row in rows)
+
+
 def _left(state: DrainState, view: ClusterView, shutdowns: Shutdowns) -> list[dict[str, Any]]:
     """Guests that are still on the node, and why."""
     if not state.node:
@@ -125,7 +138,7 @@ def _left(state: DrainState, view: ClusterView, shutdowns: Shutdowns) -> list[di
                 "vmid": guest.vmid,
                 "name": guest.name,
                 "status": "stopped" if guest.vmid in off else guest.status,
-                "moving": guest.lock == "migrate",
+                "moving": _is_moving(view, guest, fate),
                 "fate": fate,
                 "why": why,
                 "remedy": remedy,

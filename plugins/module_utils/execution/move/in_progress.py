@@ -13,6 +13,7 @@ from ...api.progress import Progress
 from ...api.session import Session
 from ...api.upid import Upid
 from ...checks.ha import stuck
+from ...checks.locks import stale_remedy
 from ...model.cluster import Guest
 from ...model.condition import guest_status
 from ...model.ha import MOVING, RECOVERING, HaStatus
@@ -57,8 +58,8 @@ def find_move(session: Session, guest: Guest, ha: HaStatus | None) -> tuple[Gues
         return replace(guest, lock=None, status=guest_status(now)), None
     raise Locked(
         f"{guest.label} on {guest.node} is locked (migrate), but the user can see no running migration task"
-        f" (Sys.Audit on /nodes/{guest.node} shows all). If the task was killed, check that the guest only runs"
-        f" on {guest.node}, then unlock it: {'qm' if guest.type == 'qemu' else 'pct'} unlock {guest.vmid}."
+        f" (Sys.Audit on /nodes/{guest.node} shows all). Check that no other node runs it, then"
+        f" {stale_remedy(replace(guest, status=guest_status(now)), 'migrate')}."
         " Nothing was changed.",
     )
 

@@ -62,9 +62,8 @@ def recover(run: Recovery) -> None:
         _refresh(run, planned)
         holds.hold(run, holds.holds_for_others(run))
     # Last, because a backup server that died with the node takes long not to answer.
-    name_backups(
-        run, [rescue.item for rescue in rescues if rescue.state in ("no_copy", "blocked") and not rescue.target]
-    )
+    lost = [rescue.item for rescue in rescues if rescue.state in ("no_copy", "blocked") and not rescue.target]
+    name_backups(run, [item for item in lost if not item.elsewhere or "moved-away" in run.request.accept])
     if dead and run.request.restore_redundancy:
         restore_redundancy(run)
     _say_what_is_next(run)
@@ -120,6 +119,8 @@ def _describe(run: Recovery, rescue: Rescue) -> None:
         return
     if rescue.stale_lock:
         row.notes.append(f"its stale lock ({rescue.stale_lock}) {'would be' if run.check else 'is'} removed")
+    elif rescue.item.elsewhere:
+        row.notes.append("it stays locked (migrate), because it may run in another cluster")
     if rescue.keep and run.check:
         size = gib(sum(disk.used for disk in rescue.keep))
         row.notes.append(

@@ -23,6 +23,7 @@ from ...api.errors import (
 )
 from ...api.read import cluster_time, replication_jobs
 from ...api.session import Session
+from ...checks.locks import stale_remedy
 from ...checks.replication_jobs import obstacles
 from ...model.cluster import Guest, Resources
 from ...model.replication import ReplicationJob
@@ -257,8 +258,7 @@ def _after_migration(session: Session, request: ReplicationRequest, todo: GuestP
     if arrived is None:
         raise Locked(
             f"{guest.label} is migrating from {guest.node} and did not arrive within {request.timeout:g} s; its"
-            " replication was not changed. If nothing moves it, remove the leftover lock with"
-            f" {'qm' if guest.type == 'qemu' else 'pct'} unlock {guest.vmid}.",
+            f" replication was not changed. If nothing moves it, {stale_remedy(guest, 'migrate')}.",
             guest=guest.vmid,
             node=guest.node,
         )

@@ -108,9 +108,20 @@ class Placing:
         return (self.source, *self.beside)
 
     def has_to_leave(self, guest: Guest) -> bool:
-        if guest.vmid in self.policy.exclude:
+        if guest.vmid in self.policy.exclude or self._moved_away(guest):
             return False
         return is_running(guest) or (self.policy.stopped and guest.vmid not in self.policy.off)
+
+    def _moved_away(self, guest: Guest) -> bool:
+        state, vmid = self.state, guest.vmid
+        return guest.maybe_moved_away and state.knows("tasks") and not (state.tasks_of(vmid) or state.jobs_of(vmid))
+
+    def _why_it_stays(self, guest: Guest) -> str:
+        if guest.vmid in self.policy.exclude:
+            return EXCLUDED
+        if self._moved_away(guest):
+            return "it is stopped and locked (migrate), like the kept source of a move to another cluster"
+        return f"it is {'a template' if guest.template else guest.condition.value}, so it does not have to move"
 
     def place(self) -> None:
         """Place the guests that have to leave; what HA takes along comes by itself."""
@@ -131,13 +142,7 @@ class Placing:
     def stays(self, step: int, node: str = "") -> list[Stay]:
         """Return the guests that may stay, because they do not run and nobody takes them along."""
         return [
-            Stay.of(
-                guest,
-                step,
-                EXCLUDED
-                if guest.vmid in self.policy.exclude
-                else f"it is {'a template' if guest.template else guest.condition.value}, so it does not have to move",
-            )
+            Stay.of(guest, step, self._why_it_stays(guest))
             for guest in self.state.guests_on(node or self.source)
             if not self.has_to_leave(guest) and guest.vmid not in self.placed
         ]

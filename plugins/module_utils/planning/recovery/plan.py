@@ -33,12 +33,14 @@ class Casualty:
     """A guest of the dead node.
 
     :ivar ran: it is known to have run when the node died.
+    :ivar elsewhere: it may run in another cluster.
     :ivar start: it is to run. :ivar turn: lower ones start first. :ivar delay_s: until the next turn.
     """
 
     guest: Guest
     config: GuestConfig
     ran: bool = False
+    elsewhere: bool = False
     start: bool = False
     turn: tuple[int, int] = (0, LAST)
     delay_s: int = 0
@@ -89,6 +91,8 @@ class Rescue:
     def stale_lock(self) -> str | None:
         """The lock of a task that died with the node. That of a hibernated VM stays with its saved memory."""
         lock = self.item.config.lock
+        if self.item.elsewhere and not self.item.ran:
+            return None
         return None if lock == "suspended" and "vmstate" not in self.missing else lock
 
 
@@ -125,7 +129,7 @@ class RescuePlanner:
 
     def plan(self, casualties: Iterable[Casualty], chosen: frozenset[int]) -> list[Rescue]:
         """Return the plans in the order of their start. Those that start first get memory first."""
-        items = list(casualties)
+        items = [self._with_doubt(item) for item in casualties]
         starts = Starts(replace(self.state, guest_configs=tuple(self._portable(item.config) for item in items)))
         ledger = replace(Ledger.of(self.state, Thresholds()), relaxed=True)
         found = []
@@ -140,6 +144,12 @@ class RescuePlanner:
             if item.guest.vmid in chosen:
                 found.append(self._left_to_ha(rescue) if managed else rescue)
         return sorted(found, key=lambda rescue: (rescue.item.turn, rescue.guest.vmid))
+
+    def _with_doubt(self, item: Casualty) -> Casualty:
+        """Only guests without HA and replication change clusters. One that ran may have been handed over just then."""
+        if item.config.lock != "migrate" or self.state.managed(item.guest) or self.state.jobs_of(item.guest.vmid):
+            return item
+        return replace(item, elsewhere=True, start=item.start and item.ran)
 
     def _precedence(self, item: Casualty) -> tuple[bool, tuple[int, int], bool, int, int]:
         guest = item.guest
@@ -169,6 +179,9 @@ class RescuePlanner:
         data = [disk for disk in item.config.disks if disk.kind not in _NO_DATA]
         if item.config.lock in _UNFINISHED:
             return Rescue(item=item, state="no_copy", problem=f"it was being {_UNFINISHED[item.config.lock]}")
+        if item.elsewhere and "moved-away" not in self.policy.accept:
+            problem = "it is locked (migrate), and may run in another cluster (only if it does not: accept=moved-away)"
+            return Rescue(item=item, state="blocked", problem=problem)
         jobs = [job for job in self.state.jobs_of(guest.vmid) if job.removing is None]
         holders = {name for job in jobs for name in (job.source, job.target)} - {"", guest.node}
         offers, reasons = [], []
@@ -264,8 +277,6 @@ class RescuePlanner:
 
     def _risks(self, offer: Rescue, data: Sequence[Disk], starts: Starts, ledger: Ledger) -> Iterator[tuple[str, str]]:
         item, node = offer.item, offer.target
-        if item.config.lock == "migrate" and not item.ran and not offer.disks:
-            yield "moved-away", "it is off and locked like a guest that has moved to another cluster, and may run there"
         if keys := [disk.key for disk in data if disk.key in offer.missing]:
             yield "missing-disk", f"{node} has no copy of {joined(keys)}"
         if keys := [device.key for device in item.config.devices if device.key in offer.missing]:
