@@ -162,7 +162,7 @@ def test_when_the_node_is_dead_already_others_are_witnesses(tmp_path: Path) -> N
     assert "the age of the copy on pve2 is unknown" in blind["blocks"][0]
     known = rows(look(lab, away, node="pve1", rpo=1800, previous=before))[100]
     assert (known["best"], known["copies"][0]["witness"]) == ("pve2", "previous")
-    assert known["expected_loss_s"] == pytest.approx(182, abs=5)
+    assert known["expected_loss_s"] == pytest.approx(126, abs=5), "the loss ends when the node dies"
     assert not known["ok"], "nobody knows which disks it has now"
     now = int(lab.engine.now)
     facts = {
@@ -177,14 +177,14 @@ def test_when_the_node_is_dead_already_others_are_witnesses(tmp_path: Path) -> N
     }
     seen = rows(look(lab, away, node="pve1", rpo=1800, node_facts=facts))[100]
     assert (seen["best"], seen["copies"][0]["witness"]) == ("pve2", "snapshot")
-    assert seen["expected_loss_s"] == pytest.approx(120, abs=5), "volumes are only complete together"
+    assert seen["expected_loss_s"] == pytest.approx(62, abs=5), "volumes are only complete together"
     assert not seen["ok"]
     for path, text in lab.cluster.fs.items():
         (tmp_path / "etc/pve" / path).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / "etc/pve" / path).write_text(text, encoding="utf-8")
     facts["pve2"]["guests"] = read_guests(tmp_path, ["pve1"])
     sure = rows(look(lab, away, node="pve1", rpo=1800, node_facts=facts))[100]
-    assert (sure["ok"], sure["best"], sure["expected_loss_s"]) == (True, "pve2", pytest.approx(90, abs=5))
+    assert (sure["ok"], sure["best"], sure["expected_loss_s"]) == (True, "pve2", pytest.approx(32, abs=5))
     del facts["pve2"]["snapshots"][:2]
     assert rows(look(lab, away, node="pve1", rpo=1800, node_facts=facts))[100]["copies"][0]["missing"] == ["scsi0"]
 

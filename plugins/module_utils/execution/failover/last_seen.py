@@ -13,13 +13,17 @@ from ...api.session import Session
 from ...model.cluster import Guest
 from ...model.state import ClusterState
 
+HA_ROUND_S = 10
+
 
 def died_at(session: Session, state: ClusterState, node: str) -> int | None:
-    """Return when the cluster last heard of an offline node, in Unix time; None if that is unknown."""
+    """Return the Unix time of the first report that an offline node has missed; None if that is unknown."""
     row, step = _last_row(session, f"/nodes/{node}", "memtotal")
-    # Its HA agent has written every few seconds, unless that had stopped before.
+    # Its HA agent is more exact, unless that had stopped before.
     written = state.ha.written.get(node, 0) if state.ha is not None else 0
-    return int(row["time"]) + step if row and written < int(row["time"]) - step else written or None
+    if row and written < int(row["time"]) - step:
+        return int(row["time"]) + step
+    return written + HA_ROUND_S if written else None
 
 
 def was_running(session: Session, guest: Guest) -> bool | None:

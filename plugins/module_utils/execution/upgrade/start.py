@@ -187,7 +187,8 @@ def _audit(task: UpgradeTask, state: ClusterState, policy: Policy) -> None:
     serious = frozenset({Severity.BLOCK, Severity.WARN})
     findings = [item for item in verdict.findings if verdict.counts(item, serious)]
     # The plan says what becomes of single guests. A node that is emptied first does not fail.
-    own = [item for item in findings if item.guest is None and not item.id.startswith("failover-")]
+    # Offline nodes are left to the check `nodes`, which accept_checks can turn off.
+    own = [item for item in findings if item.guest is None and not item.id.startswith(("failover-", "node-down"))]
     if wrong := [item for item in own if item.severity is Severity.BLOCK or task.request.audit == "warn"]:
         sentences = [f"{item.message}: {item.remedy} ({item.id})" for item in wrong]
         raise Blocked(f"The audit found: {several(sentences, 5)}. Nothing was changed.")
