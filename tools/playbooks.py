@@ -66,7 +66,8 @@ def _playbook(file: Path) -> Iterator[str]:
             yield from (*(f"  {line}" for line in paragraph.splitlines()), "")
         elif not paragraph.startswith("Set the connection"):
             yield from (*wrapped(paragraph.replace("\n", " ")), "")
-    yield from table(("Variable", "Type", "Default", "Description"), _variables(yaml.safe_load(text), _entries(listed)))
+    if rows := list(_variables(yaml.safe_load(text), _entries(listed))):
+        yield from table(("Variable", "Type", "Default", "Description"), rows)
     yield from (line for line in listed.splitlines()[1:] if line[:1].strip())
     yield ""
 
