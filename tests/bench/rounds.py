@@ -8,6 +8,7 @@ import subprocess
 import tempfile
 from dataclasses import replace
 
+from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.collect import EVERYTHING
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import ClusterState
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import AUTO, Pinned, Policy
 from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.planner import plan_upgrade
@@ -24,7 +25,7 @@ GROUP = "00000000-0000-0000-0000-000000000001"
 
 def measure(tiny: bool = False) -> dict[str, float]:
     nodes, guests = (7, 20) if tiny else (32, 500)
-    state = snapshot(Lab.from_dict(generate(nodes, guests, seed=1)), "pve1")
+    state = snapshot(Lab.from_dict(generate(nodes, guests, seed=1)), "pve1", EVERYTHING | {"ceph"})
     plan, serial = plan_upgrade(state, POLICY), plan_upgrade(state, replace(POLICY, parallel_nodes=1))
     assert len(plan.nodes) == nodes, plan.left
     figures = {

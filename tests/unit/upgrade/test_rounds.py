@@ -90,6 +90,7 @@ def test_ceph_keeps_a_round_within_one_failure_domain():
     state = cluster(9, ceph={})
     assert list(map(len, rounds(state))) == [1] * 9
     assert obstacle(state, ["pve4", "pve5"], POLICY) == "Ceph pool vms could be left with 1 of 3 copies (min_size 2)"
+    assert "subset: all" in obstacle(replace(state, ceph=None, parts=tuple(EVERYTHING)), ["pve4", "pve5"], POLICY)
     racks = {f"rack{number}": NAMES[number:9:3] for number in range(3)}
     found = rounds(cluster(9, ceph={"racks": racks, "pools": {"vms": {"domain": "rack"}}}))
     assert len(found) <= 5
@@ -130,7 +131,7 @@ def test_other_values_are_refused(value):
 @given(SEEDS, WISHES, st.sampled_from(list(Pinned)), st.sampled_from(list(Homing)), st.sampled_from([AUTO, 2, 9]))
 def test_random_clusters(seed, wish, pinned, homing, parallel):
     state = draw(seed, replace(wish, nodes=wish.nodes + 4))
-    state = replace(state, votes=Votes({node.name: 1 for node in state.nodes}))
+    state = replace(state, votes=Votes({node.name: 1 for node in state.nodes}), parts=(*state.parts, "ceph"))
     policy = Policy(stopped=False, pinned=pinned, homing=homing, parallel_nodes=parallel)
     plan = plan_upgrade(state, policy)
     assert not plan.proof.broken

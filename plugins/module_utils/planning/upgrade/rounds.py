@@ -50,6 +50,8 @@ class RoundRules:
             return "the votes of the nodes are unknown"
         if state.spare_votes(away) < 1:
             return f"no vote would be left to spare ({state.voting.tally(away | state.offline)})"
+        if "ceph" not in state.parts:
+            return "the snapshot does not say whether the nodes run Ceph (use subset: all)"
         if state.ceph is not None and (ceph_obstacle := state.ceph.obstacle(away)):
             return ceph_obstacle
         return next((why for group, why in self.groups.items() if group <= away), "") or self._memory(away)
