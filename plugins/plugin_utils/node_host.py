@@ -6,9 +6,9 @@ from __future__ import annotations
 
 import shlex
 
-from ansible.errors import AnsibleConnectionFailure
+from ansible.errors import AnsibleConnectionFailure, AnsibleError
 
-from ..module_utils.api.errors import NodeUnreachable
+from ..module_utils.api.errors import MobilityError, NodeUnreachable
 from ..module_utils.execution.node.host import Host, Output, ScriptHost
 from .action import Action
 
@@ -29,13 +29,26 @@ def host_of(action: Action) -> Host:
             ]
         try:
             # A module would fail while Python is being upgraded, or when the disk is full.
-            line = f"{action._compute_environment_string()} {shlex.join(command)}"
+            line = f"{_environment(action)} {shlex.join(command)}"
             result = action._low_level_execute_command(line, encoding_errors="replace")
         except AnsibleConnectionFailure as problem:
             why = str(problem).strip().splitlines()[-1].rpartition("via ssh: ")[2].rstrip(".")
             raise NodeUnreachable(
                 f"{name} cannot be reached by SSH ({why}): check its address, user and key in the inventory."
             ) from None
+        except AnsibleError as problem:
+            raise MobilityError(
+                f"{name} does not run commands ({problem.message.rstrip('.')}): check its user and become settings in"
+                " the inventory."
+            ) from None
         return Output(result["rc"], str(result["stdout"] or result["stderr"]))
 
     return ScriptHost(name, send)
+
+
+def _environment(action: Action) -> str:
+    """Return the task's ``environment`` without the API's credentials: ps and the log of sudo would show them."""
+    wanted: dict[str, object] = {}
+    action._compute_environment_string(wanted)
+    kept = {name: value for name, value in wanted.items() if not name.startswith("PROXMOX_")}
+    return str(action._connection._shell.env_prefix(**kept))

@@ -4,10 +4,9 @@
 
 from __future__ import annotations
 
-import re
-
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import NodeUnreachable
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.host import Host, Output
+from ansible_collections.pve.mobility.plugins.module_utils.execution.node.restart import COMMAND
 from pve_lab.control import execute
 
 
@@ -25,5 +24,5 @@ class LabHost(Host):
 
     def run_line(self, line):
         # The lab's sh has neither groups nor background jobs.
-        line = re.sub(r"^nohup sh -c 'sleep \d+; (.*)' .*&$", r"\1", line)
+        line = "systemctl reboot" if line == COMMAND else line
         return self.run(["sh", "-c", line.replace("{ ", "").replace("; }", "")])[0]

@@ -11,8 +11,11 @@ from ...api.session import Session
 from ..rights import read_rights, require
 from .shell import Shell, instead
 
-COMMAND = "nohup sh -c 'sleep 2; systemctl reboot' >/dev/null 2>&1 &"
-"""It returns before the connection ends."""
+COMMAND = """trap '' HUP; program=$(command -v systemctl) && { (sleep 2; "$program" reboot) >/dev/null 2>&1 & }"""
+"""It returns before the connection ends. nohup could start too late for the hangup.
+
+The program is looked up at once: that of a lab can be gone after the pause, and the next on the path is the real one.
+"""
 
 
 def require_no_guests(session: Session, node: str) -> None:
