@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import fnmatch
 import re
 
 from pve_lab.control import shell_command
@@ -76,6 +77,13 @@ def grep(_cluster: Cluster, node: Node, words: list[str]) -> str:
     pattern, *paths = _operands(words)
     lines = ((path, line) for path in _below(node, paths) for line in _read(node, path).splitlines())
     return "".join(f"{path}:{line}\n" for path, line in lines if re.search(pattern, line))
+
+
+@shell_command("find")
+def find(_cluster: Cluster, node: Node, words: list[str]) -> str:
+    """By ``-name`` only: files of the lab have no times."""
+    paths = fnmatch.filter(_below(node, words[:1]), f"*/{words[words.index('-name') + 1]}" if "-name" in words else "*")
+    return "".join(f"{path}\n" for path in paths)
 
 
 @shell_command("stat -c %s")

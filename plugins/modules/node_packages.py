@@ -14,7 +14,7 @@ author: pve.mobility contributors (@pve-mobility)
 description:
   - Finds out whether the updates of a node can be installed, installs them, and reports whether it needs a restart.
     It neither moves guests nor restarts the node. The role C(rolling_upgrade) does all of that.
-  - The host of the task must be the node, with Ansible as root. Use C(delegate_to) for that.
+  - The host of the task must be the node, with Ansible as root or with C(become). Use C(delegate_to) for that.
   - The installation runs in the background on the node and survives a lost connection. A later task with the same
     O(run_id) attaches to it, or repairs and finishes it. Configuration files that you have changed are kept.
 notes:
@@ -33,7 +33,8 @@ options:
       - V(checked) refreshes the package lists and downloads the updates. It fails if a repository does not answer, the
         packages do not resolve, C(proxmox-ve) would be removed, or a file system has no room.
       - V(started) starts the installation and returns, so that several nodes can install at once.
-      - V(installed) starts the installation or attaches to it, and waits until it has finished.
+      - V(installed) starts the installation or attaches to it, and waits until it has finished. Within a day of
+        V(checked), the first attempt does not refresh the package lists again.
       - V(switched) runs C(pve8to9) and changes the package sources to those of Proxmox VE 9, and V(inspected) only
         reports the versions and the need for a restart. Use them around your own installation tasks.
     type: str
@@ -110,6 +111,11 @@ target_version:
   returned: with RV(version)
   type: str
   sample: 9.2.11
+refreshed:
+  description: Whether the repositories were asked. If not, updates may be missing, and downloads may fail.
+  returned: with V(checked), and in check mode except with V(inspected)
+  type: bool
+  sample: true
 upgrade:
   description: Whether the upgrade changes packages.
   returned: with RV(version)
@@ -142,7 +148,7 @@ packages:
   elements: dict
   sample: [{name: pve-manager, old: 9.1.4, new: 9.2.11}]
 kept_files:
-  description: Configuration files that dpkg has kept. The package's new version is beside each, as C(*.dpkg-dist).
+  description: Configuration files that were kept. The new version is beside each, as C(*.dpkg-dist) or C(*.ucf-dist).
   returned: with RV(version)
   type: list
   elements: str

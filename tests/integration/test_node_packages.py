@@ -16,7 +16,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
 )
 from ansible_collections.pve.mobility.plugins.module_utils.execution.packages.run import PackageRequest, run
 from tests.conformance.client import Lab
-from tests.integration.inprocess import Killed, LabSession
+from tests.integration.inprocess import Killed, LabClock, LabSession
 from tests.integration.lab_host import LabHost
 
 pytestmark = pytest.mark.main_path
@@ -68,6 +68,45 @@ def test_the_check_foresees_the_installation_which_happens_once():
 def test_what_would_fail_is_known_beforehand(node, goal, message):
     with pytest.raises(Blocked, match=message):
         packages(start({**MINOR, **node}), "checked", goal=goal)
+
+
+def test_nothing_to_install_is_qualified_if_no_repository_of_proxmox_was_asked():
+    lab = start({"subscription": False})
+    result = packages(lab, "checked", check=True)
+    assert not result["refreshed"] and result["why"].startswith("by its cached package lists")
+    sources = lab.cluster.nodes["pve2"].sources
+    for path in [path for path in sources if "enterprise" in sources[path]]:
+        sources[path] += "Enabled: no\n"
+    assert "Neither pve-enterprise nor" in packages(lab, "checked")["notes"][0]
+
+
+def test_a_check_counts_for_a_day(monkeypatch):
+    monkeypatch.setattr(LabClock, "date", LabClock.monotonic)
+    lab = start({})
+    packages(lab, "checked")
+    lab.cluster.nodes["pve2"].subscription = False
+    assert not packages(lab, "started")["changed"]
+    lab.advance(25 * 3600)
+    with pytest.raises(Blocked, match="401"):
+        packages(lab, "started")
+
+
+def test_a_new_release_of_ceph_is_warned_of():
+    lab = start({"updates": {"ceph": "20.2.4-pve1"}}, ceph={})
+    assert "Ceph goes from release 19 to 20" in packages(lab, "checked")["notes"][0]
+
+
+def test_sources_that_were_switched_by_hand_get_the_checks_for_9():
+    lab = start(EIGHT)
+    packages(lab, "switched")
+    assert "pve8to9 NOTICE" in " ".join(packages(lab, "checked")["notes"])
+
+
+def test_the_step_to_9_needs_room_for_the_last_kernel_of_8_too():
+    node = {**EIGHT, "esp_free": "120M"}
+    assert packages(start(node), "checked", major=True)["upgrade"]
+    with pytest.raises(Blocked, match="free on the boot partition"):
+        packages(start(node | {"updates": {"proxmox-kernel-6.8.12-17-pve-signed": "6.8.12-17"}}), "checked", major=True)
 
 
 def test_installations_overlap_and_a_failure_is_reported_once():

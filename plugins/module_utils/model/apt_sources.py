@@ -19,6 +19,7 @@ Enabled: false
 _LINE = re.compile(r"^([ \t#]*)(deb(?:-src)?[ \t]+(?:\[[^\]\n]*\][ \t]*)?)(\S+[ \t]+(\S+).*)", re.M)
 _FIELD = re.compile(r"^(URIs|Suites|Components):(.*(?:\n[ \t]+\S.*)*)", re.M | re.I)
 _DISABLED = re.compile(r"^Enabled:\s*(no|false|off|0|disable|without)\b", re.M | re.I)
+_PROXMOX = re.compile(r"^[^#\n]*[ \t:]pve-?(enterprise|no-subscription|test)\b", re.M)
 _BETWEEN_STANZAS = re.compile(r"(\n\s*\n)")
 
 
@@ -28,6 +29,12 @@ def uses(path: str, text: str, release: str) -> bool:
         return any(release in suite for comment, _start, _rest, suite in _LINE.findall(text) if "#" not in comment)
     stanzas = (stanza for stanza in _BETWEEN_STANZAS.split(text) if not _DISABLED.search(stanza))
     return any(release in suite for stanza in stanzas for suite in _suites(stanza))
+
+
+def has_proxmox(path: str, text: str) -> bool:
+    """Return whether a file has an enabled source with a component of Proxmox VE."""
+    entries = [text] if path.endswith(".list") else _BETWEEN_STANZAS.split(text)
+    return any(_PROXMOX.search(entry) and not _DISABLED.search(entry) for entry in entries)
 
 
 def converted(path: str, text: str) -> str:

@@ -10,13 +10,15 @@ from dataclasses import dataclass
 
 from ...api.clock import Clock
 from ...api.errors import Blocked, Invalid
-from ...model.quantity import several
+from ...model.quantity import joined, several
 from ...work.engine import wait
 from ..node.host import Host, Output
 
 LOCK_TIMEOUT = 600
 """Seconds to wait for another program that uses apt, such as the daily update of the package lists."""
 LIST_PACKAGES = ("dpkg-query", "-Wf", r"${db:Status-Abbrev}|${Package}|${Version}\n")
+_VITAL = ("proxmox-ve", "pve-manager", "ceph-mon", "ceph-osd", "corosync-qdevice", "ifupdown2", "zfs-initramfs")
+"""A node that has one of these may lose its storage, its votes, its network or its root file system with it."""
 _UNITS = {"B": 1, "kB": 10**3, "MB": 10**6, "GB": 10**9}
 _SIZE = r"([\d.]+) ([kMG]?B)"
 
@@ -102,7 +104,7 @@ class Apt:
         self._fetch("download its packages", "--download-only", "--assume-yes", "--fix-broken", "full-upgrade")
 
     def pending(self, installed: InstalledPackages) -> PendingUpgrade:
-        """Simulate the upgrade. :raises Blocked: it does not resolve, or would remove Proxmox VE."""
+        """Simulate the upgrade. :raises Blocked: it does not resolve, or would remove a vital package."""
         simulated, sizes = self.host.run(
             self._command("-s", "--fix-broken", "full-upgrade"),
             self._command("--print-uris", "--assume-yes", "--fix-broken", "full-upgrade"),
@@ -116,8 +118,8 @@ class Apt:
         for name in ("proxmox-ve", "pve-manager"):
             if name in kept_back and not installed.held:
                 raise Blocked(f"The update of {name} on {self.node} needs packages that it cannot get. {advice}")
-            if versions.get(name, "") is None:
-                raise Blocked(f"The upgrade would remove {name} from {self.node}. {advice}")
+        if lost := [name for name in _VITAL if versions.get(name, "") is None]:
+            raise Blocked(f"The upgrade would remove {joined(lost)} from {self.node}. {advice}")
         if sizes.rc:
             raise Blocked(f"apt refuses to upgrade {self.node}: {cause(sizes)}. {advice}")
         return PendingUpgrade(
@@ -143,7 +145,7 @@ class Apt:
         until = self.clock.monotonic() + LOCK_TIMEOUT
         if not wait(got_lock, self.clock, until, 10, f"another program that uses apt on {self.node}"):
             remedy = "Wait until that program has finished"
-        elif re.search(r"\b401\s", output.text):
+        elif re.search(r"^E: .* 401\s", output.text, re.M):
             remedy = "Enter a subscription key, or replace the enterprise repository with the no-subscription one"
         elif re.search("No space left|enough free space", output.text):
             remedy = "Free some space there"

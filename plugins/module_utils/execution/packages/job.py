@@ -26,8 +26,11 @@ _PID_FILE = "/run/pve-mobility-install.pid"
 _DAEMON = ("start-stop-daemon", "--pidfile", _PID_FILE)
 _KEEP = ("--force-confdef", "--force-confold")
 _ATTEMPT = "=== pve.mobility: installing"
+_BOOT_WARNINGS = ("/dev/disk/by-uuid/.*skipping$", "^Removable bootloader found", "^System booted in EFI-mode")
+"""The kernel hook of proxmox-boot-tool prints these, and succeeds."""
 _SCRIPT = (
-    "export DEBIAN_FRONTEND=noninteractive APT_LISTCHANGES_FRONTEND=none NEEDRESTART_SUSPEND=1 UCF_FORCE_CONFFOLD=1"
+    # ucf keeps changed files by default. With UCF_FORCE_CONFFOLD it would not update the others either.
+    "export DEBIAN_FRONTEND=noninteractive APT_LISTCHANGES_FRONTEND=none NEEDRESTART_SUSPEND=1"
     " ; rm -rf {status} ; echo '{attempt}' >> {log}"
     # After an interruption, apt refuses to work until dpkg has run, and dpkg fails until apt has unpacked the rest.
     f" ; dpkg {' '.join(_KEEP)} --configure -a >> {{log}} 2>&1 || echo '{{attempt}} the rest' >> {{log}}"
@@ -119,5 +122,15 @@ class InstallJob:
 
     def kept_files(self) -> list[str]:
         """Return the configuration files that stayed as they were although their package has a new version of them."""
-        text = self._host.run(("grep", "-RsH", "^Configuration file", self.log))[0].text
-        return sorted(set(re.findall(r"Configuration file '([^'\n]+)'(?: \(actually .*)?\s*$", text, re.M)))
+        of_dpkg, of_ucf = self._host.run(
+            ("grep", "-RsH", "^Configuration file", self.log),
+            ("find", "/etc", "-xdev", "-name", "*.ucf-dist", "-cnewer", self._before),
+        )
+        paths = re.findall(r"Configuration file '([^'\n]+)'(?: \(actually .*)?\s*$", of_dpkg.text, re.M)
+        return sorted({*paths, *re.findall(r"^(/.*)\.ucf-dist$", of_ucf.text, re.M)})
+
+    def boot_notes(self) -> list[str]:
+        """Return the warnings in the log that a boot loader or a boot partition was not updated."""
+        outputs = self._host.run(*(("grep", "-RsH", pattern, self.log) for pattern in _BOOT_WARNINGS))
+        lines = (line.partition(":")[2].rstrip("!") for output in outputs for line in output.text.splitlines())
+        return [f"proxmox-boot-tool warns: {line.removeprefix('WARN: ')}. See {self.log}." for line in lines]

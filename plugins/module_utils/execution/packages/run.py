@@ -5,12 +5,13 @@
 from __future__ import annotations
 
 import re
-from dataclasses import asdict, dataclass
+from contextlib import suppress
+from dataclasses import asdict, dataclass, replace
 from typing import Any
 
 from ...api.errors import Blocked, Invalid, MobilityError, TaskFailed
 from ...api.session import Session
-from ...model.apt_sources import NEW, OLD, uses
+from ...model.apt_sources import NEW, OLD, has_proxmox, uses
 from ...model.kernel import kernel_to_boot, kernels_in, pinned_kernel
 from ...model.quantity import few
 from ...model.version import older
@@ -18,7 +19,7 @@ from ...work.engine import wait
 from ...work.report import SILENT, Report
 from ..node.ceph import read_ceph_of
 from ..node.host import Host
-from . import major
+from . import checked, major
 from .apt import Apt, InstalledPackages, PackageChange, PendingUpgrade
 from .job import POLL, InstallJob
 from .space import require_space
@@ -83,7 +84,9 @@ class NodePackages:
         if request.state == "checked" or (check and request.state != "inspected"):
             pending = self._check(installed, fetch=not check)
             result = self._result(installed, pending.changes, pending.version, foreseen=True)
-            return {**result, "changed": result["upgrade"] and request.state != "checked"}
+            if check and result["why"]:
+                result["why"] = f"by its cached package lists, {result['why']}"
+            return {**result, "changed": result["upgrade"] and request.state != "checked", "refreshed": not check}
         if request.state == "switched":
             self._switch(installed, upgrade_first=False)
             return {"changed": self.changed, "node": request.node, "notes": self.notes}
@@ -100,6 +103,7 @@ class NodePackages:
                 f"Packages on {request.node} are not completely installed: {few(installed.unfinished)}."
                 " See dpkg --audit there."
             )
+        self.notes += self.job.boot_notes() if before else []
         result = self._result(before or installed, installed.changes_since(before or installed), installed.version)
         return {**result, "kept_files": self.job.kept_files(), "log": self.job.log} if before else result
 
@@ -113,12 +117,20 @@ class NodePackages:
             self.notes.append(f"Held packages are not upgraded: {few(installed.held, 10)} (apt-mark unhold).")
         if installed.unfinished:
             self.notes.append(f"An interrupted installation will be repaired: {few(installed.unfinished)}.")
+        if not any(has_proxmox(path, text) for path, text in major.read_sources(self.apt).items()):
+            self.notes.append(
+                "Neither pve-enterprise nor pve-no-subscription is enabled, so updates of Proxmox VE may be missing."
+            )
         pending = self._try(self.apt, installed, fetch)
+        if fetch:
+            checked.remember(self.apt, pending)
+        # The operator may have switched the sources already.
+        if installed.version.startswith("8.") and (self.request.major or not pending.version.startswith("8.")):
+            self.notes += major.interface_notes(self.session, self.request.node)
+            self.notes += major.checklist(self.apt)
         if not self._goes_to_nine(installed):
             self._require_goal(pending.version)
             return pending
-        self.notes += major.interface_notes(self.session, self.request.node)
-        self.notes += major.checklist(self.apt)
         if fetch:
             try:
                 with major.trial(self.apt) as apt:
@@ -133,6 +145,10 @@ class NodePackages:
             else:
                 major.require_nine(self.request.node, nine.version)
                 self._require_goal(nine.version)
+                if pending.changes and pending.version.startswith("8."):
+                    # The updates of 8 are installed first, and their kernel stays.
+                    both, growth = pending.changes + nine.changes, pending.growth_bytes + nine.growth_bytes
+                    require_space(self.apt, replace(nine, changes=both, download_bytes=0, growth_bytes=growth))
                 return nine
         return PendingUpgrade(pending.changes, "9.0", download_bytes=0, growth_bytes=0)
 
@@ -145,6 +161,13 @@ class NodePackages:
             self.notes.append(f"Updates whose dependencies are missing are kept back: {few(pending.kept_back, 10)}.")
         if removed := [change.name for change in pending.changes if change.new is None]:
             self.notes.append(f"The upgrade removes packages: {few(removed, 10)}.")
+        for change in pending.changes:
+            old, new = ((version or "").partition(".")[0] for version in (change.old, change.new))
+            if change.name in _CEPH_PACKAGES and old and new and old != new:
+                self.notes.append(
+                    f"Ceph goes from release {old} to {new}, which needs all monitors restarted before any OSD. This"
+                    " upgrade goes node by node: upgrade Ceph first, by the guide of Proxmox."
+                )
         if pending.changes:
             self.notes += require_space(apt, pending)
             if fetch and not installed.unfinished:
@@ -187,22 +210,42 @@ class NodePackages:
                 sources = major.read_sources(self.apt)
             major.checklist(self.apt)
             self.changed = True
+        checked.forget(self.apt)
         major.switch(self.apt, sources)
         return True
 
-    def _upgrade(self, waits: bool) -> None:
-        apt, unreachable = self.apt, None
+    def _choose_updates(self, installed: InstalledPackages) -> PendingUpgrade:
+        """Return the updates that were checked, or else the newest."""
+        apt = self.apt
+        if mark := checked.recall(apt):
+            with suppress(Blocked):
+                pending = apt.pending(installed)
+                if checked.digest(pending) == mark and not pending.download_bytes:
+                    return pending
         try:
             apt.refresh()
         except Blocked as error:
-            unreachable = error
+            pending = apt.pending(installed)
+            if pending.download_bytes or not (pending.changes or installed.unfinished):
+                raise
+            self.notes.append(f"Installing the packages that were downloaded earlier. {error.message}")
+        else:
+            pending = apt.pending(installed)
+        if mark and pending.changes and checked.digest(pending) != mark:
+            self.notes.append(
+                "Its packages or their lists have changed since the check, so it installs the newest updates"
+                f" (Proxmox VE {pending.version})."
+            )
+        return pending
+
+    def _upgrade(self, waits: bool) -> None:
+        apt = self.apt
         installed = apt.installed()
-        pending = apt.pending(installed)
+        pending = self._choose_updates(installed)
         work = pending.changes or installed.unfinished
-        if unreachable is not None:
-            if not work or pending.download_bytes:
-                raise unreachable
-            self.notes.append(f"Installing the packages that were downloaded earlier. {unreachable.message}")
+        if work or waits:
+            # A second attempt may need a package that has been corrected since.
+            checked.forget(apt)
         if not work:
             if self.job.status:
                 self.job.forget()

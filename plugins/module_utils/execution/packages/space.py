@@ -34,7 +34,7 @@ def require_space(apt: Apt, pending: PendingUpgrade) -> list[str]:
             ("stat", "-c", "%s", f"/boot/vmlinuz-{running}", f"/boot/initrd.img-{running}"),
             ("cat", "/etc/kernel/proxmox-boot-uuids"),
         )
-        kernel_bytes = len(kernels) * (KERNEL_BYTES if sizes.rc else sum(map(int, sizes.text.split())))
+        kernel_bytes = len(set(kernels)) * (KERNEL_BYTES if sizes.rc else sum(map(int, sizes.text.split())))
         partitions = re.findall(r"^[0-9A-Fa-f-]+$", listed.text, re.M)
     needs = {
         "/usr": pending.growth_bytes + RESERVE_BYTES,

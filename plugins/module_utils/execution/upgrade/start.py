@@ -162,6 +162,12 @@ def _make_plan(
     )
     if made.nodes or made.problems or earlier is None:
         operator.show_plan(made, state, policy)
+    if any(row.get("refreshed") is False for row in needs.values()):
+        task.report.say(
+            "Check mode has not asked the repositories: the real run may find more updates, or one that fails to"
+            " download.",
+            "yellow",
+        )
     for text in controller_warnings(made):
         task.report.say(text, "yellow")
     if made.problems:
