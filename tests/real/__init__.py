@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 import os
+import subprocess
 
 import pytest
 
@@ -20,3 +21,10 @@ def skip_because(reason: str) -> None:
 def require(*packages: str) -> None:
     """Install Debian's packages for a test, or skip it."""
     skip_because(provide(*packages))
+
+
+def require_namespaces(trial: str) -> None:
+    """Skip the test unless this line of the shell works in namespaces of its own."""
+    command = ["unshare", "--net", "--mount", "--pid", "--fork", "sh", "-c", trial]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    skip_because(f"namespaces cannot be used here: {done.stderr.strip()}" if done.returncode else "")

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.host import Output, ScriptHost
 from tests.integration.inprocess import LabSession
-from tests.real.waiting import free_port, until
+from tests.real.waiting import TIED, free_port, until
 
 DAEMONS = {
     "pve1": ["mon.pve1", "osd.0", "osd.1", "mds.pve1"],
@@ -65,7 +65,7 @@ class RealCeph:
                 (self.folder / name).mkdir()
             self.program("ceph-mon", "--mkfs", "-i", node, "--monmap", monmap)
             self.start(node, "mon")
-        client = ["/usr/bin/python3", "-I", str(Path(__file__).with_name("ceph_client.py")), self.config]
+        client = [*TIED, "/usr/bin/python3", "-I", str(Path(__file__).with_name("ceph_client.py")), self.config]
         self.processes["client"] = subprocess.Popen(client, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         for number in range(4):
             self.ask("osd new", uuid=(identity := str(uuid.uuid4())))
@@ -85,7 +85,7 @@ class RealCeph:
         for name in DAEMONS[node]:
             kind, _dot, number = name.partition(".")
             if name not in self.processes and only in ("", kind):
-                command = [f"ceph-{kind}", "-f", "-c", self.config, "-i", number]
+                command = [*TIED, f"ceph-{kind}", "-f", "-c", self.config, "-i", number]
                 command += ["--crush-location", f"root=default host={node}"]
                 command += [] if kind == "mon" else ["--public-addr", "127.0.0.1", "--cluster-addr", "127.0.0.1"]
                 self.processes[name] = subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)

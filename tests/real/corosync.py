@@ -6,8 +6,9 @@ from __future__ import annotations
 
 import re
 import subprocess
-import time
 from contextlib import ExitStack
+
+from tests.real.waiting import TIED, until
 
 STAGE = """
 for place in /run /dev/shm /etc/corosync /var/lib/corosync; do mount -t tmpfs tmpfs $place || exit 1; done
@@ -15,13 +16,6 @@ mkdir /run/corosync-qdevice /run/corosync-qnetd && ip link set lo up && echo rea
 """
 ARBITER = "192.0.2.100"
 API_KEYS = ("Algorithm", "Echo reply", "Last poll call", "Model", "QNetd host", "State", "Tie-breaker")
-
-
-def until(condition, describe):
-    deadline = time.monotonic() + 240
-    while not condition():
-        assert time.monotonic() < deadline, describe()
-        time.sleep(0.4)
 
 
 class Machine:
@@ -38,7 +32,7 @@ class Machine:
         return subprocess.run(command, input=text, capture_output=True, text=True, check=check).stdout
 
     def start(self, program, *arguments):
-        daemon = subprocess.Popen([*self.enter, "setpriv", "--pdeathsig", "KILL", program, "-f", *arguments])
+        daemon = subprocess.Popen([*self.enter, *TIED, program, "-f", *arguments])
         self.daemons[program] = self.stack.enter_context(daemon)
         self.stack.callback(daemon.kill)
 

@@ -20,7 +20,8 @@ from threading import Thread
 
 import pve_lab.shell
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.host import Output, ScriptHost
-from tests.real.waiting import free_port
+from tests.real import require, require_namespaces
+from tests.real.waiting import TIED, free_port
 
 _BOOT = """
 set -e
@@ -40,13 +41,15 @@ mount -t devpts -o newinstance,ptmxmode=666 devpts dev/pts
 ln -s pts/ptmx dev/ptmx
 mount -t proc -o ro proc proc
 mount -t tmpfs -o mode=755 tmpfs run
-mkdir run/sshd
+mkdir run/sshd var/cache/debconf var/lib/ucf
+cp -a /etc/alternatives /etc/debconf.conf etc
 touch var/lib/dpkg/status throw-away
 # This is still the /proc of the machine, so it has the number by which the test knows this process.
 read -r pid rest </proc/self/stat
 exec chroot . sh -c "echo $pid; sleep infinity & wait"
 """
 _OF_THE_LAB = "ceph corosync-quorumtool ha-manager proxmox-boot-tool pve8to9 pvesh systemctl uname".split()
+COMPONENT = "pve-no-subscription"
 _PATH = {"PATH": "/usr/local/bin:/usr/sbin:/usr/bin"}
 
 
@@ -63,11 +66,11 @@ class Mirror(ThreadingHTTPServer):
         """Replace a suite. Each package is name, version, more control fields, and configuration files by path."""
         index = "".join(self._build(*package) for package in packages).encode()
         place = self.folder / "dists" / suite
-        _write(place / "main/binary-all/Packages", index.decode())
+        _write(place / COMPONENT / "binary-all/Packages", index.decode())
         _write(
             place / "Release",
-            f"Suite: {suite}\nDate: {formatdate(usegmt=True)}\nComponents: main\n"
-            f"SHA256:\n {hashlib.sha256(index).hexdigest()} {len(index)} main/binary-all/Packages\n",
+            f"Suite: {suite}\nDate: {formatdate(usegmt=True)}\nComponents: {COMPONENT}\n"
+            f"SHA256:\n {hashlib.sha256(index).hexdigest()} {len(index)} {COMPONENT}/binary-all/Packages\n",
         )
 
     def _build(self, name, version, fields="", conffiles=None):
@@ -130,7 +133,7 @@ class DebianRoot:
         _write(self.path / path.lstrip("/"), text)
 
     def source(self, suite):
-        return f"deb [trusted=yes arch=all] {self.mirror.url} {suite} main\n"
+        return f"deb [trusted=yes arch=all] {self.mirror.url} {suite} {COMPONENT}\n"
 
     def furnish(self, control):
         self.write("/etc/passwd", "root::0:0::/home:/bin/sh\nsshd:*:100:65534::/run/sshd:/bin/false\n")
@@ -143,6 +146,16 @@ class DebianRoot:
             self.write(f"/usr/local/bin/{name}", f'#!/bin/sh\nexec lab {name} "$@"\n')
         # A node that is half upgraded may not have /etc/pve.
         self.write("/usr/local/bin/openssl", '#!/bin/sh\n[ -z "$(dpkg --audit)" ] && exec lab openssl "$@"\n')
+
+    def allow_sudo(self):
+        """Add a user who becomes root with a password, and return the variables of the inventory for that."""
+        self.sh('echo "admin:$(/usr/bin/openssl passwd -6 sesame):61000:61000::/tmp:/bin/sh" >>/etc/passwd')
+        self.write("/etc/nsswitch.conf", "hosts: files\n")
+        self.write("/etc/pam.d/sudo", "auth required pam_unix.so\n")
+        self.write("/etc/pam.d/other", "account required pam_permit.so\nsession required pam_permit.so\n")
+        defaults = f"!fqdn, use_pty, logfile=/run/sudo.log, loglinelen=0, secure_path={_PATH['PATH']}"
+        self.write("/etc/sudoers", f"Defaults {defaults}\nadmin ALL=(ALL) ALL\n")
+        return {"ansible_user": "admin", "ansible_become": True, "ansible_become_password": "sesame"}
 
     def serve_ssh(self, folder):
         """Start sshd, and return the variables of the inventory that lead to it."""
@@ -159,6 +172,7 @@ class DebianRoot:
             "ansible_host": "127.0.0.1",
             "ansible_port": port,
             "ansible_user": "root",
+            "ansible_ssh_timeout": 300,
             "ansible_private_key_file": str(shutil.copy(self.path / "home/key", folder)),
             "ansible_ssh_common_args": f"-F none -o IdentitiesOnly=yes -o UserKnownHostsFile={folder}/known_hosts",
             "ansible_python_interpreter": "/usr/bin/python3",
@@ -168,11 +182,13 @@ class DebianRoot:
 @contextmanager
 def debian_root(folder, node, control):
     """:param control: address of the control path of the lab that has the node."""
+    require("debconf", "openssh-client", "openssh-server", "openssl", "procps", "python3", "sudo", "ucf")
+    require_namespaces("mount -t proc proc /proc")
     (folder / "mount").mkdir()
     command = ["unshare", "--mount", "--pid", "--fork", "--kill-child", "sh", "-c", _BOOT, "sh", str(folder / "mount")]
     with (
         Mirror(folder / "mirror") as mirror,
-        subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env=_PATH) as init,
+        subprocess.Popen([*TIED, *command], stdout=subprocess.PIPE, text=True, env=_PATH) as init,
     ):
         Thread(target=mirror.serve_forever, daemon=True).start()
         try:

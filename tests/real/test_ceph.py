@@ -21,7 +21,7 @@ SAME = {"osds": {"pve1": 2, "pve2": 1, "pve3": 1}, "managers": ["pve2", "pve3"],
 
 @pytest.fixture(scope="module")
 def session(tmp_path_factory):
-    require("ceph-mon", "ceph-mgr", "ceph-osd", "ceph-mds")
+    require("ceph-mon", "ceph-mgr", "ceph-osd", "ceph-mds", "ceph-base", "ceph-common", "python3-rados")
     with closing(RealCeph(tmp_path_factory.mktemp("ceph"))) as ceph:
         ceph.create()
         made = CephSession(start(), ceph)

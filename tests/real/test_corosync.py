@@ -4,7 +4,6 @@
 
 from __future__ import annotations
 
-import subprocess
 from contextlib import ExitStack
 
 import pytest
@@ -12,16 +11,15 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.model.votes import spare_by_corosync, votes
 from pve_lab.control import execute
 from tests.conformance.client import Lab
-from tests.real import require, skip_because
-from tests.real.corosync import cluster, until
+from tests.real import require, require_namespaces
+from tests.real.corosync import cluster
+from tests.real.waiting import until
 
 
 @pytest.fixture
 def stack():
     require("corosync", "corosync-qdevice", "corosync-qnetd", "iproute2")
-    trial = ["unshare", "--net", "--mount", "sh", "-c", "ip link add type veth && ip link add type bridge"]
-    refused = subprocess.run(trial, capture_output=True, check=False).returncode
-    skip_because("network namespaces with a bridge are not permitted here" if refused else "")
+    require_namespaces("ip link add type veth && ip link add type bridge")
     with ExitStack() as found:
         yield found
 

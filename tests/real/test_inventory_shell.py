@@ -5,26 +5,19 @@
 from __future__ import annotations
 
 import json
-import os
 
 from pve_lab.handout import write_inventory
 from tests.chaos.two_clusters import MAPS, shipped
 from tests.integration.harness import play, running_lab
-from tests.real import require, skip_because
 from tests.real.debian_root import debian_root
-
-SUDO = '#!/bin/sh\nwhile [ "$1" != /bin/sh ]; do shift; done\nBECAME=root exec "$@"\n'
 
 
 def test_the_source_is_deleted_over_ssh_with_become_and_otherwise_the_command_is_printed(tmp_path):
-    require("openssh-server", "openssh-client", "python3")
-    skip_because("namespaces need root" if os.geteuid() else "")
     guests = {100: {"node": "pve1", "running": False}, 101: {"node": "pve2", "running": False}}
     with running_lab(shipped(guests=guests)) as lab, debian_root(tmp_path, "pve1", lab.info["control"]) as node:
-        node.write("/usr/local/bin/sudo", SUDO)
-        node.write("/usr/local/bin/qm", '#!/bin/sh\n[ "$BECAME" ] && exec lab qm "$@"\n')
+        node.write("/usr/local/bin/qm", '#!/bin/sh\n[ "$(id -u)" = 0 ] && exec lab qm "$@"\n')
         inventory, ssh = write_inventory(lab.info, tmp_path), node.serve_ssh(tmp_path)
-        hosts = {"pve1.example.org": ssh | {"ansible_become": True}, "pve2": ssh | {"ansible_user": "nobody"}}
+        hosts = {"pve1.example.org": ssh | node.allow_sudo(), "pve2": ssh | {"ansible_user": "nobody"}}
         groups = json.loads(inventory.read_bytes()) | {"pve_nodes": {"hosts": hosts}}
         inventory.write_text(json.dumps(groups), encoding="utf-8")
         said = play(
@@ -32,7 +25,6 @@ def test_the_source_is_deleted_over_ssh_with_become_and_otherwise_the_command_is
             lab,
             variables={"guests": "100,101", "target_cluster": "new", "delete": True, **MAPS},
             inventory=inventory,
-            environment={"ANSIBLE_BECOME_ALLOW_SAME_USER": "1"},
         )
         assert [row["vmid"] for row in lab.api("/cluster/resources?type=vm")] == [101], said.text
     assert said.code == 0 and "run as root on pve2 of old: qm destroy 101" in said, said.text

@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 from contextlib import contextmanager
+from pathlib import Path
 
 import pytest
 
@@ -16,7 +17,6 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.packages.ru
 from ansible_collections.pve.mobility.plugins.module_utils.model.apt_sources import ENTERPRISE
 from tests.integration import test_node_packages as simulated
 from tests.integration.harness import running_lab
-from tests.real import require
 from tests.real.debian_root import debian_root
 
 KERNEL = "proxmox-kernel-7.0.2-1-pve-signed"
@@ -41,7 +41,6 @@ def release(version, fields="", conffiles=None):
 @contextmanager
 def installed_root(folder, lab, suite="trixie", version="9.1.4", update="9.2.11"):
     """Provide pve2 with one version installed, and another on its mirror."""
-    require("openssh-server", "procps", "python3")
     with debian_root(folder, "pve2", lab.info["control"]) as made:
         made.mirror.publish(suite, *release(version))
         made.write("/etc/apt/sources.list", made.source(suite))
@@ -96,9 +95,42 @@ def test_a_mirror_that_fails_is_not_taken_for_nothing_to_install(lab, root, stat
 def test_what_was_downloaded_is_installed_without_the_mirror(lab, root):
     packages(lab, root, "checked")
     root.mirror.status = 0
+    root.write("/hooks/pve-cluster.postinst", "rm /hooks/*; exit 1")
+    with pytest.raises(TaskFailed):
+        packages(lab, root, "installed")
     result = packages(lab, root, "installed")
     assert result["version"] == "9.2.11"
     assert "downloaded earlier" in result["notes"][0]
+
+
+@pytest.mark.parametrize(("meanwhile", "version"), [("true", "9.2.11"), ("apt-get update", "9.2.12")])
+def test_what_was_checked_is_installed_or_the_difference_is_reported(lab, root, meanwhile, version):
+    packages(lab, root, "checked")
+    root.mirror.publish("trixie", *release("9.2.12"))
+    root.sh(meanwhile)
+    assert ("changed since the check" in str(packages(lab, root, "started")["notes"])) == (version == "9.2.12")
+    assert packages(lab, root, "installed")["version"] == version
+
+
+def test_ucf_keeps_only_changed_files_and_warnings_about_booting_are_passed_on(lab, root):
+    script = "for name in mine plain; do echo {} >/opt/$name; ucf /opt/$name /etc/$name; done\n"
+    root.mirror.publish("trixie", ("ucf", "1"), *release("9.2.11"))
+    root.sh("apt-get update && apt-get -y install ucf && touch /etc/earlier.ucf-dist")
+    root.write("/var/lib/dpkg/info/ucf.templates", Path("/var/lib/dpkg/info/ucf.templates").read_text(encoding="utf-8"))
+    root.sh(f"export DEBIAN_FRONTEND=noninteractive; set -e; {script.format('old')} echo changed >/etc/mine")
+    warning = "mount of /dev/disk/by-uuid/1A2B-3C4D failed - skipping"
+    root.write("/hooks/pve-manager.postinst", f"{script.format('new')} echo {warning}; echo {warning}")
+    result = packages(lab, root, "installed")
+    assert root.sh("cat /etc/mine /etc/plain") == "changed\nnew\n", root.sh(f"cat {result['log']}")
+    assert result["kept_files"] == ["/etc/mine"]
+    assert result["notes"] == [f"proxmox-boot-tool warns: {warning}. See {result['log']}."]
+
+
+def test_a_node_does_not_lose_its_osds(lab, root):
+    root.mirror.publish("trixie", ("ceph-osd", "19.2.3"), *release("9.2.11", "Breaks: ceph-osd\n"))
+    root.sh("apt-get update && apt-get -y install ceph-osd")
+    with pytest.raises(Blocked, match="would remove ceph-osd from pve2"):
+        packages(lab, root, "checked")
 
 
 def test_what_would_fail_is_known_beforehand(lab, root):

@@ -21,6 +21,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.move.migrat
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.request import MoveRequest
 from tests.integration.harness import Lab, running_lab
 from tests.real import require
+from tests.real.waiting import TIED, free_port
 
 CLUSTER = {
     "nodes": ["pve1", "pve2"],
@@ -37,8 +38,7 @@ def lab() -> Iterator[Lab]:
 
 @contextmanager
 def behind_caddy(lab: Lab, upstream: str, folder: Path) -> Iterator[Session]:
-    with socket.create_server(("127.0.0.1", 0)) as free:
-        host = f"127.0.0.1:{free.getsockname()[1]}"
+    host = f"127.0.0.1:{free_port()}"
     certify = "openssl req -x509 -newkey rsa:2048 -nodes -keyout key -out cert -subj /CN=proxy -addext"
     subprocess.run([*certify.split(), "subjectAltName=IP:127.0.0.1"], cwd=folder, check=True, capture_output=True)
     transport = {"protocol": "http", "tls": {"root_ca_pem_files": [lab.info["ca"]]}}
@@ -54,7 +54,7 @@ def behind_caddy(lab: Lab, upstream: str, folder: Path) -> Iterator[Session]:
     tls = {"certificates": {"load_files": [{"certificate": "cert", "key": "key"}]}}
     config = {"admin": {"disabled": True}, "apps": {"http": {"servers": {"pve": server}}, "tls": tls}}
     (folder / "caddy.json").write_text(json.dumps(config), encoding="utf-8")
-    command = ["/usr/bin/caddy", "run", "--config", "caddy.json"]
+    command = [*TIED, "/usr/bin/caddy", "run", "--config", "caddy.json"]
     with subprocess.Popen(command, cwd=folder, env={"HOME": str(folder)}, stderr=subprocess.PIPE, text=True) as caddy:
         try:
             assert any("serving initial configuration" in line for line in caddy.stderr)

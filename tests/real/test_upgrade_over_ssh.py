@@ -9,9 +9,11 @@ from itertools import count
 
 import pytest
 
+from ansible_collections.pve.mobility.plugins.module_utils.execution.node.restart import COMMAND
 from pve_lab.node_hosts import write
 from tests.integration.harness import play, running_lab, webhook
 from tests.real.test_packages import NODE, hold_lock, installed_root
+from tests.real.waiting import until
 
 CLUSTER = {
     "nodes": {"pve1": {}, "pve2": {**NODE, "boot": "20s"}, "pve3": {}},
@@ -47,11 +49,11 @@ def upgrade(tmp_path, lab, root):
     """Return a function that runs the playbook as a new job, expects some words, and returns the report."""
     inventory = write(tmp_path / "hosts", lab.info["control"], lab.info["nodes"])
     groups = json.loads(inventory.read_text(encoding="utf-8"))
-    groups["pve_nodes"]["hosts"]["pve2"] = root.serve_ssh(tmp_path)
-    inventory.write_text(json.dumps(groups), encoding="utf-8")
-    jobs = count()
+    ssh, jobs = root.serve_ssh(tmp_path), count()
 
-    def run(words, fails=True):
+    def run(words, *arguments, fails=True, **login):
+        groups["pve_nodes"]["hosts"]["pve2"] = ssh | login
+        inventory.write_text(json.dumps(groups), encoding="utf-8")
         folder = tmp_path / f"job{next(jobs)}"
         folder.mkdir()
         report = folder / "report.md"
@@ -60,6 +62,7 @@ def upgrade(tmp_path, lab, root):
             outcome = play(
                 "pve.mobility.rolling_upgrade",
                 lab,
+                *arguments,
                 variables=variables,
                 inventory=inventory,
                 environment={"XDG_STATE_HOME": str(folder), "ANSIBLE_PIPELINING": "1"},
@@ -67,7 +70,7 @@ def upgrade(tmp_path, lab, root):
         print(outcome.text)
         assert bool(outcome.code) == fails
         assert words in " ".join(outcome.text.split())
-        assert len(messages) == 1
+        assert len(messages) == ("--check" not in arguments)
         return report.read_text(encoding="utf-8") if report.exists() else ""
 
     return run
@@ -87,7 +90,32 @@ def test_nothing_moves_if_the_installation_would_fail(lab, root, upgrade):
     root.mirror.status = 200
     root.sh("mount -t tmpfs -o size=4k tmpfs /boot")
     upgrade("free on /boot")
+    root.sh("umount /boot")
+    root.mirror.status = 401
+    upgrade("Check mode has not asked the repositories", "--check", fails=False)
     assert lab.writes() == []
+
+
+def test_a_user_with_sudo_upgrades_the_node(lab, root, upgrade):
+    login = root.allow_sudo()
+    upgrade("pve2 does not run commands (Missing sudo password)", **login | {"ansible_become_password": ""})
+    assert lab.writes() == []
+    upgrade("1 of 1 node done", fails=False, **login)
+    assert "start-stop-daemon" in root.sh("cat /run/sudo.log")
+
+
+def test_sudo_logs_no_token_and_a_restart_outlasts_its_session(tmp_path, lab, root):
+    inventory, playbook = tmp_path / "hosts.json", tmp_path / "play.yml"
+    inventory.write_text(json.dumps({"all": {"hosts": {"pve2": root.serve_ssh(tmp_path) | root.allow_sudo()}}}))
+    task = {"pve.mobility.node_identity": {"node": "pve2"}, "environment": {**lab.environment, "SITE": "office"}}
+    restart = {"ansible.builtin.raw": f"[ -e /throw-away ] || exit 99; {COMMAND}"}
+    root.write("/usr/local/bin/systemctl", "#!/bin/sh\ntouch /run/$1\n")
+    playbook.write_text(json.dumps([{"hosts": "pve2", "gather_facts": False, "tasks": [task, restart]}]))
+    outcome = play(playbook, lab, inventory=inventory)
+    assert outcome.code == 0, outcome.text
+    logged = root.sh("cat /run/sudo.log")
+    assert "SITE=office" in logged and lab.info["token_secret"] not in logged
+    until((root.path / "run/reboot").exists, "the restart")
 
 
 def test_the_node_stays_out_of_service_until_a_job_finishes_it(lab, root, upgrade):
