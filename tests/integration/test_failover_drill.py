@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -60,11 +61,23 @@ def test_only_a_proof_counts_as_booted() -> None:
     assert results(cluster) == {
         "good": ("booted", None),
         "hangs": ("started", "the guest agent does not answer, still running after N s, with disk reads"),
-        "stuck": ("started", "it seems to hang while it boots (60 MiB read from its disks, nothing written)"),
+        "stuck": ("started", None),
         "silent": ("started", "the guest agent does not answer, still running after N s, with disk reads"),
         "old": ("started", None),
         "ct": ("booted", None),
     }
+
+
+def test_little_disk_activity_is_only_a_problem_if_the_original_has_more():
+    cluster = lab(server={"agent": 0}, off={"agent": 0, "running": False})
+
+    def hang():
+        for vmid in cluster.cluster.nodes["pve2"].running:
+            cluster.cluster.traits[vmid] = replace(cluster.cluster.trait(vmid), boot_seconds=None)
+
+    server, off = drill(cluster, hang, guests=[100, 101])["guests"]
+    assert server["problem"] == "it seems to hang while it boots (60 MiB read from its disks, nothing written)"
+    assert (off["state"], off["problem"]) == ("started", None) and off["proof"].endswith("read-only, or hangs")
 
 
 def test_an_empty_disk_fails():

@@ -6,15 +6,15 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Collection, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from ...api import read
-from ...api.errors import Conflict, MobilityError, NotFound, TaskFailed
+from ...api.errors import ApiError, Conflict, MobilityError, NotFound, TaskFailed
 from ...api.session import Session
 from ...model.cluster import Guest
 from ...model.replication import ReplicationJob
-from ...planning.failover.boot import FIRMWARE_READS
+from ...planning.failover.boot import FIRMWARE_READS, SYSTEM_READS
 from ...planning.failover.drill import StandIn
 from ...work.report import Report
 from ...work.steps import Steps
@@ -79,7 +79,18 @@ class Trial:
         )
         result = yield from boot.start()
         empty = vm and result.state != "booted" and result.read < FIRMWARE_READS
+        only_suspected = vm and result.problem and not (empty or self.proof or item.agent)
+        if only_suspected and not self._original_does_more():
+            result = replace(result, problem=None, proof=f"{result.proof} but no writes: it is read-only, or hangs")
         self.end("failed" if empty else result.state, result.problem, proof=result.proof, boot_s=result.seconds)
+
+    def _original_does_more(self) -> bool:
+        """Whether the VM itself is known not to be a small or read-only system, whose boot looks like a hang."""
+        try:
+            status = self.site.session.get(f"{self.item.guest.path}/status/current")
+        except ApiError:
+            return False
+        return int(status.get("diskread") or 0) >= SYSTEM_READS and int(status.get("diskwrite") or 0) > 0
 
     def _inside(self, command: str) -> None:
         item = self.item
