@@ -226,7 +226,7 @@ def test_a_second_disk_of_the_same_name_is_copied_and_the_first_continues(site, 
     site.add_disk(104, **{key: "fast:1"})
     site.cron(104)
     assert site.audit() == [("vault/offsite", 0, "never")]
-    assert site.steps("pve1", 104) == [(104, "rename"), (104, "change"), (104, "copy")]
+    assert site.steps("pve1", 104) == [(104, "change"), (104, "rename"), (104, "copy")]
     assert first.replace("offsite/", "offsite/tank/") in site.copies(104)
     assert site.volumes("backup1") == {
         "vault/offsite/tank/vm-104-disk-0": 8192,

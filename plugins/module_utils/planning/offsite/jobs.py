@@ -81,19 +81,20 @@ def own_jobs(rows: Iterable[Mapping[str, Any]], name: str) -> dict[int, Mapping[
 
 def steps(row: Mapping[str, Any] | None, wanted: OffsiteJob, vmid: int, *, rename: bool = False) -> Iterator[JobStep]:
     """Return what is missing for a guest, and nothing else. :param row: its job."""
-    if rename:
-        yield JobStep("rename", vmid, "its copies belong in another folder on the server")
     if row is None:
         yield JobStep("create", vmid, "there was no job")
     elif not wanted.matches(row):
         yield JobStep("change", vmid, "its settings differ")
+    # After the change: the old job would start new copies, and remove the snapshots that the renamed ones need.
+    if rename:
+        yield JobStep("rename", vmid, "its copies belong in another folder on the server")
     if row is not None and not row["enabled"]:
         yield JobStep("enable", vmid, "it was disabled")
     if row is None or not row["last_sync"]:
         yield JobStep("copy", vmid, "there was no copy from this node yet")
     elif row["state"] != "ok":
         yield JobStep("copy", vmid, f"the state of the last one is {row['state'] or 'unknown'}")
-    elif row["prepend_storage_id"] != wanted.by_storage:
+    elif rename or row["prepend_storage_id"] != wanted.by_storage:
         yield JobStep("copy", vmid, "its disks have changed")
 
 
