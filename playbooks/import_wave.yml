@@ -20,7 +20,7 @@
 #   storage: storage for the disks
 #   networks: bridge for the network cards, or a dictionary with bridges by port group
 #   node (the one with the most free memory): node that imports and runs the VMs
-#   virtio (false): whether the guests have the virtio drivers
+#   virtio (only for Linux in qcow2 and raw images): whether the guests have the virtio drivers
 #   start (true): whether to start the VMs and wait until they prove that they boot
 #   live (false): whether to start them while they are still copied
 #   proof: what proves that a guest has booted, such as 443 or {name}.example.org:443 (by default the guest agent)
@@ -43,7 +43,7 @@
           storage:
           networks:
           node: ""
-          virtio: false
+          virtio:
           start: true
           live: false
           proof: ""
@@ -60,7 +60,7 @@
         storage: "{{ variables.given.storage or omit }}"
         networks: "{{ variables.given.networks or omit }}"
         node: "{{ variables.given.node or omit }}"
-        virtio: "{{ variables.given.virtio }}"
+        virtio: "{{ variables.given.virtio if variables.given.virtio not in [none, ''] else omit }}"
         start: "{{ variables.given.start }}"
         live: "{{ variables.given.live }}"
         proof: "{{ variables.given.proof }}"
@@ -84,5 +84,7 @@
     - name: Make sure that all VMs boot
       ansible.builtin.assert:
         that: import_wave.problems | length == 0
-        fail_msg: "Problems with {{ import_wave.problems | length }} of {{ import_wave.vms | length }} VMs. The reasons are shown above."
+        fail_msg: >-
+          Problems with {{ import_wave.problems | length }} of {{ import_wave.vms | length }}
+          {{ 'VM' if import_wave.vms | length == 1 else 'VMs' }}. The reasons are shown above.
         quiet: true

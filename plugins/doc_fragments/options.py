@@ -139,10 +139,10 @@ options:
   virtio:
     description:
       - Whether the guest has the virtio drivers. It then gets VirtIO disks and network cards, which are the fastest.
-      - Otherwise it never gets VirtIO. Windows gets SATA disks and e1000 cards. Other systems keep their controller if
-        it is known and can boot, and get SATA if not. Set it for cloud images, which may have no other drivers.
+      - With V(false) it never gets VirtIO. Windows gets SATA disks and e1000 cards. Other systems keep their controller
+        if it is known and can boot, and get SATA if not.
+      - The default is V(true) for Linux in a qcow2 or raw image, such as a cloud image, and V(false) for other sources.
     type: bool
-    default: false
   start:
     description: Whether to start the VM after the import, and wait until it proves that it boots.
     type: bool

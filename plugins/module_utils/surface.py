@@ -69,7 +69,7 @@ IMPORT: dict[str, dict[str, Any]] = {
     "cpu": {"type": "str", "default": "x86-64-v2-AES"},
     "firmware": {"type": "str", "choices": ["bios", "uefi"]},
     "ostype": {"type": "str"},
-    "virtio": {"type": "bool", "default": False},
+    "virtio": {"type": "bool"},
     "start": {"type": "bool", "default": True},
     "live": {"type": "bool", "default": False},
     "proof": {"type": "str", "default": ""},

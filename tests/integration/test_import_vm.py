@@ -20,6 +20,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.imports.req
 from ansible_collections.pve.mobility.plugins.module_utils.execution.imports.wave import import_wave
 from ansible_collections.pve.mobility.plugins.module_utils.surface import ONE_IMPORT
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
+from ansible_collections.pve.mobility.plugins.module_utils.work.stores import PoolStore
 from tests.conformance.client import Lab
 from tests.integration.as_user import call
 from tests.integration.drill_kill import everything
@@ -285,7 +286,7 @@ def test_a_stopped_vm_is_not_said_to_boot():
     cluster.advance(30)
     again = wave(cluster, "esx:vm0")
     assert (again["changed"], again["vms"][0]["state"], again["problems"]) == (False, "imported", [])
-    assert again["summary"] == "0 of 1 VM boot, 1 imported earlier and stopped since."
+    assert again["summary"] == "0 of 1 VM boots, 1 imported earlier and stopped since."
 
 
 def copies(cluster):
@@ -363,6 +364,90 @@ def test_runs_of_the_same_import_create_one_vm(seed):
     assert together(cluster, run, run, run, apart=dice.choice((0.0, 1.0, 5.0))) == ["3 of 3 VMs boot."] * 3
     assert len(vms(cluster)) == 3
     assert sum(" snapshots" in name for name in everything(cluster) - before) == 6, "two disks for each"
+
+
+def test_a_vm_that_is_still_being_created_is_not_taken_for_a_stranger():
+    cluster = exported(file="a.ovf", efi=True)
+
+    def step(_number):
+        if vms(cluster):
+            raise Killed
+
+    with pytest.raises(Killed):
+        wave(cluster, "nas:a.ovf", vmid=300, step=step)
+    assert results(cluster, "nas:a.ovf", vmid=300)["a"] == ("boots", None)
+
+
+def race(cluster, monkeypatch):
+    """Two live imports, between which a lower ID becomes free. The first is slow to create its VM."""
+    ask, path = LabSession._ask, "nodes/pve1/qemu-server/101.conf"
+    cluster.cluster.fs.write(path, "memory: 64\n")
+
+    def slow(session, method, url, params):
+        if method == "POST" and url.endswith("/qemu") and int(params["vmid"]) == 102:
+            cluster.cluster.fs.delete(path)
+            session.clock.sleep(20)
+        return ask(session, method, url, params)
+
+    def run():
+        options = {"storage": "tank", "networks": "vmbr0", "boot_timeout": 300.0, "live": True, "source": ["esx:vm0"]}
+        return import_wave(LabSession(cluster), [from_options(DEFAULTS | options)], SILENT, parallel=1, rate=1e8)
+
+    monkeypatch.setattr(LabSession, "_ask", slow)
+    return [problem for result in together(cluster, run, run, apart=5.0) for problem in result["problems"]]
+
+
+def test_live_imports_that_get_different_ids_create_one_vm(monkeypatch):
+    cluster = lab(**small(1))
+    assert (race(cluster, monkeypatch), vms(cluster)) == ([], [102])
+    assert [row["poolid"] for row in cluster.get("/pools")] == ["pve-mobility"]
+
+
+def test_without_a_lock_a_duplicate_is_reported(monkeypatch):
+    monkeypatch.setattr(PoolStore, "writable", lambda _store: False)
+    monkeypatch.setenv("XDG_STATE_HOME", __file__)
+    assert "but another run has imported it as 10" in race(lab(**small(1)), monkeypatch)[0]
+
+
+@pytest.mark.parametrize(
+    ("file", "options", "controller"),
+    [
+        ("a.qcow2", {}, "virtio-scsi-single"),
+        ("a.raw", {}, "virtio-scsi-single"),
+        ("a.qcow2", {"virtio": False}, "sata"),
+        ("a.qcow2", {"ostype": "win10"}, "sata"),
+        ("a.vmdk", {}, "sata"),
+    ],
+)
+def test_a_cloud_image_gets_virtio_by_default(file, options, controller):
+    cluster = exported(file=file, disks=["1G"])
+    cluster.cluster.storages.find(f"nas:import/{file}", "pve1").system.drivers[:] = ["virtio"]
+    (row,) = wave(cluster, f"nas:{file}", **options)["vms"]
+    assert (row["controller"], row["state"] == "boots") == (controller, controller != "sata")
+
+
+def test_options_that_were_corrected_after_an_interruption_are_applied():
+    cluster = exported(file="a.ovf")
+    interrupt(cluster, "nas:a.ovf")
+    card = cluster.get("/nodes/pve1/qemu/101/config")["net0"]
+    (row,) = wave(cluster, "nas:a.ovf", networks="vmbr0,tag=20", memory="2G")["vms"]
+    now = config(cluster, row)
+    assert (now["net0"], int(now["memory"]), copies(cluster)) == (f"{card},tag=20", 2048, 2)
+
+
+def test_an_import_that_a_release_began_on_another_controller_is_finished():
+    cluster = exported(file="a.ovf", disks=["1G"])
+    notes = "Importing from `nas:import/a.ovf` into VM 101. It is incomplete."
+    cluster.post(
+        "/nodes/pve1/qemu", {"vmid": 101, "description": notes, "scsi0": "tank:0,import-from=nas:import/a.vmdk"}
+    )
+    cluster.advance(600)
+    assert (results(cluster, "nas:a.ovf")["a"], vms(cluster)) == (("boots", None), [101])
+
+
+def test_values_without_a_heading_are_reported(tmp_path):
+    result = from_table(lab(**small(1)), tmp_path / "a.csv", ",source,,name\n,esx:vm0,20,web\n")
+    assert result["warnings"][0].endswith("ignored: column 3 without a heading.")
 
 
 def from_table(cluster, path, text, **options):

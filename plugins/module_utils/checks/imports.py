@@ -65,7 +65,7 @@ HIDDEN = Kind(
 SPLIT = Kind(
     "import-split-vmdk",
     Severity.BLOCK,
-    "make one file of it (qemu-img convert -O qcow2 NAME.vmdk NAME.qcow2), and give that as source",
+    "make one file of it (qemu-img convert -O vmdk NAME.vmdk NAME-whole.vmdk), and give that as source",
 )
 LITTLE_MEMORY = Kind("import-memory-low", Severity.WARN, "a plain number is MiB, so write 16G for 16 GiB")
 DUPLICATE = Kind(

@@ -19,6 +19,7 @@ from ..model.record import EMPTIED, FORMAT, RecordedGuest, WorkRecord, printable
 from ..work.record import Records
 from ..work.report import label_of
 from .drain.record import open_moves, unrecorded_drains
+from .imports.live_lock import LOCK_KIND
 from .locate import read_resources
 from .rights import read_rights
 
@@ -51,7 +52,7 @@ _DRAIN_VARIABLES = {
 def run(session: Session) -> dict[str, Any]:
     """Return the module's result."""
     records = Records(session)
-    found = records.all()
+    found = [record for record in records.all() if record.kind != LOCK_KIND]
     guests = {guest.vmid: guest for guest in read_resources(session).guests}
     # Journals are found by the cluster's name. A user who may not read it cannot have drained a node.
     with contextlib.suppress(PermissionDenied):

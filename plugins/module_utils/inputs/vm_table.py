@@ -99,11 +99,15 @@ def read_vm_table(path: str, networks: Any = None) -> VmList:
     columns, ignored = _columns(table)
     found, skipped = VmList(), []
     at = next(at for at, column in columns.items() if column[0] == "source")
+    unnamed = [place for place, heading in enumerate(table.headings) if not heading]
     for line, cells in table.rows():
         if _TOTAL.fullmatch(clean("".join(cells[at : at + 1]))):
             found.notes.append(f"{table.place(line)} is left out as a total.")
             continue
         row = _values(table, line, cells, columns)
+        for place in [place for place in unnamed if place < len(cells) and clean(cells[place])]:
+            unnamed.remove(place)
+            ignored.append(f"column {place + 1} without a heading")
         if "source" not in row:
             raise Invalid(f"{table.place(line, at)} is empty. Name the VM, or delete the row.")
         marks = [row.pop(name, False) for name in _NO_VM]

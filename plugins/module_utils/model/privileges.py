@@ -269,7 +269,7 @@ FEATURES: dict[str, tuple[str, ...]] = {
     "replication": ("replication_job", "replication_policy", "replication_policy.ha", "replication_info"),
     "drill": ("failover_drill", "failover_drill.agent", "failover_drill.proof"),
     "recovery": ("recover_node", "recover_node.replicas", "recover_node.returned", "record"),
-    "import": ("import_vm", "import_vm.esxi", "import_vm.start", "import_vm.proof", "import_wave", "record.read"),
+    "import": ("import_vm", "import_vm.esxi", "import_vm.start", "import_vm.proof", "import_wave", "record"),
     "ha": ("replication_policy.ha_create", "drain.stop_ha"),
     "backups": ("failover_info.backups",),
     "remote_source": ("remote_migrate", "remote.source", "record"),

@@ -23,6 +23,7 @@ _NO_SATA = frozenset({"w2k", "wxp", "w2k3"})
 _SATA_PORTS = 6
 _DEFAULT_MEMORY_MIB = 512
 _CONTROLLERS = {"virtio-scsi-single": "VirtIO SCSI", "pvscsi": "VMware PVSCSI", "lsi": "LSI SCSI"}
+_MAC = re.compile(r"\w\w(?::\w\w){5}")
 _NO_NAME = re.compile(r"[^A-Za-z0-9.-]+")
 
 
@@ -33,7 +34,7 @@ class ImportWish:
     :ivar storages: by the disk's key in the source, ``""`` for all others. :ivar networks: what is written into the
         configuration for a port group or a card, ``""`` for all others. :ivar port_groups: those of the cards, in
         order.
-    :ivar virtio: the guest has the virtio drivers.
+    :ivar virtio: the guest has the virtio drivers; None if the user has not said.
     """
 
     storages: Mapping[str, str]
@@ -46,7 +47,7 @@ class ImportWish:
     memory: int | None = None
     firmware: str | None = None
     ostype: str | None = None
-    virtio: bool = False
+    virtio: bool | None = None
 
 
 def networks(value: Any) -> dict[str, str]:
@@ -81,7 +82,10 @@ def new_vm(vm: ForeignVm, wish: ImportWish, places: Mapping[str, StoragePlace]) 
         settings["bios"] = _FIRMWARE[wish.firmware]
     # Exports of Windows 10 arrive as "other".
     windows = settings["ostype"].startswith("w") or settings["ostype"] == "other"
-    keys, controller = _disk_keys(vm, settings, virtio=wish.virtio)
+    # These formats come from KVM, and the kernels of its cloud images may have no other drivers.
+    from_kvm = settings["ostype"] == "l26" and vm.source.partition(", ")[0].endswith((".qcow2", ".raw"))
+    virtio = from_kvm if wish.virtio is None else wish.virtio
+    keys, controller = _disk_keys(vm, settings, virtio=virtio)
     settings.pop("scsihw", None)
     if controller:
         settings["scsihw"] = controller
@@ -107,16 +111,14 @@ def new_vm(vm: ForeignVm, wish: ImportWish, places: Mapping[str, StoragePlace]) 
         bridge, _tag, vlan = (port or "").partition(",tag=")
         cards.append(NewCard(card.key, network or None, bridge or None, vlan=int(vlan) if vlan else None))
         if port:
-            settings[card.key] = f"{_model(card, wish.virtio, windows)},bridge={port}"
+            settings[card.key] = f"{_model(card, virtio, windows)},bridge={port}"
     name = ".".join(filter(None, (part.strip("-") for part in _NO_NAME.sub("-", wish.name or vm.name).split("."))))
     if not name or name != (wish.name or name):
         raise Invalid(
             f"'{wish.name or vm.name}' is not a valid VM name: set name to letters, digits, hyphens and dots, such"
             f" as {name or 'web1'}."
         )
-    return NewVm(
-        name=name, settings=settings | {"name": name}, disks=tuple(disks), cards=tuple(cards), virtio=wish.virtio
-    )
+    return NewVm(name=name, settings=settings | {"name": name}, disks=tuple(disks), cards=tuple(cards), virtio=virtio)
 
 
 def _disk_keys(vm: ForeignVm, settings: Mapping[str, str], *, virtio: bool) -> tuple[list[str], str | None]:
@@ -138,6 +140,17 @@ def _disk_keys(vm: ForeignVm, settings: Mapping[str, str], *, virtio: bool) -> t
         # Linux loads further drivers once it has its first disk.
         return [f"sata{at}" if at < _SATA_PORTS else f"scsi{at - _SATA_PORTS}" for at in numbers], "pvscsi"
     return [f"{'ide' if ostype in _NO_SATA else 'sata'}{number}" for number in numbers], None
+
+
+def changed_settings(vm: NewVm, config: Mapping[str, Any]) -> dict[str, str]:
+    """Return what to set in a VM that an interrupted run has created, perhaps with other options."""
+    wanted = {"sockets": "1", **vm.settings} if "sockets" in config else dict(vm.settings)
+    for card in vm.cards:
+        if card.key in wanted and (mac := _MAC.search(str(config.get(card.key)))):
+            model, _comma, rest = wanted[card.key].partition(",")
+            wanted[card.key] = f"{model.partition('=')[0]}={mac[0]},{rest}"
+    kept = config.keys() & {"efidisk0", "tpmstate0", "ide2", "smbios1"}
+    return {key: value for key, value in wanted.items() if key not in kept and value != str(config.get(key))}
 
 
 def without_identity(vm: ForeignVm) -> ForeignVm:

@@ -20,6 +20,7 @@ from ..locate import read_resources
 from ..snapshot.reader import Reader
 from .request import ImportRequest
 
+_CREATION_S = 15
 _PAUSE_S = 30
 """Between two disks of one import. Nobody starts, uses and shuts down the old VM in that time."""
 
@@ -55,6 +56,11 @@ class ImportedVms:
         """Return the VMs from a source, lowest ID first."""
         return sorted((vm for vm in self.found.values() if vm.note.source == source), key=lambda vm: vm.guest.vmid)
 
+    def namesakes(self, listed: Iterable[Guest], name: str, source: str) -> list[Guest]:
+        """Return other guests with a name. :param listed: those that have it in the list of guests, which lags."""
+        imported = [vm.guest for vm in self.found.values() if vm.name == name and vm.note.source != source]
+        return [guest for guest in listed if guest.vmid not in self.found] + imported
+
     def refresh(self, patience_s: float) -> bool:
         """Read the VMs that are new or incomplete. Return False while one is being created: its notes come last.
 
@@ -65,6 +71,11 @@ class ImportedVms:
         self.found = {vmid: vm for vmid, vm in self.found.items() if vmid in self._settled}
         self._read(guest for guest in guests if guest.vmid not in self._settled and guest.vmid not in self.own)
         return all(self.session.clock.monotonic() - since > patience_s for since in self._creating.values())
+
+    def wait_for_notes(self) -> None:
+        """Wait briefly for VMs that are being created, so that one of this import is not taken for a stranger."""
+        while self._creating and not self.refresh(_CREATION_S):
+            self.session.clock.sleep(1.0)
 
     def _read(self, guests: Iterable[Guest]) -> None:
         before, self._creating = self._creating, {}

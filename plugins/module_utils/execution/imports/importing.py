@@ -23,20 +23,22 @@ from ...api.progress import Progress
 from ...checks.imports import RESTART, SPLIT
 from ...model.foreign_vm import ForeignVm, ImportNote, NewDisk, NewVm, import_note
 from ...model.quantity import count
-from ...planning.imports import likely, worded
+from ...planning.imports import changed_settings, likely, worded
 from ...work.engine import OUTAGE
 from ...work.owner import require_controller
+from ...work.record import Lease
 from ...work.report import Report, Row
 from ...work.steps import ClusterSteps, Steps
 from ..failover.boot import POLL, Boot
 from ..node.cordon import require_in_service, require_uncordoned
 from .existing import ImportedVms, copied_disks, outdated
+from .live_lock import acquire_lock, remove_stale_lock
 from .prepare import ImportPlan
 from .sources import SourceCatalog
 
 TRIES = 3
 """How often a request without an answer is sent again, once it is clear that it had no effect."""
-_TASKS = ("qmcreate", "qmconfig", "qmstart")
+_TASKS = ("qmcreate", "qmconfig", "qmstart", "qmdestroy")
 _OVERTAKEN = re.compile(r"checksum mis+match|modified configuration|can't lock file '[^']*lock-\d+|already running")
 """How Proxmox VE refuses a change because another run has made one, or is making one."""
 _OVERTAKEN_TRIES = 10
@@ -127,6 +129,10 @@ class VmImport:
                 yield POLL
                 continue
             note = import_note(str(config.get("description") or ""), self.row["vmid"])
+            if note is not None and note.source != self.plan.source and not self.plan.request.vmid:
+                # The VM was removed, and another import got its ID.
+                self.row["vmid"] = None
+                continue
             if note is None or note.source != self.plan.source:
                 raise Conflict(f"Another user has created {self.row['vmid']} at the same time. Run this again.")
             if note.vmid is None:
@@ -140,6 +146,9 @@ class VmImport:
                     yield from self.cluster.ask(outdated, self.cluster.session, self.plan.node, note, config, source)
                 ):
                     yield from self._discard(why)
+                    continue
+                if not (note.version or note.live) and set(copied_disks(config)) - {disk.key for disk in vm.disks}:
+                    yield from self._discard("an older version of pve.mobility chose another disk controller")
                     continue
             if note.live and not (yield from self._live_is_complete(config)):
                 continue
@@ -175,6 +184,10 @@ class VmImport:
                 )
         notes = replace(note, vmid=None).within(str(config["description"]))
         done = {"description": notes, "boot": vm.boot, "digest": config.get("digest")}
+        if note.live:
+            remove_stale_lock(session)
+        elif self.plan.note is not None:
+            done |= changed_settings(vm, config)
         yield from self.cluster.ask(session.put, f"{self.path}/config", done)
 
     def _discard(self, why: str) -> Steps:
@@ -188,11 +201,13 @@ class VmImport:
             )
         yield from self._remove()
 
-    def _twin(self, source: ForeignVm) -> Steps:
+    def _twin(self, source: ForeignVm, lock: Lease | None = None) -> Steps:
         """Return the VM that another run of this import has created, if there is one."""
         request = self.plan.request
         # A live import extracts its archive before the notes are written.
         while not (yield from self.cluster.ask(self.imported.refresh, 3600 if request.live and source.archive else 60)):
+            if lock is not None:
+                yield from self.cluster.ask(lock.keep_alive)
             yield POLL
         found = (vm.guest for vm in self.imported.made_from(self.plan.source) if vm.answers(request))
         return next((guest for guest in found if guest.vmid != self.row["vmid"]), None)
@@ -208,34 +223,13 @@ class VmImport:
 
     def _create(self, vm: NewVm, source: ForeignVm) -> Steps:
         """Create the VM, without disks unless it is to run meanwhile."""
-        session, request = self.cluster.session, self.plan.request
-        require_controller()
-        yield from self.cluster.ask(require_uncordoned, session, self.plan.node)
-        yield from self.cluster.ask(require_in_service, session, self.plan.node)
-        number = request.vmid or int((yield from self.cluster.ask(session.get, "/cluster/nextid")))
-        self.row["vmid"] = None
-        if twin := (yield from self._twin(source)):
-            self.plan.node = twin.node
-            self.row |= {"vmid": twin.vmid, "node": twin.node}
+        live = self.plan.request.live
+        lock = (yield from acquire_lock(self.cluster)) if live else None
+        with lock or contextlib.nullcontext():
+            task = yield from self._request_vm(vm, source, lock)
+        if task is None:
             return
-        note = ImportNote(self.plan.source, vmid=number, live=request.live, name=vm.name, version=source.version)
-        params: dict[str, Any] = {"vmid": number, **vm.settings, "description": str(note)}
-        if request.live:
-            params |= {disk.key: disk.value for disk in vm.disks}
-            params |= {"boot": vm.boot, "live-restore": True, "import-working-storage": self.plan.working}
-            self.disk = vm.disks[0]
-        try:
-            task = yield from self.cluster.ask(session.post, f"/nodes/{self.plan.node}/qemu", params)
-        except MaybeSent:
-            self.row["vmid"] = number
-            yield POLL
-            return
-        except ApiError as refusal:
-            taken = "already exists" in refusal.reason or _OVERTAKEN.search(refusal.reason)
-            if taken and (not request.vmid or (yield from self._twin(source))):
-                return
-            raise
-        self.row["vmid"] = number
+        number = self.row["vmid"]
         self.imported.own.add(number)
         try:
             yield from self._follow(task)
@@ -246,9 +240,48 @@ class VmImport:
             raise
         finally:
             self.imported.own.discard(number)
-        if not request.live and (yield from self._twin(source)):
-            # A lower ID became free just then, so the two runs did not compete for the same.
+        # A lower ID may have become free just then, so that two runs did not compete for the same.
+        if twin := (yield from self._twin(source)):
+            if live:
+                raise Conflict(
+                    f"It runs as {number}, but another run has imported it as {twin.vmid} at the same time. Stop and"
+                    " delete one of them, and run this again."
+                )
             yield from self._remove()
+
+    def _request_vm(self, vm: NewVm, source: ForeignVm, lock: Lease | None) -> Steps:
+        """Return the task that creates the VM; None if another look has to show whether there is a VM."""
+        session, request = self.cluster.session, self.plan.request
+        require_controller()
+        yield from self.cluster.ask(require_uncordoned, session, self.plan.node)
+        yield from self.cluster.ask(require_in_service, session, self.plan.node)
+        number = request.vmid or int((yield from self.cluster.ask(session.get, "/cluster/nextid")))
+        self.row["vmid"] = None
+        if twin := (yield from self._twin(source, lock)):
+            self.plan.node = twin.node
+            self.row |= {"vmid": twin.vmid, "node": twin.node}
+            return None
+        note = ImportNote(self.plan.source, vmid=number, live=request.live, name=vm.name, version=source.version)
+        params: dict[str, Any] = {"vmid": number, **vm.settings, "description": str(note)}
+        if request.live:
+            params |= {disk.key: disk.value for disk in vm.disks}
+            params |= {"boot": vm.boot, "live-restore": True, "import-working-storage": self.plan.working}
+            self.disk = vm.disks[0]
+        if lock is not None:
+            yield from self.cluster.ask(lock.check)
+        try:
+            task = yield from self.cluster.ask(session.post, f"/nodes/{self.plan.node}/qemu", params)
+        except MaybeSent:
+            self.row["vmid"] = number
+            yield POLL
+            return None
+        except ApiError as refusal:
+            taken = "already exists" in refusal.reason or _OVERTAKEN.search(refusal.reason)
+            if taken and (not request.vmid or (yield from self._twin(source, lock))):
+                return None
+            raise
+        self.row["vmid"] = number
+        return task
 
     def _import(self, disk: NewDisk, vm: NewVm, config: Mapping[str, Any]) -> Steps:
         """Copy a disk. If the first one fails, the VM is removed again."""

@@ -62,6 +62,7 @@ class ImportPlanner:
         self.session = session
         self.seen: Resources = read_resources(session)
         self.imported = ImportedVms(session, self.seen.guests)
+        self.imported.wait_for_notes()
         self._catalog = SourceCatalog(session)
         self._storages = {item.id: item for item in read.storages(session)}
         # Without Sys.Audit on the node, its memory is not known.
@@ -154,7 +155,7 @@ class ImportPlanner:
         vm = new_vm(without_identity(source) if siblings else source, request.wish, there)
         working = _working(request, source, there, vm)
         bridges = self.session.get(f"/nodes/{node}/network", {"type": "any_bridge"}, fresh=FRESH)
-        others = [guest for guest in self.seen.named(vm.name) if all(guest.vmid != item.guest.vmid for item in related)]
+        others = self.imported.namesakes(self.seen.named(vm.name), vm.name, source.source)
         owner = self.seen.guest(request.vmid) if request.vmid and known is None else None
         config = self.session.get(f"{known.guest.path}/config") if known is not None else {}
         copied = Counter[str]()

@@ -204,4 +204,5 @@ def _summary(rows: Sequence[Mapping[str, Any]], size: int, rate: float, check: b
     without = f", {found['imported']} imported without proof" if found["imported"] else ""
     without += f", {found['stopped']} imported earlier and stopped since" if found["stopped"] else ""
     failed = f", {found['failed']} not imported" if found["failed"] else ""
-    return f"{found['boots']} of {count(len(rows), 'VM')} boot{without}{failed}."
+    verb = "boots" if 1 in (found["boots"], len(rows)) else "boot"
+    return f"{found['boots']} of {count(len(rows), 'VM')} {verb}{without}{failed}."

@@ -1,0 +1,43 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Live imports take turns to create their VMs. Such a VM runs at once, so a duplicate cannot be taken back."""
+
+from __future__ import annotations
+
+import contextlib
+
+from ...api.errors import Conflict, Invalid, MobilityError, PermissionDenied
+from ...api.session import Session
+from ...work.owner import require_controller
+from ...work.record import Records
+from ...work.steps import ClusterSteps, Steps
+from ..failover.boot import POLL
+
+LOCK_KIND = "import"
+"""Its record only serves as a lock: it never holds anything to finish."""
+_LEASE_S = 120
+_TRIES = 10
+
+
+def acquire_lock(cluster: ClusterSteps) -> Steps:
+    """Wait for the lock, and return its lease; None if this user cannot write it anywhere."""
+    records, failures = Records(cluster.session), 0
+    while True:
+        try:
+            return (yield from cluster.ask(lambda: records.acquire(LOCK_KIND, discard=True, lease_s=_LEASE_S)))
+        except (Invalid, PermissionDenied):
+            return None
+        except Conflict as conflict:
+            require_controller()
+            failures = 0 if "owner" in conflict.details else failures + 1
+            if failures > _TRIES:
+                raise
+        yield POLL
+
+
+def remove_stale_lock(session: Session) -> None:
+    """Remove the lock that a killed run has left. If that fails, the next live import takes it over."""
+    with contextlib.suppress(MobilityError):
+        records = Records(session)
+        if records.find(LOCK_KIND) is not None:
+            records.acquire(LOCK_KIND, discard=True, lease_s=_LEASE_S).close()
