@@ -5,11 +5,12 @@
 from __future__ import annotations
 
 from tests.conformance.scene import RECORDED, Scene, scene_files
+from tests.conformance.test_remote import compared
 
 
 def replayed() -> set[str]:
-    """Names of all recordings that scenes replay, tasks that are followed included."""
-    names: set[str] = set()
+    """Names of all recordings that scenes and moves between clusters replay, tasks that are followed included."""
+    names: set[str] = compared()
     for path in scene_files():
         for name in Scene.load(path).names():
             names |= {name, f"{name}.task-status", f"{name}.task-log"}

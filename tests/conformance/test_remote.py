@@ -28,7 +28,12 @@ CASES = {
     **dict.fromkeys(("online", "lxc-restart", "lxc-online", "running-without-online"), LIVE),
     "again-source-locked": {"lock": "migrate"},
     "cancel-offline": BIG,
-    "cancel-online": LIVE | BIG,
+    **dict.fromkeys(("cancel-online", "cancel-on-target", "target-dies"), LIVE | BIG),
+    "efi-tpm-online": LIVE | {
+        "disk": None, "efidisk0": "tank:vm-306-disk-0,size=528K", "scsi0": "tank:vm-306-disk-1,size=8M",
+        "tpmstate0": "tank:vm-306-disk-2,size=4M,version=v2.0",
+    },
+    "unused-protected-pending": LIVE | {"unused0": "tank:vm-307-disk-1", "protection": 1, "pending": {"cores": 2}},
     "cloudinit-offline": {"cloudinit": "tank"},
     "ha": LIVE | {"ha": True},
     "ha-ignored": {"ha": {"state": "ignored"}},
@@ -56,6 +61,14 @@ def recorded(name):
     return json.loads(path.read_text(encoding="utf-8")) if path.exists() else None
 
 
+def compared():
+    """Return the names of the recordings that the cases use, where they exist."""
+    parts = ["", ".task-log", "-after-its-boot.task-log", "-target-pending"]
+    parts += [f"-{side}-{part}" for side in ("source", "target") for part in ("config", "status")]
+    parts += [f"-target-{task}.task-status" for task in ("qmtunnel", "vzmtunnel")]
+    return {"remote-target-role-least", *(f"remote-{name}{part}" for name in CASES for part in parts)}
+
+
 def milestones(lines):
     texts = (re.sub(r"^\d{4}\S+ \S+ ", "", line) for line in lines)
     return [VARYING.sub("", text) for text in texts if MILESTONES.match(text)]
@@ -69,12 +82,13 @@ def clusters(name, node, kind, vmid):
     far = {
         "nodes": {"far1": {"address": "10.99.0.21", "network": network}},
         "storages": STORAGES,
-        "guests": {vmid: {"node": "far1", "running": False}} if name == "vmid-taken" else {},
+        "guests": {vmid: {"node": "far1", "running": False, "disk": "tank:8M"}} if name == "vmid-taken" else {},
         "users": {"incoming@pve": {"tokens": {token: {"privsep": True} for token in ("full", *roles)}}},
         "roles": {role: sorted(privileges) for role, privileges in roles.items()},
         "acl": [{"path": "/", "who": f"incoming@pve{token}", "role": role} for token, role in grants.items()],
     }
     guest = {"node": node, "type": kind, "memory": 64, "disk": "tank:8M", "running": False} | CASES[name]
+    guest = {key: value for key, value in guest.items() if value is not None}
     storages = STORAGES | {"shared": DIR | {"path": "/shared", "shared": True}}
     near = {"nodes": ["pve1", "pve2", "pve3"], "storages": storages, "guests": {vmid: guest}}
     source = Lab.from_dict(near | {"remote": far})
@@ -83,8 +97,8 @@ def clusters(name, node, kind, vmid):
 
 def essence(data):
     """Return the state, the lock and the volumes in a configuration or status."""
-    keys = ("status", "qmpstatus", "lock", "scsi0", "rootfs")
-    return data and {key: data[key].partition(",size")[0] for key in keys if key in data}
+    keys = ("status", "qmpstatus", "lock", "scsi0", "rootfs", "unused0", "tpmstate0", "protection")
+    return data and {key: str(data[key]).partition(",size")[0] for key in keys if key in data}
 
 
 @pytest.mark.parametrize("name", CASES)
@@ -103,20 +117,34 @@ def test_the_lab_answers_logs_and_leaves_what_was_recorded(name):
     if answer.status != 200:
         assert json.loads(json.dumps(answer.body).replace(own, genuine)) == real["body"]
         return
-    if name.startswith("cancel"):
-        source.advance(10)
+    source.advance(10)
+    if name == "target-dies":
+        target.cluster.power_off(target.cluster.nodes["far1"])
+        target.cluster.power_on(target.cluster.nodes["far1"], 120)
+    elif name == "cancel-on-target":
+        target.delete(f"/nodes/far1/tasks/{target.cluster.tasks.of_node('far1')[0].upid}")
+    elif name.startswith("cancel"):
         source.delete(f"/nodes/{node}/tasks/{answer.data}")
     source.wait_task(answer.data)
-    source.advance(1)
-    log = [row["t"] for row in recorded(f"{name}.task-log")["body"]["data"]]
-    assert milestones(source.cluster.tasks.find(answer.data).lines) == milestones(log)
+    source.advance(60 if name == "target-dies" else 1)
+    log = [
+        row["t"]
+        for row in (recorded(f"{name}-after-its-boot.task-log") or recorded(f"{name}.task-log"))["body"]["data"]
+    ]
+
+    def alike(value):
+        # Proxmox VE allocates mirrored disks in the order of a Perl hash.
+        return re.sub("disk-[01]", "disk", str(value)) if name == "efi-tpm-online" else value
+
+    assert alike(milestones(source.cluster.tasks.find(answer.data).lines)) == alike(milestones(log))
     for side, lab in (("source", source), ("target", target)):
         for part in ("config", "status"):
-            if (seen := recorded(f"{name}-{side}-{part}")) and (name, side) != ("vmid-taken", "target"):
-                assert essence(lab.request("GET", seen["request"]["path"]).data) == essence(seen["body"]["data"])
-                if seen["body"]["data"] is None:
-                    # Two of these have a status that contradicts the missing configuration.
-                    break
+            if seen := recorded(f"{name}-{side}-{part}"):
+                ours = lab.request("GET", seen["request"]["path"]).data
+                assert alike(essence(ours)) == alike(essence(seen["body"]["data"]))
+    if seen := recorded(f"{name}-target-pending"):
+        for rows in (seen["body"]["data"], target.get(seen["request"]["path"])):
+            assert not [row for row in rows if "pending" in row]
     if tunnel := recorded(f"{name}-target-{'qmtunnel' if kind == 'qemu' else 'vzmtunnel'}.task-status"):
         assert target.cluster.tasks.of_node("far1")[0].exitstatus == tunnel["body"]["data"].get("exitstatus")
 

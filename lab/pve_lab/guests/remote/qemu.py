@@ -118,6 +118,7 @@ class RemoteVm(Sender, QemuMigration):
         if process is None:
             raise Die(f"VM {self.vmid} not running")
         yield from self.command("start", partial(self.tunnel.start, process.machine))
+        self.streaming = True
         pipes, socket = self.way.stream(), f"unix:/run/qemu-server/{self.vmid}"
         if self.mirrored:
             self.log("starting storage migration")
@@ -128,6 +129,7 @@ class RemoteVm(Sender, QemuMigration):
                 self.mirrors.add(key, volume, copy, volume.size, self.limit(storage))
             yield from self.mirrors.wait_ready()
             yield from self.mirrors.switch_to_active()
+        yield from self.command("bwlimit")
         self.enter("memory")
         self._announce_memory(f"{socket}.migrate")
         self.ram = Ram(self, process, pipes, self._memory_limit())

@@ -38,22 +38,24 @@ class Sender(Migration):
     options: Options
     config: GuestConfig
     moved: dict[str, str]
+    streaming = False
+    """QEMU sends disks or memory. These connections outlive the worker on the target."""
+    _pipe_broken = False
 
     def find_way(self) -> Sim:
         yield from ()
         return make_way(self.cluster, self.node, self.target, self.target.address, None, True)
 
     def check_link(self) -> None:
-        if self.target.up and not self.tunnel.task.running:
+        if self.target.up and not self.tunnel.task.running and not self.streaming:
             self.lost = True
         super().check_link()
 
     def command(self, name: str, handle: Callable[[], Any] = lambda: None, **arguments: Any) -> Sim:
         """Let the target handle a command. :raises Die: with all arguments, or the tunnel is broken."""
         tunnel, effect = self.tunnel, None
-        broken = Die("writing to tunnel failed: broken pipe")
-        if self.told_to_end or self.lost:
-            raise broken
+        if self.told_to_end or self._pipe_broken:
+            raise Die("writing to tunnel failed: broken pipe")
         self.task.log(f'tunnel: -> sending command "{name}" to remote')
         yield from self.pause(0.2)
         if name in _PHASES:
@@ -63,7 +65,7 @@ class Sender(Migration):
             self.lost = True
         if self.lost or not (tunnel.task.running and self.target.up and self.node.up):
             self.lost = True
-            raise broken
+            raise self._no_reply(name)
         tunnel.task.log(f"received command '{name}'")
         try:
             if effect is not None and effect.kind == "fail":
@@ -79,6 +81,10 @@ class Sender(Migration):
             raise Die(f"error - tunnel command '{sent}' failed - failed to handle '{name}' command - {why}") from fault
         self.task.log("tunnel: <- got reply")
         return answer
+
+    def _no_reply(self, name: str) -> Die:
+        self._pipe_broken = True
+        return Die(f"""failed to decode tunnel reply '' (command '{{"cmd":"{name}"}}') - malformed JSON string""")
 
     def open_tunnel(self) -> Sim:
         used = {drive.storage for drive in drives(self.config.current, self.kind, unused=True) if drive.storage}
@@ -159,9 +165,7 @@ class Sender(Migration):
         except (Interrupted, Lost) as fault:
             why = "interrupted by signal" if self.told_to_end else "exit code 1"
             self.task.log(f"CMD websocket tunnel died: command 'proxmox-websocket-tunnel' failed: {why}")
-            raise Die(
-                """failed to decode tunnel reply '' (command '{"cmd":"query-disk-import"}') - malformed JSON string"""
-            ) from fault
+            raise self._no_reply("query-disk-import") from fault
         finally:
             self.cluster.network.stop(transfer)
         yield from self.command("query-disk-import", lambda: zfs and there.alloc(storage, self.target.name, copy))
