@@ -76,9 +76,9 @@ def _programs(inventory: Path) -> str:
     return lines
 
 
-def write_inventory(info: Mapping[str, Any], folder: Path) -> Path:
+def write_inventory(info: Mapping[str, Any], folder: Path, controller: Mapping[str, Any] | None = None) -> Path:
     """Write the inventory of a lab. A second cluster is a host with its name, and its nodes are a group."""
-    path = write(folder, info["control"], info["nodes"], others=info["others"])
+    path = write(folder, info["control"], info["nodes"], controller, others=info["others"])
     if remote := info.get("remote"):
         groups = json.loads(path.read_bytes())
         nodes = json.loads(write(folder / "remote", remote["control"], remote["nodes"]).read_bytes())["pve_nodes"]

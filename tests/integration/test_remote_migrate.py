@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import pytest
 
+from pve_lab.__main__ import main
 from pve_lab.handout import write_inventory
 from tests.chaos.two_clusters import MAPS, shipped
 from tests.integration.harness import Lab, play, running_lab
@@ -26,6 +27,13 @@ def test_one_guest_moves_and_one_fails_between_clusters_with_the_same_node_names
             assert [(row["vmid"], row.get("lock")) for row in side.api("/cluster/resources?type=vm")] == [(vmid, None)]
     report = (tmp_path / "move.html").read_text(encoding="utf-8")
     assert "the task was killed" in report and target.info["token_secret"] not in said.text + report
+
+
+def test_a_rehearsal_moves_a_guest_to_its_own_second_cluster(capfd):
+    given = "guests=dns target_cluster=new target_storage=fast target_bridge=vmbr1 target_vmid=300 delete=true"
+    playbook = ["ansible-playbook", "pve.mobility.remote_migrate", "-e", given]
+    code, printed = main(["rehearse", "--cluster=two-clusters", "--", *playbook]), capfd.readouterr().out
+    assert code == 0 and "on pve3 is deleted" in printed and "No guest and no disk was lost" in printed, printed
 
 
 def test_a_target_with_an_untrusted_certificate_gets_nothing(tmp_path):

@@ -14,13 +14,13 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import IO, Any
 
-from pve_lab import handout, node_hosts
+from pve_lab import handout
 from pve_lab.http.ca import Authority
 from pve_lab.http.server import Server
 from pve_lab.pve.cluster import Cluster
 from pve_lab.rehearsal import phrases
 from pve_lab.rehearsal.groups import add_groups
-from pve_lab.rehearsal.loss import losses, take_stock
+from pve_lab.rehearsal.loss import losses, take_stock, with_arrivals
 from pve_lab.rehearsal.plan import read_plan
 from pve_lab.rehearsal.record import Failure, Record, Story
 
@@ -80,7 +80,7 @@ async def rehearse(
         environment = {name: value for name, value in os.environ.items() if not name.startswith(_CONNECTION)}
         # Variables of a host go before those of groups, which may lead to the real cluster.
         variables = handout.variables(info) | {"pve_api_token_secret": info["token_secret"]}
-        inventory = node_hosts.write(scratch, info["control"], info["nodes"], variables)
+        inventory = handout.write_inventory(info, scratch, variables)
         add_groups(inventory, groups, variables)
         environment |= handout.environment(info, cluster.engine.speed) | {
             "ANSIBLE_INVENTORY": str(inventory),
@@ -88,8 +88,11 @@ async def rehearse(
             "XDG_STATE_HOME": str(scratch / "state"),
             # Playbooks send no notifications then.
             "PVE_MOBILITY_REHEARSAL": "1",
+            # The only hosts that target_cluster may name.
+            "PVE_MOBILITY_REHEARSAL_TARGET": ",".join(info.get("remote", {}).get("hosts", ())),
         }
         before, record = take_stock(cluster), Record(cluster)
+        residents = set(cluster.remote.fs.vmlist) if cluster.remote else set()
         versions = _versions(cluster)
         date, started = time.time(), time.monotonic()
         for fault in faults:
@@ -100,6 +103,9 @@ async def rehearse(
         seconds, wall_seconds = record.seconds, time.monotonic() - started
         cluster.engine.advance(SETTLE)
         after = take_stock(cluster)
+        if cluster.remote is not None:
+            arrivals = [guest for vmid, guest in take_stock(cluster.remote).items() if vmid not in residents]
+            after = with_arrivals(before, after, arrivals)
     finally:
         await server.close()
     return Outcome(

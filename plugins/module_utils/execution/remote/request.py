@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -80,9 +81,16 @@ def _connection(options: Mapping[str, Any]) -> connection.Connection:
         if not re.search(r"\w", str(options.get(name) or "")):
             raise Invalid(f"target_cluster has no {name} (pve_{name} in the inventory). The target needs an API token.")
     try:
-        return connection.from_options(options)
+        target = connection.from_options(options)
     except Invalid as problem:
         raise Invalid(f"target_cluster: {problem.message}") from None
+    simulated = os.environ.get("PVE_MOBILITY_REHEARSAL_TARGET", "").split(",")
+    if os.environ.get("PVE_MOBILITY_REHEARSAL") and (real := [host for host in target.hosts if host not in simulated]):
+        raise Invalid(
+            f"target_cluster: {real[0]} is not simulated, so a rehearsal does not contact it. Describe the target under"
+            " remote in the cluster file, and set target_cluster to its name."
+        )
+    return target
 
 
 def _pairs(value: Any, option: str) -> dict[str, str]:
