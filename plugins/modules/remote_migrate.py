@@ -203,7 +203,7 @@ guests:
       type: str
       sample: web
     source:
-      description: Node of the source.
+      description: Node of the source. Empty if that has no trace of the guest; C(vmid) is then its ID in the target.
       type: str
       sample: pve1
     target:

@@ -61,10 +61,11 @@ class GuestCopy:
         return [disk for disk in self.config.disks if disk.storage and disk.kind is not DiskKind.CDROM]
 
     def removal(self) -> str:
-        """Return the command that destroys it while locked, with its ACL, pool entry and firewall file."""
+        """Return the command that destroys it even if locked, with its ACL, pool entry and firewall file."""
         vmid, protected = self.guest.vmid, self.config.protection
         if self.guest.type == "lxc":
-            steps = [f"pct unlock {vmid}", *[f"pct set {vmid} --protection 0"] * protected, f"pct destroy {vmid}"]
+            steps = [f"pct unlock {vmid}"] * bool(self.guest.lock) + [f"pct set {vmid} --protection 0"] * protected
+            steps.append(f"pct destroy {vmid}")
         else:
             steps = [f"qm stop {vmid}"] * self.guest.running + [f"qm set {vmid} --protection 0"] * protected
             steps = [f"{step} --skiplock 1" for step in (*steps, f"qm destroy {vmid}")]

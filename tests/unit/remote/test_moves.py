@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 import contextlib
+import re
 
 import pytest
 
@@ -13,6 +14,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.upid import Upid
 from ansible_collections.pve.mobility.plugins.module_utils.execution.remote.attempt import Attempt
 from ansible_collections.pve.mobility.plugins.module_utils.model.record import RecordOwner
 from ansible_collections.pve.mobility.plugins.module_utils.work.record import Records
+from pve_lab.remote_shell import run_line
 from tests.bench.remote import requests_per_guest
 from tests.chaos.remote import campaign
 from tests.chaos.two_clusters import TwoClusters, running, shipped
@@ -84,6 +86,49 @@ def test_a_guest_is_never_recognised_by_its_number(lab):
     assert "(remote-vmid-taken)" in lab.migrate(guests=200, delete=True)["msg"]
     lab.migrate(guests=200, target_vmid="200:1200", delete=True)
     assert lab.migrate(guests=200)["failure"]["kind"] == "conflict"
+
+
+@pytest.mark.parametrize("delete", [False, True])
+@pytest.mark.parametrize("expired", ["source", "target", "source target"])
+def test_a_second_run_changes_nothing_after_the_task_logs_have_expired(lab, expired, delete):
+    options = {"target_vmid": "100:1100", "delete": delete}
+    lab.migrate(guests="web,db", **options)
+    lab.advance(60)
+    for cluster in ({"source": lab, "target": lab.target}[side].cluster for side in expired.split()):
+        for node in cluster.nodes:
+            cluster.tasks.of_node(node).clear()
+    for guests in ("web,db", "pool=shop", "tags=shop"):
+        again = lab.migrate(guests=guests, **options)
+        assert (again["summary"], lab.writes) == ("2 guests already in new.", []), again["printed"]
+    assert ("select it by its name" in lab.migrate(guests=100, **options)["printed"]) is delete
+    more = lab.migrate(guests="web,dns", target_vmid="100:1100,200:1200")
+    assert more["summary"] == "1 guest moved to new, 1 guest already in new."
+
+
+@pytest.mark.parametrize(("effect", "shell"), [("fail", True), ("fail", False), ("kill", True)])
+def test_a_container_that_does_not_start_returns_by_itself_only_if_it_never_ran(effect, shell):
+    guest = {"node": "pve1", "type": "ct", "name": "dns", "ha": True, "replicate": ["pve2"], **SMALL}
+    lab = TwoClusters(shipped(guests={100: guest}))
+    lab.target.cluster.faults.add({"task": "vzmtunnel", "phase": "start", "effect": effect})
+    lab.target.cluster.faults.add({"task": "vzstart", "effect": "fail"})
+    result = lab.migrate(guests=100, delete=True, shell=shell)
+    assert result["failed"]
+    if (effect, shell) != ("fail", True):
+        assert truth(one(result)) == ("unfinished", "nowhere", "target")
+        for command, node, name in re.findall(r"`(.+?)` on (\w+) of (\w+)", result["msg"]):
+            cluster = (lab if name == "old" else lab.target).cluster
+            run_line(cluster, cluster.nodes[node], command)
+        result = lab.migrate(state="abandoned", shell=shell)
+    assert truth(one(result)) == ("stayed", "source", "source") and running(lab) == {"dns"}
+    assert one(result)["restored"] == ["replication to pve2", "HA"]
+    assert not (lab.target.cluster.guest(100) or lab.went_back or records(lab))
+
+
+@pytest.mark.parametrize("simulated", ["", "new1.remote:8006"])
+def test_a_rehearsal_contacts_no_target_that_it_does_not_simulate(lab, monkeypatch, simulated):
+    monkeypatch.setenv("PVE_MOBILITY_REHEARSAL", "1")
+    monkeypatch.setenv("PVE_MOBILITY_REHEARSAL_TARGET", simulated)
+    assert "is not simulated" in lab.migrate(guests=100)["msg"] and not lab.sent
 
 
 def test_a_restored_backup_is_no_reason_to_delete_the_source(lab):
@@ -255,8 +300,9 @@ def test_neither_the_secret_nor_the_logged_configuration_is_shown():
 @pytest.mark.parametrize(
     ("name", "switched", "snapshot", "cause"),
     [
-        *((name, True, None, None) for name in ("online", "offline", "lxc-restart")),
+        *((name, True, None, None) for name in ("online", "offline", "lxc-restart", "efi-tpm-online")),
         ("cancel-offline", False, "tank/vm-310-disk-0@__migration__", "the task was cancelled, or its connection"),
+        ("cancel-on-target", False, None, "the task was cancelled, or its connection"),
         ("root-only-option", False, None, "the target failed to handle 'config' command - only root can set 'args'"),
         ("lxc-privileged", False, None, "the target failed to handle 'config' command - 403 Permission check failed"),
     ],

@@ -67,6 +67,11 @@ class Attempt:
         return bool(self._matches(re.compile("shutdown CT")))
 
     @property
+    def start_refused(self) -> bool:
+        """Whether the target answered that the start failed. Without an answer, the guest may have run."""
+        return bool(self._matches(re.compile("ERROR: .* failed - failed to handle 'start' command")))
+
+    @property
     def volumes(self) -> list[str]:
         """Those that it created on the target."""
         return [match[1] for match in self._matches(_COPIED)]
@@ -100,11 +105,13 @@ class Reception:
     """The target's task of an attempt. Its exit status proves nothing: it is OK after an orderly abort too.
 
     :ivar later: types of newer tasks that may have created, removed or locked a guest with that number.
+    :ivar started: a task has started that guest since, or is doing so.
     """
 
     upid: Upid
     running: bool
     later: tuple[str, ...]
+    started: bool
 
     def took_over(self, session: Session) -> bool:
         lines = tasks.TaskLog(self.upid).read_on(session)
@@ -124,4 +131,6 @@ def reception(session: Session, tunnel: Upid | None) -> Reception | None:
         and _REPLACING.search(row["type"])
         and not ("destroy" in row["type"] and tasks.listed_status(row).bad)
     )
-    return Reception(tunnel, tasks.listed_status(own).running, later) if own is not None else None
+    starts = (row for row in rows.values() if int(row["starttime"]) >= tunnel.start and row["type"].endswith("start"))
+    started = not all(tasks.listed_status(row).bad for row in starts)
+    return Reception(tunnel, tasks.listed_status(own).running, later, started=started) if own is not None else None

@@ -5,12 +5,14 @@
 from __future__ import annotations
 
 import contextlib
+from collections.abc import Callable
 from dataclasses import replace
+from functools import cache
 
 from ...api import tasks
 from ...api.errors import Conflict, Invalid
 from ...api.upid import Upid
-from ...inputs.guests import select_guests
+from ...inputs.guests import parse_guests, select_guests
 from ...model.cluster import Guest
 from ...model.remote import Transfer
 from ...model.thresholds import Thresholds
@@ -47,15 +49,39 @@ def select(survey: Survey, thorough: bool) -> tuple[list[Guest], dict[Guest, Gue
             return [here.guest(guest.vmid) or guest for guest in chosen(known)], {}
     left = _last_moves(survey)
     became = {vmid: guest for vmid in left if (guest := there.guest(request.vmid_for(vmid))) is not None}
-    selected = chosen([*known, *(replace(guest, vmid=vmid, node=left[vmid].node) for vmid, guest in became.items())])
-    gone = {guest: became[guest.vmid] for guest in selected if guest.vmid in became}
-    for old, new in gone.items():
-        if not _created(survey, Attempt(tasks.TaskLog(left[old.vmid])), new):
-            raise Conflict(
-                f"Guest {old.vmid} is not in cluster {survey.here.name}, and no task proves that {new.label} in cluster"
-                f" {survey.there.name} is the same guest. Correct target_vmid, or leave it out with exclude={old.vmid}."
-            )
+    proven = cache(lambda vmid: _created(survey, Attempt(tasks.TaskLog(left[vmid])), became[vmid]))
+    while True:
+        former = [replace(guest, vmid=vmid, node=left[vmid].node) for vmid, guest in became.items()]
+        try:
+            selected = chosen([*known, *former])
+        except Invalid:
+            selected = _with_residents(survey, chosen, [*known, *former])
+        unproven = {guest.vmid for guest in selected if guest.vmid in became and not proven(guest.vmid)}
+        if not unproven:
+            break
+        became = {vmid: guest for vmid, guest in became.items() if vmid not in unproven}
+    gone = {guest: new for guest in selected if (new := became.get(guest.vmid) or there.guest(-guest.vmid))}
     return [here.guest(guest.vmid) or guest for guest in selected if guest not in gone], gone
+
+
+def _with_residents(survey: Survey, chosen: Callable[[list[Guest]], list[Guest]], known: list[Guest]) -> list[Guest]:
+    """Select among the guests of the target too: task logs expire, and a deleted source leaves no other trace.
+
+    They get negative IDs, so that only names, tags and pools select them. Nothing is ever done to them.
+    """
+    here, there, names = survey.here, survey.there, {guest.name for guest in known}
+    if here.state.offline or not here.may("/vms", "VM.Audit"):
+        # The guest that is meant may be in the source, unseen.
+        return chosen(known)
+    typed, numbers = parse_guests(survey.request.guests), {guest.vmid for guest in known}
+    for vmid in (int(word) for key in ("listed", "vmids") for word in typed.get(key, ()) if word.isdecimal()):
+        if vmid not in numbers and (new := there.state.guest(survey.request.vmid_for(vmid))) is not None:
+            raise Conflict(
+                f"Guest {vmid} is not in cluster {here.name}, and no task proves that {new.label} in cluster"
+                f" {there.name} is the same guest. Correct target_vmid, or select it by its name."
+            )
+    residents = (guest for guest in there.state.guests if guest.name not in names and guest.lock != "migrate")
+    return chosen([*known, *(replace(guest, vmid=-guest.vmid, node="") for guest in residents)])
 
 
 def _last_moves(survey: Survey) -> dict[int, Upid]:

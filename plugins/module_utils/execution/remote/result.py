@@ -82,7 +82,8 @@ class TransferResult:
             lines = [f"Is still moving from {self.source} to {there}."]
         elif self.state in GOOD:
             where = f"Runs on {there}" if self.runs_on == "target" else f"Is on {there}, not running"
-            lines = [f"{where}. The source on {self.source} is {fate}."]
+            unknown = "The source has no guest of this name, and no log of its move"
+            lines = [f"{where}. {f'The source on {self.source} is {fate}' if self.source else unknown}."]
         else:
             lines = [f"{runs}; {disks}."]
         lists = {

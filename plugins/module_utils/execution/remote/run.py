@@ -112,7 +112,7 @@ class RemoteMoves:
     def _note_gone(self, old: Guest, new: Guest) -> None:
         status = self.target.session.insist(lambda: self.target.read_copy(new)).guest.status
         self.results[old.vmid] = TransferResult(
-            vmid=old.vmid,
+            vmid=abs(old.vmid),
             name=new.name,
             source=old.node,
             target=new.node,

@@ -78,6 +78,11 @@ class Settlement:
             result.current_disks = "target"
         elif old is not None and self.received is not None and not switched and not used:
             result.current_disks = "source"
+        elif not silent and old is not None and new is None and switched:
+            result.problems.append(
+                f"It was handed over to a node called {transfer.target}, but is not in cluster {self.target.name}."
+                " Check target_cluster. Unlock the source only if the guest exists in no other cluster."
+            )
         elif not silent:
             result.problems.append(
                 f"In cluster {self.source.name} it is {_state(old)}, in cluster {self.target.name} {_state(new)}"
@@ -140,6 +145,8 @@ class Settlement:
             if self._command(self.source, old.guest.node, stop, "end the frozen process of the source"):
                 old = replace(old, guest=replace(old.guest, status="stopped"))
         if not (yield from self._revive(self.target, guest, self.received is not None and not self.received.later)):
+            if old is not None and not result.commands:
+                yield from self._go_back(old, guest)
             return
         result.rebuilt, failed = yield from belongings.attach(self.target, guest, self.transfer.gets, self.source)
         result.not_rebuilt = list(self.transfer.omitted)
@@ -150,6 +157,35 @@ class Settlement:
         if old is not None and result.source_copy == "kept":
             _done, stuck = yield from belongings.retire(self.source, old.guest, self.transfer.had)
             result.notes += [f"The locked source is still in {name}: {why}." for name, why in stuck.items()]
+
+    def _go_back(self, old: GuestCopy, arrival: Guest) -> Steps:
+        """Return to the source of a guest that does not start, if no data can be lost. Otherwise say how."""
+        source, target, result = self.source, self.target, self.result
+        new = yield from target.ask(target.read_copy, arrival)
+        if new.guest.status == "running" or new.guest.lock:
+            return
+        shells = not (source.shell_problem(old.guest.node) or target.shell_problem(arrival.node))
+        if not shells or not (yield from self._never_ran(new)):
+            unlock = f"{'qm' if arrival.type == 'qemu' else 'pct'} unlock {old.guest.vmid}"
+            result.notes.append(
+                "Fix the cause and run this again. Or return to the source, and lose whatever it wrote on the target:"
+                f" run `{new.removal()}` on {arrival.node} of {target.name}, then `{unlock}` on {old.guest.node} of"
+                f" {source.name}, then this with state=abandoned."
+            )
+            return
+        self._command(target, arrival.node, new.removal(), "remove the copy that does not start")
+        if (yield from target.ask(target.find, arrival)) is None:
+            self.new, result.current_disks = None, "source"
+            result.notes.append("Its copy in the target had never run, and was removed.")
+            yield from self._undo(old)
+
+    def _never_ran(self, new: GuestCopy) -> Steps:
+        """Only known of a container whose move has just ended. Later, somebody may have worked on its disks."""
+        attempt = self.attempt
+        if new.guest.type != "lxc" or self.result.task is None or attempt is None or not attempt.start_refused:
+            return False
+        received = yield from self.target.ask(reception, self.target.session, attempt.tunnel)
+        return received is not None and not received.later and not received.started
 
     def _delete_source(self, old: GuestCopy, new: GuestCopy) -> Steps:
         guest, result = old.guest, self.result
@@ -201,12 +237,15 @@ class Settlement:
         steps = []
         rows = yield from target.ask(target.session.get, f"/nodes/{node}/storage")
         storages = [row["storage"] for row in rows if row.get("active") and takes_disks(words(row.get("content")))]
+        # Both clusters may use the same shared storage, which then lists the disks of the source too.
+        shared = {row["storage"] for row in rows if row.get("shared")}
+        own = {disk.volid.partition(":")[2] for disk in self.old.volumes} if self.old is not None else set()
         # Once the configuration has arrived, it names all volumes.
         for storage in storages if self.new is None else ():
             for volume in (yield from target.ask(read.volumes, target.session, node, storage, remains.guest.vmid)):
                 if volume.volid in attempt.volumes:
                     steps.append(f"pvesm free {shlex.quote(volume.volid)}")
-                elif volume.content != "backup":
+                elif volume.content != "backup" and not (storage in shared and volume.volid.partition(":")[2] in own):
                     self.result.notes.append(f"{volume.volid} on {node} may be a partial copy, and was not removed.")
         if not self._command(target, node, " && ".join([*steps, remains.removal()]), "remove the incomplete copy"):
             self.result.problems.append(f"An incomplete, locked copy remains on {node}.")
