@@ -67,7 +67,8 @@ def judge_guest(departure: Departure, source: ClusterFacts, target: ClusterFacts
     if len(set(map(repr, departure.cpu_models))) > 1:
         how = "missing" if departure.cpu_models[-1] is None else "different"
         yield CPU_MODEL.found(f"the custom CPU model of {guest.label} is {how} in cluster {target.name}")
-    if guest.hastate in ("error", "fence", "migrate", "recovery", "relocate", "request_stop"):
+    stopping = guest.hastate == "request_stop" and guest.running
+    if stopping or guest.hastate in ("error", "fence", "migrate", "recovery", "relocate"):
         yield HA_BUSY.found(f"{guest.label} has the HA state {guest.hastate}")
     for job in source.state.jobs_of(guest.vmid):
         if job.target in source.state.offline and job.removing != "local":
