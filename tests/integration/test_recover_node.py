@@ -8,6 +8,7 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blocked, Conflict, MobilityError, NoQuorum
 from ansible_collections.pve.mobility.plugins.module_utils.work.record import Records
+from pve_lab.control import execute
 from pve_lab.rehearsal import phrases
 from pve_lab.rehearsal.record import Record
 from pve_lab.snapshot import document
@@ -328,6 +329,8 @@ def test_retiring_moves_the_replicas_and_lists_the_rest():
     }
     assert not any(command.startswith("rm ") for command in commands), "the folder still has the configuration of 101"
     assert records(lab) == [] and not recover(lab, state="retired")["changed"]
+    run_as_printed(lab, "pvesh set /storage/tank --nodes pve2,pve3")
+    assert "storage tank" not in str(recover(lab, state="retired")["leftovers"])
 
 
 def test_abandoning_enables_nothing():
@@ -382,3 +385,72 @@ def test_a_copy_of_the_cluster_recovers_like_the_original():
     phrases.apply(Record(copy.cluster), "node pve1 is dead")
     facts = ("state", "target", "start_order", "data_time")
     assert by_id(recover(copy), *facts) == by_id(recover(kill(lab)), *facts)
+
+
+def run_as_printed(lab, line):
+    done = execute(lab.cluster, lab.cluster.nodes["pve2"], ["sh", "-c", line])
+    assert done["exit"] == 0, (line, done)
+
+
+def test_the_plan_for_the_way_home_agrees_with_the_run():
+    nodes = {"pve1": {}, "pve2": {"network": {"vmbr0": {"address": "10.0.0.12/24"}, "vmbr7": {}}}, "pve3": {}}
+    lab = dead({100: vm(), 101: vm(cloudinit="tank")}, nodes=nodes)
+    recover(lab)
+    path = "nodes/pve2/qemu-server/100.conf"
+    lab.cluster.fs.write(path, lab.cluster.fs.read(path).replace("vmbr0", "vmbr7"))
+    bring_back(lab)
+    plan = unchanged(lab, state="returned", check=True)
+    assert by_id(plan, "state") == {100: ("away",), 101: ("returning",)}
+    (problem,) = recover(lab, state="returned")["problems"]
+    assert plan["problems"] == [problem]
+    assert "vmbr7" in problem and "Nothing was changed" not in problem
+
+
+@pytest.mark.parametrize(
+    ("module", "options"),
+    [
+        ("migrate", {"guest": "100", "target": "pve1", "preflight": "skip"}),
+        ("migrate", {"guest": "100", "target": "pve1", "accept": ["node-cordoned"]}),
+        ("drain", {"node": "pve2"}),
+    ],
+)
+def test_no_move_reaches_the_old_disks(module, options):
+    lab = dead({100: vm()})
+    recover(lab)
+    bring_back(lab)
+    assert call(lab, module, options).result["failure"]["kind"] == "blocked"
+    assert datasets(lab, "pve1")["vm-100-disk-0"].dirty
+
+
+@pytest.mark.parametrize(("later", "obeyed"), [(0, True), (400, True), (400, False)])
+def test_failback_is_announced_with_the_command_that_keeps_the_old_disks(later, obeyed):
+    lab = alive({100: vm(name="web", ha=True), 101: vm(ha=True)}, ha={"settled": True})
+    for vmid, nodes in ((100, "pve1:2,pve2:1"), (101, "pve1,pve2")):
+        rule = {"rule": f"r{vmid}", "type": "node-affinity", "resources": f"vm:{vmid}", "nodes": nodes}
+        lab.post("/cluster/ha/rules", rule)
+    (line,) = (line for line in recover(kill(lab, seconds=20 + later))["lines"] if "failback" in line)
+    assert line.startswith("HA moves 100 web back")
+    if obeyed:
+        run_as_printed(lab, line.rpartition(": ")[2])
+        assert "failback" not in str(recover(lab)["lines"])
+    lab.advance(400)
+    bring_back(lab, seconds=400)
+    recover(lab, state="returned")
+    assert kept(lab) == ["vm-100-disk-0"] * obeyed + ["vm-101-disk-0"]
+
+
+def test_a_restore_takes_no_backup_of_a_container_and_lets_no_job_turn_round():
+    names = {"qemu-100-2026_11_21-01_00_00.vma": "2d", "lxc-100-2026_11_22-01_00_00.tar": "1d"}
+    volumes = [{"storage": "nas", "volume": f"backup/vzdump-{n}", "size": "1G", "age": age} for n, age in names.items()]
+    lab = dead({100: vm()}, volumes=volumes)
+    run_as_printed(lab, "zfs destroy -r tank/vm-100-disk-0")
+    disable, free, restore = unchanged(lab)["guests"][0]["restore"].split(" && ")
+    assert disable == "pvesr disable 100-0" and "vzdump-qemu" in restore
+    run_as_printed(lab, free)
+    assert lab.cluster.guest(100) is None
+
+
+def test_the_qdevice_goes_after_a_dead_node_and_jobs_stay_for_its_guests():
+    lab = dead({100: vm()}, nodes=["pve1", "pve2"], qdevice=True)
+    commands = [row["command"] for row in recover(lab, state="retired")["leftovers"]]
+    assert [line for line in commands if line.startswith("pve")] == ["pvecm delnode pve1", "pvecm qdevice remove"]

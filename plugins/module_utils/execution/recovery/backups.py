@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
@@ -16,6 +17,8 @@ from ...planning.offsite.copies import offsite_copies, unread_servers
 from ...planning.recovery.plan import Casualty
 from ..offsite.hosts import config_path
 from .context import Recovery
+
+_OTHER_TYPE = {"qemu": ":backup/(ct/|vzdump-(lxc|openvz)-)", "lxc": ":backup/(vm/|vzdump-qemu-)"}
 
 
 def name_backups(run: Recovery, items: Sequence[Casualty]) -> None:
@@ -32,6 +35,8 @@ def name_backups(run: Recovery, items: Sequence[Casualty]) -> None:
             (int(backup.get("ctime") or 0), "backup", f" on {node}", _restore(run, item, node, backup["volid"]))
             for node, backup in backups
             if str(backup.get("vmid")) == str(guest.vmid)
+            # The ID may have belonged to a guest of the other type before.
+            if not re.search(_OTHER_TYPE[guest.type], backup["volid"])
         ]
         for copy in (copy for copy in copies if copy.guest.vmid == guest.vmid):
             places = ((node, one.id) for node in _online(run) for one in _storages(run, item, node) if one.type == ZFS)
@@ -79,4 +84,6 @@ def _restore(run: Recovery, item: Casualty, node: str, volid: str) -> str:
         ["qmrestore", volid, str(guest.vmid)] if guest.type == "qemu" else ["pct", "restore", str(guest.vmid), volid]
     )
     storage = next((storage.id for storage in _storages(run, item, node)), "STORAGE")
-    return f"mv {path} {path}.lost && {shlex.join([*words, '--storage', storage])}"
+    # A job would turn towards the dead node, and delete the disks there that the restored guest does not have.
+    steps = [["pvesr", "disable", job.id] for job in run.state.jobs_of(guest.vmid) if not job.disabled]
+    return " && ".join(map(shlex.join, [*steps, ["mv", path, f"{path}.lost"], [*words, "--storage", storage]]))

@@ -10,11 +10,16 @@ from functools import partial
 
 from ...api import read
 from ...api.errors import ApiError, Blocked
+from ...checks.media import CLOUDINIT_NAME
+from ...checks.nodes import CORDONED
+from ...checks.replication import HELD
 from ...model.cluster import Guest
 from ...model.quantity import are, count, few
 from ...model.recovery import held_jobs, holder, unsaved_copies
 from ...planning.recovery.leftovers import leftovers
 from ...work.engine import wait
+from ...work.report import SILENT
+from ..move.outcome import without_unchanged
 from ..move.request import MoveRequest
 from ..move.several import migrate_all
 from ..node.ceph import read_ceph_of
@@ -25,6 +30,8 @@ from .starts import Starter, owed_starts
 
 REMOVAL_S = 300.0
 """Time for the nodes to remove jobs, which they do at a full minute."""
+_ENDED_BY_RELEASE = frozenset(kind.id for kind in (CORDONED, HELD, CLOUDINIT_NAME))
+"""Findings that only check mode sees, because it leaves the holds and the old disks in place."""
 
 
 def returned(run: Recovery) -> None:
@@ -78,20 +85,23 @@ def returned(run: Recovery) -> None:
 
 
 def _move_home(run: Recovery, guests: Sequence[Guest]) -> None:
-    for guest in guests:
-        row = run.result.of(guest)
-        row.state, row.target, row.problem = "returning", run.node, None
-        row.notes += (
-            ["a container restarts when it moves"] if run.check and guest.type == "lxc" and guest.running else []
-        )
-    if run.check or not guests:
+    if not guests:
         return
-    run.own()
     request = MoveRequest("", (run.node,), sync_first=False, timeout=run.request.timeout)
-    moves = migrate_all(run.session, request, run, [str(guest.vmid) for guest in guests], run.request.parallel, False)
+    if run.check:
+        request = replace(request, accept=_ENDED_BY_RELEASE)
+    else:
+        run.own()
+    vmids = [str(guest.vmid) for guest in guests]
+    moves = migrate_all(run.session, request, SILENT if run.check else run, vmids, run.request.parallel, run.check)
     for guest, move in zip(guests, moves["guests"], strict=True):
         row = run.result.of(guest)
-        row.state, row.problem = ("away", move["msg"].rstrip(".")) if move.get("failed") else ("home", None)
+        if move.get("failed"):
+            row.problem = without_unchanged(move["msg"]).rstrip(".")
+            continue
+        row.state, row.target, row.problem = "returning" if run.check else "home", run.node, None
+        if run.check and guest.type == "lxc" and guest.running:
+            row.notes.append("a container restarts when it moves")
 
 
 def retired(run: Recovery) -> None:

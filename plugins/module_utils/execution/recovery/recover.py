@@ -18,6 +18,7 @@ from ...model.quantity import count, few, gib, joined
 from ...model.record import RecordedGuest, utc
 from ...model.recovery import command, held_jobs, unsaved_copies
 from ...planning.recovery.datasets import OldDisk, align_commands
+from ...planning.recovery.ha import failbacks, standstills
 from ...planning.recovery.plan import Casualty, Rescue, RescuePlanner, RescuePolicy
 from ..failover.last_seen import died_at, was_running
 from ..locate import read_resources
@@ -45,6 +46,7 @@ def recover(run: Recovery) -> None:
     result.died_at = died_at(run.session, run.state, node) if dead else None
     since = f"has been offline since {utc(result.died_at)}" if result.died_at else "is offline"
     result.headline = f"{node} {since}." if dead else f"{node} is online again."
+    result.failures += standstills(run.state)
     rescues, owed = _plan(run, run.read_configs(run.state.guests_on(node) if dead else ()))
     if not rescues and not owed:
         result.headline += f" No {'selected ' * bool(run.request.guests)}guest is left to recover."
@@ -239,6 +241,9 @@ def _say_what_is_next(run: Recovery) -> None:
     if held := sorted(held_jobs(run.record)):
         jobs = f"{count(len(held), 'job')}: {few(held)}"
         notes.append(f"Replication {'would be' if run.check else 'is'} held, to keep what {node} wrote last ({jobs}).")
+    unsaved = [copy.vmid for copy in unsaved_copies(run.record) if copy.node == node]
+    if node in run.state.offline:
+        notes += failbacks(run.state, node, [*unsaved, *(guest.vmid for guest in run.state.guests_on(node))])
     if run.check or run.record.settled:
         return
     if node not in run.state.offline:

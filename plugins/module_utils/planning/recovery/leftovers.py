@@ -23,10 +23,11 @@ def leftovers(
 ) -> Iterator[Leftover]:
     """Return them in the order in which to deal with them. :param mappings: rows of the API by kind."""
     for guest in state.guests_on(node):
-        yield f"guest {guest.label}", command(node)
+        yield f"guest {guest.label} (recover it from the controller, then list these again)", command(node)
     for job in state.replication_jobs:
         owner = state.guest(job.guest)
-        if node in (job.target, owner.node if owner else job.source):
+        # Without its jobs, the replicas of a guest that is still to be recovered would not be found.
+        if (job.target == node != owner.node) if owner else node in (job.source, job.target):
             yield f"replication job {job.id}", _line("pvesr delete", job.id, "--force", "1")
     for rule in state.ha_rules:
         if node in rule.nodes:
@@ -36,7 +37,8 @@ def leftovers(
             yield f"storage {storage.id}", _without(f"/storage/{storage.id}", storage.nodes or (), node)
     for zone in state.zones:
         if node in (zone.nodes or ()):
-            yield f"SDN zone {zone.name}", _without(f"/cluster/sdn/zones/{zone.name}", zone.nodes or (), node)
+            what = f"SDN zone {zone.name} (pending until you apply the SDN configuration)"
+            yield what, _without(f"/cluster/sdn/zones/{zone.name}", zone.nodes or (), node)
     for kind, rows in mappings.items():
         for row in rows:
             rest = [text for text in row.get("map", ()) if properties(text).get("node") != node]
@@ -45,19 +47,27 @@ def leftovers(
                 yield f"{kind} mapping {row['id']}", _line("pvesh set" if rest else "pvesh delete", *words)
     for backup in state.backup_jobs:
         if backup.node == node:
-            yield f"backup job {backup.id}", _line("pvesh set", f"/cluster/backup/{backup.id}", "--delete", "node")
+            what = f"backup job {backup.id}" + " (it then saves the guests of all nodes)" * backup.everything
+            yield what, _line("pvesh set", f"/cluster/backup/{backup.id}", "--delete", "node")
     for row in acl:
         if row["path"] == f"/nodes/{node}":
             words = [row["path"], "--roles", row["roleid"], f"--{row['type']}s", row["ugid"]]
             yield f"permission of {row['ugid']}", _line("pveum acl delete", *words)
     yield from _ceph(ceph, node)
-    if state.voting.qdevice is not None:
-        yield "the QDevice (set it up again afterwards)", "pvecm qdevice remove"
-    if state.node(node) is not None:
-        yield "its membership (it may only return reinstalled)", _line("pvecm delnode", node)
+    yield from _membership(state, node)
     yield "its SSH key", _line("sed -i", f"/ root@{node}$/d", "/etc/pve/priv/authorized_keys")
     if not state.guests_on(node):
         yield "its folder", _line("rm -r", f"/etc/pve/nodes/{node}")
+
+
+def _membership(state: ClusterState, node: str) -> list[Leftover]:
+    """The QDevice should go first, but ``pvecm`` only removes it while all members are online."""
+    steps = []
+    if state.voting.qdevice is not None:
+        steps.append(("the QDevice (set it up again for an even number of nodes)", "pvecm qdevice remove"))
+    if state.node(node) is not None:
+        steps.append(("its membership (it must be off, and may only return reinstalled)", _line("pvecm delnode", node)))
+    return steps[::-1] if node in state.offline else steps
 
 
 def _line(program: str, *words: str) -> str:
