@@ -13,6 +13,7 @@ import pytest
 
 from pve_lab.__main__ import main
 from pve_lab.cluster_file import load
+from pve_lab.control import execute
 from pve_lab.pve.node import Running
 from pve_lab.rehearsal import phrases
 from pve_lab.rehearsal.loss import losses, take_stock
@@ -78,6 +79,17 @@ def test_a_failure_has_its_cause(lab: Lab) -> None:
     (failure,) = record.failures()
     assert (failure.what, failure.where) == ("Migration of 100 web", "pve1")
     assert "the fault of this rehearsal" in failure.why
+
+
+def test_only_the_boot_of_its_guests_takes_time_while_a_node_is_dead(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("time.monotonic", lambda: 0.0)
+    record, engine = Record(lab.cluster), lab.cluster.engine
+    phrases.apply(record, "node pve1 is dead")
+    paths = [f"/etc/pve/nodes/{node}/qemu-server/100.conf" for node in ("pve1", "pve2")]
+    execute(lab.cluster, lab.cluster.nodes["pve2"], ["mv", *paths])
+    lab.request("POST", "/nodes/pve2/qemu/100/status/start", {}, node="pve2")
+    engine.run_until(engine.env.now + 600)
+    assert record.seconds == pytest.approx(lab.cluster.trait(100).boot_seconds, abs=3)
 
 
 def test_a_guest_whose_node_stays_off_pauses_until_the_end(lab: Lab) -> None:
@@ -152,7 +164,7 @@ def test_random_faults_are_understood_and_can_be_repeated(lab: Lab) -> None:
     drawn = [phrases.draw(lab.cluster, seed, 3600) for seed in range(60)]
     assert drawn == [phrases.draw(load(CLUSTER), seed, 3600) for seed in range(60)]
     matched = {phrase.text for phrase in phrases.PHRASES for sentence in drawn if phrase.match(sentence)}
-    assert matched == {phrase.text for phrase in phrases.PHRASES}, "each kind comes up"
+    assert matched == {phrase.text for phrase in phrases.PHRASES} - {"node NODE is dead"}, "each kind comes up"
     for sentence in drawn:
         phrases.apply(Record(lab.cluster), sentence)
 

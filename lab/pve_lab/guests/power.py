@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from pve_lab.errors import Die
 from pve_lab.guests.config import apply_pending
+from pve_lab.guests.drives import drives
 from pve_lab.guests.inside import starts
 from pve_lab.guests.locks import check_lock, config_lock, locked
 from pve_lab.guests.mishaps import strike
@@ -24,6 +25,7 @@ if TYPE_CHECKING:
 
 START_SECONDS = {"qemu": 0.6, "lxc": 0.9}
 STOP_SECONDS = {"qemu": 0.8, "lxc": 1.0}
+ZVOL_SECONDS = 300
 
 
 def start_vm(
@@ -45,10 +47,23 @@ def start_vm(
         cluster.check_quorum(node)
         config = apply_pending(cluster, node, entry)
         wanted = machine or running_machine(node, config)
+        yield from _await_zvols(cluster, node, config)
         yield from checked_start(cluster, node, vmid, config, wanted, task)
         launch(cluster, node, entry, config, wanted)
 
     yield from locked(cluster, node.name, config_lock("qemu", vmid), task, work(), task=task)
+
+
+def _await_zvols(cluster: Cluster, node: Node, config: GuestConfig) -> Sim:
+    """A missing zvol is taken for a slow one (ZFSPoolPlugin.pm:zfs_wait_for_zvol_link)."""
+    storages = cluster.storages
+    for drive in drives(config.current):
+        if drive.storage is None or drive.cdrom or storages.find(drive.volid, node.name) is not None:
+            continue
+        if storages.active(drive.storage, node.name) and storages.definition(drive.storage).type == "zfspool":
+            yield cluster.engine.sleep(ZVOL_SECONDS)
+            name = drive.volid.partition(":")[2]
+            raise Die(f"timeout: no zvol device link for '{name}' found after {ZVOL_SECONDS} sec.")
 
 
 def checked_start(cluster: Cluster, node: Node, vmid: int, config: GuestConfig, machine: str, task: Task) -> Sim:
@@ -179,7 +194,6 @@ def boot_ct(cluster: Cluster, node: Node, entry: VmEntry, config: GuestConfig, t
 
     :raises Die: a bridge, a volume or the hook script is missing on the node.
     """
-    from pve_lab.guests.drives import drives
     from pve_lab.guests.start import check_hookscript
     from pve_lab.guests.start_network import not_attached
 

@@ -61,8 +61,7 @@ class Manager:
             return
         groups.try_migration(self)
         config = self._config()
-        if self.status.disarm is None:
-            self._adopt(config)
+        added = self._adopt(config) if self.status.disarm is None else []
         crs = parse_property_string(self.cluster.options().get("crs", ""), "ha")
         mode = crs.get("ha", "basic")
         self.rebalance_on_start = crs.get("ha-rebalance-on-start") == "1"
@@ -76,6 +75,9 @@ class Manager:
                 self._flush()
                 return
         if self._recovery_dies():
+            for sid in added:
+                del self.services[sid]
+                self._order.remove(sid)
             return
         self._run_states(config, deferred)
         self._world = self._seen_world(config)
@@ -107,11 +109,12 @@ class Manager:
             self._grouped = own, known, groups.with_failback(own, known)
         return self._grouped[2]
 
-    def _adopt(self, config: dict[str, Resource]) -> None:
-        """Add services that are new in the configuration, drop those that are gone from it."""
+    def _adopt(self, config: dict[str, Resource]) -> list[str]:
+        """Add and return services that are new in the configuration, drop those that are gone from it."""
         services = self.services
         if len(self._order) == len(services) == len(config) and self._config_seen is config:
-            return
+            return []
+        added = []
         for sid in sorted(config.keys() - services.keys()):
             resource = config[sid]
             entry = self.cluster.guest(resource.vmid)
@@ -120,12 +123,14 @@ class Manager:
             self.log(f"adding new service '{sid}' on node '{entry.node}'")
             state = "request_start" if resource.state == "started" else "request_stop"
             services[sid] = Service(state, entry.node, self.status.new_uid("started"))
+            added.append(sid)
         for sid in [sid for sid in services if sid not in config or config[sid].state == "ignored"]:
             reason = "ignored state requested" if sid in config else "no config"
             self.log(f"removing stale service '{sid}' ({reason})")
             del services[sid]
         self._order = sorted(services)
         self._config_seen = config
+        return added
 
     def _compile(self) -> None:
         fs = self.cluster.fs

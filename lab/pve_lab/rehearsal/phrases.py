@@ -69,6 +69,7 @@ def _is_dead(record: Record, words: dict[str, str]) -> None:
     node = _node(record.cluster, words)
     record.cluster.power_off(node)
     record.cluster.leave(node)
+    record.dead.add(node.name)
 
 
 def _fails_during_restart(record: Record, words: dict[str, str]) -> None:

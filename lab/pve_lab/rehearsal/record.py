@@ -79,12 +79,14 @@ class Record:
 
     :ivar seconds: since the start, as they would have passed on a real cluster.
     :ivar memory: memory in use on each node, as seconds and bytes whenever it has changed.
+    :ivar dead: nodes that were off before the command. It does not wait for them, but for their guests to boot.
     """
 
     def __init__(self, cluster: Cluster) -> None:
         cluster.engine.pump()
         self.cluster = cluster
         self.seconds = 0.0
+        self.dead = {node.name for node in cluster.nodes.values() if not node.powered}
         self._seen, self._wall = cluster.engine.env.now, time.monotonic()
         self._thought = 0.0
         self._tasks: list[tuple[float, Task]] = []
@@ -118,8 +120,14 @@ class Record:
 
     def _busy(self) -> bool:
         self._running = [task for task in self._running if task.running]
-        return bool(self._running) or any(
-            node.shutting_down or not (node.up and node.proxy_up) for node in self.cluster.nodes.values()
+        nodes = [node for node in self.cluster.nodes.values() if node.powered or node.name not in self.dead]
+        if self._running or any(node.shutting_down or not (node.up and node.proxy_up) for node in nodes):
+            return True
+        now = self.cluster.engine.now
+        return any(
+            now - process.started < (self.cluster.trait(vmid).boot_seconds or 0)
+            for vmid, story in (self._stories.items() if self.dead else ())
+            if story.path[0] in self.dead and (process := self.cluster.nodes[story.path[-1]].running.get(vmid))
         )
 
     # ------------------------------------------------------------ looking

@@ -183,7 +183,8 @@ def replicatable_volumes(
         if ":" not in volid or cluster.storages.is_shared(storage):
             continue
         volume = cluster.storages.find(volid, entry.node)
-        if volume is None or volume.vmid != entry.vmid or (not cleanup and not replicate):
+        owned = volume.vmid == entry.vmid if volume is not None else f"-{entry.vmid}-disk-" in volid
+        if not owned or (not cleanup and not replicate):
             continue
         if cluster.storages.definition(storage).type != "zfspool":
             if cleanup or quiet:

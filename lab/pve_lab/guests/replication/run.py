@@ -140,7 +140,9 @@ class Run:
             self.log(f"create snapshot '{name}' on {volid}")
             volume = cluster.storages.find(volid, self.steps.node.name)
             if volume is None:
-                raise Die(f"zfs error: cannot open '{volid}': dataset does not exist")
+                storage, _colon, name = volid.partition(":")
+                pool = self.steps.cluster.storages.backing_key(storage)
+                raise Die(f"zfs error: cannot open '{pool}/{name}': dataset does not exist")
             take_snapshot(cluster, volume, name)
             yield from self.steps.pause(0.1)
         if freeze:
