@@ -313,11 +313,10 @@ def test_redundancy_is_restored_if_asked():
 def test_retiring_moves_the_replicas_and_lists_the_rest():
     storages = STORAGES | {"tank": STORAGES["tank"] | {"nodes": ["pve1", "pve2", "pve3"]}}
     guests = {100: vm(), 101: vm(name="lost", replicate=[]), 300: vm(node="pve3", ha=True, replicate=copies(pve1="5m"))}
-    lab = alive(guests, storages=storages, ceph={}, ha={"settled": True})
-    lab.post(
-        "/cluster/ha/rules", {"rule": "near", "type": "node-affinity", "resources": "vm:300", "nodes": "pve1,pve3"}
-    )
-    recover(kill(lab))
+    lab = dead(guests, storages=storages, ceph={}, ha={"settled": True})
+    rule = {"rule": "near", "type": "node-affinity", "resources": "vm:300", "nodes": "pve1"}
+    lab.post("/cluster/ha/rules", rule, node="pve2")
+    recover(lab)
     result = recover(lab, state="retired")
     assert job_states(lab) == {"100-1": ("pve3", "enabled"), "300-1": ("pve2", "enabled")}
     commands = {row["command"] for row in result["leftovers"]}
@@ -435,7 +434,7 @@ def test_failback_is_announced_with_the_command_that_keeps_the_old_disks(later, 
         assert "failback" not in str(recover(lab)["lines"])
     lab.advance(400)
     bring_back(lab, seconds=400)
-    recover(lab, state="returned")
+    assert ("100 web is on pve1 already" in str(recover(lab, state="returned")["lines"])) != obeyed
     assert kept(lab) == ["vm-100-disk-0"] * obeyed + ["vm-101-disk-0"]
 
 

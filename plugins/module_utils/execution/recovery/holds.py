@@ -100,6 +100,11 @@ def release(run: Recovery, nodes: Collection[str]) -> list[ReplicationJob]:
             except (Lost, TaskFailed) as error:
                 run.result.failures.append(f"Replication of {guest.label} to {copy.node} stays held. {error.message}")
                 continue
+        elif guest is not None:
+            run.result.notes.append(
+                f"{guest.label} is on {copy.node} already. If it ran elsewhere meanwhile, the move has overwritten its"
+                " old disks."
+            )
         unsaved.remove(copy)
     run.save(unsaved=unsaved)
 

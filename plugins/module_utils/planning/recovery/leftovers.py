@@ -80,9 +80,9 @@ def _without(path: str, nodes: Iterable[str], node: str) -> str:
 
 
 def _rule_command(state: ClusterState, rule: HaRule, node: str) -> str:
-    """A node that has replicas of all guests of the rule takes the place of the old one."""
+    """A node that has the disks of all guests of the rule takes the place of the old one."""
     nodes = dict(rule.nodes)
-    replicas = [state.replicas_of(guest) for guest in filter(None, map(state.guest_of, rule.sids))]
+    replicas = [state.replicas_of(guest) | {guest.node} for guest in filter(None, map(state.guest_of, rule.sids))]
     if rule.positive and replicas:
         nodes = dict.fromkeys(frozenset.intersection(*replicas), 0) | nodes
     rest = ",".join(f"{name}:{rank}" if rank else name for name, rank in sorted(nodes.items()) if name != node)
