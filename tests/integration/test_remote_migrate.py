@@ -4,6 +4,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from pve_lab.__main__ import main
@@ -30,10 +32,11 @@ def test_one_guest_moves_and_one_fails_between_clusters_with_the_same_node_names
 
 
 def test_a_rehearsal_moves_a_guest_to_its_own_second_cluster(capfd):
-    given = "guests=dns target_cluster=new target_storage=fast target_bridge=vmbr1 target_vmid=300 delete=true"
+    given = "guests=db,dns target_cluster=new target_storage=fast target_bridge=vmbr1 target_vmid=200:300 delete=true"
     playbook = ["ansible-playbook", "pve.mobility.remote_migrate", "-e", given]
     code, printed = main(["rehearse", "--cluster=two-clusters", "--", *playbook]), capfd.readouterr().out
-    assert code == 0 and "on pve3 is deleted" in printed and "No guest and no disk was lost" in printed, printed
+    assert code == 0 and "on pve3 is deleted" in printed and "No guest and no disk was lost." in printed, printed
+    assert re.search(r"101 db +pve2 → new\d +\d+ ms +live migration\n", printed), printed
 
 
 def test_a_target_with_an_untrusted_certificate_gets_nothing(tmp_path):

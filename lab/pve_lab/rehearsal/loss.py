@@ -4,12 +4,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, replace
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
 
 from pve_lab.guests.drives import drives
 from pve_lab.pve.cluster import Cluster
-from pve_lab.pve.formats import parse_property_string
 
 
 @dataclass(frozen=True, slots=True)
@@ -20,7 +19,6 @@ class Belongings:
     node: str
     disks: dict[str, str]
     runs_on: tuple[str, ...]
-    identity: str = ""
 
 
 def take_stock(cluster: Cluster) -> dict[int, Belongings]:
@@ -40,23 +38,9 @@ def take_stock(cluster: Cluster) -> dict[int, Belongings]:
             if not drive.cdrom and cluster.storages.find(drive.volid, entry.node) is not None
         }
         label = f"{vmid} {config.get('name') or config.get('hostname') or ''}".rstrip()
-        mac = parse_property_string(config.get("net0", ""), "model").get("hwaddr")
-        identity = config.get("smbios1") or mac or label.partition(" ")[2]
-        found[vmid] = Belongings(label, entry.node, disks, tuple(runs.pop(vmid, ())), identity)
+        found[vmid] = Belongings(label, entry.node, disks, tuple(runs.pop(vmid, ())))
     for vmid, nodes in runs.items():
         found[vmid] = Belongings(str(vmid), "", {}, tuple(nodes))
-    return found
-
-
-def with_arrivals(
-    before: Mapping[int, Belongings], after: Mapping[int, Belongings], arrivals: Iterable[Belongings]
-) -> dict[int, Belongings]:
-    """Return ``after`` with the guests that live in the second cluster now, under their old numbers."""
-    numbers, found = {guest.identity: vmid for vmid, guest in before.items() if guest.identity}, dict(after)
-    for guest in (guest for guest in arrivals if guest.identity in numbers):
-        source = after.get(numbers[guest.identity])
-        if source is None or guest.runs_on:
-            found[numbers[guest.identity]] = replace(guest, runs_on=(source.runs_on if source else ()) + guest.runs_on)
     return found
 
 

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from math import inf
 
 from pve_lab.pve.cluster import Cluster
+from pve_lab.pve.pmxcfs import VmEntry
 from pve_lab.pve.pvestatd import guest_memory, memory_used
 from pve_lab.pve.tasks import Task
 
@@ -20,6 +21,7 @@ HOST_MEMORY = 2 * 2**30
 """Bytes that a node uses without guests."""
 
 _DOWNTIME = re.compile(r"downtime (\d+) ms")
+_TUNNEL = re.compile(r"started tunnel worker .*tunnel:(\d+):")
 _STAMP = re.compile(r"^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d ")
 _ABORTED = re.compile(r"^migration aborted \(duration [\d:]+\): ")
 _TASKS = {
@@ -91,6 +93,7 @@ class Record:
         self._thought = 0.0
         self._tasks: list[tuple[float, Task]] = []
         self._running: list[Task] = []
+        self._sent: dict[int, int] = {}
         self._where = self._places()
         self._serving = self._served()
         self._down: dict[int, tuple[float, str]] = {}
@@ -132,11 +135,31 @@ class Record:
 
     # ------------------------------------------------------------ looking
 
+    def abroad(self) -> dict[int, VmEntry]:
+        """Return the guests that the second cluster has taken over, by their numbers in this one."""
+        remote = self.cluster.remote
+        if remote is None:
+            return {}
+        for task in self._running:
+            if found := _TUNNEL.search("\n".join(task.lines[:10])):
+                self._sent[int(task.id)] = int(found[1])
+        entries = {vmid: entry for vmid, new in self._sent.items() if (entry := remote.guest(new)) is not None}
+        return {
+            vmid: entry
+            for vmid, entry in entries.items()
+            if "lock" not in remote.config(entry).current or self._runs_abroad(entry)
+        }
+
+    def _runs_abroad(self, entry: VmEntry) -> bool:
+        process = self.cluster.remote.nodes[entry.node].running.get(entry.vmid) if self.cluster.remote else None
+        return process is not None and process.qmpstatus == "running"
+
     def _places(self) -> dict[int, str]:
-        return {vmid: entry.node for vmid, entry in self.cluster.fs.vmlist.items()}
+        return {vmid: entry.node for vmid, entry in (*self.cluster.fs.vmlist.items(), *self.abroad().items())}
 
     def _served(self) -> set[int]:
-        return {vmid for node in self.cluster.nodes.values() for vmid in node.running}
+        abroad = {vmid for vmid, entry in self.abroad().items() if self._runs_abroad(entry)}
+        return {vmid for node in self.cluster.nodes.values() for vmid in node.running} | abroad
 
     def look(self) -> None:
         """Note what has changed; happens by itself each :data:`LOOK` seconds."""

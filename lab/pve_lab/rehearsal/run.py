@@ -10,7 +10,7 @@ import re
 import signal
 import time
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import IO, Any
 
@@ -20,7 +20,7 @@ from pve_lab.http.server import Server
 from pve_lab.pve.cluster import Cluster
 from pve_lab.rehearsal import phrases
 from pve_lab.rehearsal.groups import add_groups
-from pve_lab.rehearsal.loss import losses, take_stock, with_arrivals
+from pve_lab.rehearsal.loss import losses, take_stock
 from pve_lab.rehearsal.plan import read_plan
 from pve_lab.rehearsal.record import Failure, Record, Story
 
@@ -92,7 +92,6 @@ async def rehearse(
             "PVE_MOBILITY_REHEARSAL_TARGET": ",".join(info.get("remote", {}).get("hosts", ())),
         }
         before, record = take_stock(cluster), Record(cluster)
-        residents = set(cluster.remote.fs.vmlist) if cluster.remote else set()
         versions = _versions(cluster)
         date, started = time.time(), time.monotonic()
         for fault in faults:
@@ -103,9 +102,10 @@ async def rehearse(
         seconds, wall_seconds = record.seconds, time.monotonic() - started
         cluster.engine.advance(SETTLE)
         after = take_stock(cluster)
-        if cluster.remote is not None:
-            arrivals = [guest for vmid, guest in take_stock(cluster.remote).items() if vmid not in residents]
-            after = with_arrivals(before, after, arrivals)
+        there = take_stock(cluster.remote) if cluster.remote is not None else {}
+        for vmid, entry in record.abroad().items():
+            guest, also = there[entry.vmid], after[vmid].runs_on if vmid in after else ()
+            after[vmid] = replace(guest, runs_on=also + guest.runs_on)
     finally:
         await server.close()
     return Outcome(
