@@ -114,7 +114,7 @@ def _parts(hint: Any) -> tuple[Any, tuple[Any, ...]]:
 
 
 def _built(hint: Any, value: Any, place: str, visit: Visitor) -> Any:
-    if type(value) is hint and hint in _SCALARS:
+    if value.__class__ is hint and hint in _SCALARS:
         return value
     origin, arguments = _parts(hint)
     if origin is Annotated:
