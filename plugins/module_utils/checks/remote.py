@@ -89,7 +89,9 @@ def _identity(departure: Departure, target: ClusterFacts) -> Iterator[Finding]:
             + (f" on {twin.guest.node}: {twin.removal()} --purge 1" if kept else ""),
         )
     if other is not None and all(twin.guest.vmid != other.vmid for twin in departure.twins):
-        free = next(vmid for vmid in itertools.count(other.vmid + 1000) if target.state.guest(vmid) is None)
+        free = other.vmid + 1000
+        while target.state.guest(free) is not None:
+            free += 1
         yield TAKEN.found(
             f"the ID for {guest.label} is taken in cluster {target.name}, by {other.label}",
             f"choose another one, such as target_vmid={guest.vmid}:{free}",
