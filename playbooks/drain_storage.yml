@@ -14,6 +14,7 @@
 # Variables, with defaults in parentheses (lists can be separated by commas):
 #   storage: the storage to empty
 #   targets (all other storages): target storages, best first (list)
+#   exclude: guests whose disks stay: IDs, ranges or names, or conditions such as tags=gpu (list)
 #   parallel (2): how many guests to move at the same time
 #   bwlimit: limit of each move, such as 100M
 #   start_until: time of day after which no new move starts
@@ -45,6 +46,7 @@
         needs: [storage]
         takes:
           targets: []
+          exclude: []
           parallel: 2
           bwlimit: "0"
           # Ansible warns about a variable with the name until, but it works too.
@@ -68,6 +70,7 @@
       vars:
         drain_storage_storage: "{{ variables.given.storage }}"
         drain_storage_targets: "{{ variables.given.targets }}"
+        drain_storage_exclude: "{{ variables.given.exclude }}"
         drain_storage_parallel: "{{ variables.given.parallel }}"
         drain_storage_bwlimit: "{{ variables.given.bwlimit }}"
         drain_storage_until: "{{ variables.given.start_until }}"

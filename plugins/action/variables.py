@@ -19,7 +19,7 @@ from ansible.utils.vars import load_extra_vars
 from ..module_utils.inputs.files import read_text
 from ..module_utils.model.errors import Invalid
 from ..module_utils.model.quantity import joined
-from ..module_utils.surface import CONNECTION_SPEC, GUESTS, with_selectors
+from ..module_utils.surface import CONNECTION_SPEC, GUESTS, as_meant
 from ..plugin_utils.action import ROLES, Action
 from ..plugin_utils.extra_vars import cut_message, refuse_dry_run, refuse_misspelt, uncut, unused
 from ..plugin_utils.stats import STATS
@@ -27,6 +27,14 @@ from ..plugin_utils.stats import STATS
 _COMMON = frozenset(
     {STATS, "pve_hosts", "pve_notify_url", "pve_notify_fields", *(f"pve_{name}" for name in CONNECTION_SPEC)}
 )
+_CHOICES = ("state", "fail_on")
+"""Playbooks compare these themselves, before a module can correct their letter case."""
+
+
+def _lower(value: Any) -> Any:
+    if isinstance(value, list):
+        return [_lower(item) for item in value]
+    return value.lower() if isinstance(value, str) else value
 
 
 def _text(value: Any) -> str:
@@ -57,7 +65,8 @@ class ActionModule(Action):
             **{str(name): default for name, default in options["takes"].items()},
         }
         given = load_extra_vars(self._loader)
-        whole = self._checked(given, takes)
+        roles = _role_variables(self._loader)
+        whole = self._checked(given, takes, roles)
         found = {}
         for name, default in takes.items():
             # What was typed just now counts more than another spelling in the inventory.
@@ -65,6 +74,8 @@ class ActionModule(Action):
             source = of_role if of_role in given else _spelled(name, given) or _spelled(name, self._vars) or of_role
             value = whole.get(source, self._vars.get(source))
             found[name] = _as(name, default, None if value is None else self._templar.template(value))
+            if name in _CHOICES or "choices" in roles.get(options["role"], {}).get(of_role, {}):
+                found[name] = _lower(found[name])
             if name in options["needs"] and found[name] in (None, "", []):
                 raise Invalid(f"{name} is missing. Set it with -e {name}=….")
         return {"changed": False, "given": found}
@@ -72,7 +83,7 @@ class ActionModule(Action):
     def check_extra_vars(self) -> None:
         """Leave it to :meth:`_checked`, which knows the variables of the playbook."""
 
-    def _checked(self, given: Mapping[str, Any], takes: Mapping[str, Any]) -> dict[str, str]:
+    def _checked(self, given: Mapping[str, Any], takes: Mapping[str, Any], roles: Mapping[str, Any]) -> dict[str, str]:
         """Warn of variables on the command line that have no effect. Return the whole of values that Ansible has cut.
 
         :raises Invalid: the playbook would not do what was probably meant.
@@ -82,7 +93,6 @@ class ActionModule(Action):
         # The user's own playbook, and files of tasks such as those of hooks, may use other variables.
         files = {str(self.playbook), *context.CLIARGS.get("args", ()), *values}
         text = "".join(_playbook_text(file) for file in files)
-        roles = _role_variables(self._loader)
         taken = {spelling for name in takes if (spelling := _spelled(name, given))}
         ours = {*taken, *_COMMON, *_names_in(_playbook_text(str(self.playbook)))}
         ours.update(*(names for role, names in roles.items() if f"pve.mobility.{role}\n" in text))
@@ -118,7 +128,7 @@ def _as(name: str, default: Any, value: Any) -> Any:
             item.strip() for item in re.split("," if "." in value or "/" in value else r"[,\s]", value) if item.strip()
         ]
     if isinstance(default, dict) and name == "guests" and not (isinstance(value, str) and value.startswith("{")):
-        return with_selectors({name: GUESTS}, {name: value})[name]
+        return as_meant({name: GUESTS}, {name: value})[name]
     for kind, (convert, example) in _KINDS.items():
         if isinstance(default, kind):
             try:
@@ -128,10 +138,12 @@ def _as(name: str, default: Any, value: Any) -> Any:
     return value
 
 
-def _role_variables(loader: DataLoader) -> dict[str, set[str]]:
+def _role_variables(loader: DataLoader) -> dict[str, dict[str, Any]]:
     return {
         file.parents[1].name: {
-            name for entry in loader.load_from_file(str(file))["argument_specs"].values() for name in entry["options"]
+            name: row
+            for entry in loader.load_from_file(str(file))["argument_specs"].values()
+            for name, row in entry["options"].items()
         }
         for file in ROLES.glob("*/meta/argument_specs.yml")
     }

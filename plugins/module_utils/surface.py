@@ -18,11 +18,13 @@ from ansible.module_utils.common.parameters import env_fallback
 from ansible.module_utils.common.validation import check_type_dict
 
 from .api.connection import from_options
-from .api.errors import Invalid, MobilityError, NotFound, Unsupported
+from .api.errors import Blocked, Invalid, MobilityError, NotFound, Unsupported
 from .api.session import Session
 from .execution.rights import explained
 from .inputs.guests import KEYS, parse_guests
 from .inputs.nodes import respell_nodes, typed_nodes
+from .inputs.storages import filters_by_storage, respell_storages, typed_storages
+from .model.meant import spelled
 from .model.quantity import kib, megabytes, seconds
 from .model.thresholds import Thresholds
 from .work.report import Report
@@ -128,8 +130,8 @@ def settle(options: dict[str, Any], spec: Mapping[str, Any]) -> dict[str, Any]:
     return options
 
 
-def with_selectors(spec: Spec, arguments: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the arguments of a task with each selector of guests as the dictionary that Ansible checks.
+def as_meant(spec: Spec, arguments: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the arguments of a task as Ansible checks them: selectors as dictionaries, choices in their letter case.
 
     :raises Invalid: see :func:`parse_guests`.
     """
@@ -140,11 +142,15 @@ def with_selectors(spec: Spec, arguments: Mapping[str, Any]) -> dict[str, Any]:
             selector = found[name] = parse_guests(value, name)
             if not selector and not isinstance(value, Mapping):
                 raise Invalid(f"{name} is empty. Omit it to select all guests, or add values.")
-        elif "options" in row and isinstance(value, list):
-            found[name] = [
-                with_selectors(row["options"], item) if isinstance(item, Mapping) else item for item in value
-            ]
+        elif value is not None and ("options" in row or "choices" in row):
+            found[name] = [_meant(row, item) for item in value] if isinstance(value, list) else _meant(row, value)
     return found
+
+
+def _meant(row: Mapping[str, Any], value: Any) -> Any:
+    if isinstance(value, Mapping):
+        return as_meant(row.get("options", {}), value)
+    return spelled(value, list(map(str, row.get("choices", ())))) if isinstance(value, str) else value
 
 
 def _number(name: str, value: Any) -> Any:
@@ -197,29 +203,40 @@ def result_of(spec: Spec, work: Work, params: dict[str, Any], *, check: bool, re
 
 
 def _forgiving_case(work: Work, call: Call) -> dict[str, Any]:
-    """Do the work with the cluster's spelling of nodes. Names in lower case cost a request only if one is unknown."""
+    """Do the work with the cluster's spelling of nodes and storages.
 
-    def respelled() -> Call:
-        nodes = [row["node"] for row in call.session.get("/nodes")]
-        return replace(call, params=respell_nodes(call.params, nodes))
+    Names in lower case cost a request only if one is unknown, unless a wrong one would go unnoticed.
+    """
+    storages = typed_storages(call.params)
 
-    if any(name != name.lower() or " " in name for name in typed_nodes(call.params)):
-        return work(respelled())
-    unknown = "cluster has no node"
-    try:
-        result = work(call)
-    except (Invalid, NotFound) as error:
-        if unknown not in error.message or (again := respelled()).params == call.params:
-            raise
-    else:
-        # A module that works on several guests returns its failure.
-        if (
-            result.get("changed")
-            or unknown not in result.get("msg", "")
-            or (again := respelled()).params == call.params
-        ):
-            return result
-    return work(again)
+    def respelled(now: Call, of_nodes: bool, of_storages: bool) -> Call:
+        params = now.params
+        if of_nodes:
+            params = respell_nodes(params, [row["node"] for row in now.session.get("/nodes")])
+        if of_storages:
+            params = respell_storages(params, [row["storage"] for row in now.session.get("/storage")])
+        return replace(now, params=params)
+
+    def corrected(now: Call, message: str) -> Call | None:
+        again = respelled(now, "cluster has no node" in message, any(name in message for name in storages))
+        return None if again.params == now.params else again
+
+    call = respelled(
+        call,
+        any(name != name.lower() or " " in name for name in typed_nodes(call.params)),
+        any(name != name.lower() for name in storages) or bool(storages and filters_by_storage(call.params)),
+    )
+    while True:
+        try:
+            result = work(call)
+        except (Blocked, Invalid, NotFound) as error:
+            if error.failure().get("changed") or not (again := corrected(call, error.message)):
+                raise
+        else:
+            # A module that works on several guests returns its failure.
+            if result.get("changed") or not result.get("failed") or not (again := corrected(call, result["msg"])):
+                return result
+        call = again
 
 
 def invalid(sentence: str) -> dict[str, Any]:

@@ -67,6 +67,11 @@ options:
     type: list
     elements: str
     default: []
+  exclude:
+    description: Guests whose disks stay, such as V(111), V(100-105), V(web*) or V(tags=gpu). They are in RV(stays).
+    type: list
+    elements: str
+    default: []
   parallel:
     description: Maximum number of guests to move at the same time.
     type: int
@@ -139,6 +144,12 @@ done:
     [{vmid: 104, label: 104 billing-db, node: pve1, target: ceph-ssd, state: moved, moves: [], orphans: [],
     warnings: [], seconds: 171.0}]
 waiting: {description: "Moves left, as in RV(planned).", returned: success, type: list, elements: dict, sample: []}
+excluded:
+  description: IDs of the guests that O(exclude) selects.
+  returned: success
+  type: list
+  elements: int
+  sample: [111]
 stays:
   description:
     - Volumes that stay on the storage, with the reason and a remedy. C(node) is where it was found, C(size) its bytes.
@@ -202,6 +213,7 @@ SPEC = spec(
     storage={"type": "str", "required": True},
     targets={"type": "list", "elements": "str", "aliases": ["target"], "default": []},
     nodes={"type": "list", "elements": "str", "default": []},
+    exclude={"type": "list", "elements": "str", "default": []},
     parallel={"type": "int", "default": 2},
     bwlimit={"type": "str"},
     reserve={"type": "float", "default": 5.0},

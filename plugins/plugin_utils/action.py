@@ -27,7 +27,7 @@ from ansible.utils.plugin_docs import get_docstring
 
 from ..module_utils.inputs.files import read_document
 from ..module_utils.model.errors import Invalid, MobilityError
-from ..module_utils.surface import CONNECTION_SPEC, Work, bad_value, invalid, masked, result_of, settle, with_selectors
+from ..module_utils.surface import CONNECTION_SPEC, Work, as_meant, bad_value, invalid, masked, result_of, settle
 from ..module_utils.work.report import SILENT, Report
 from .extra_vars import cut_message, uncut
 from .reports import lists as list_report
@@ -137,6 +137,7 @@ class Action(ActionBase):
         spec |= {name: row for name, row in CONNECTION_SPEC.items() if name in spec}
         if "api_host" in spec:
             self._task.args = self.connected(self._task.args)
+        self._task.args = as_meant(spec, self._task.args)
         if wrong := bad_value(spec, self._task.args):
             raise Invalid(wrong)
         try:
@@ -150,7 +151,8 @@ class Action(ActionBase):
 
         :raises Invalid: the report could not be written, and nothing was done.
         """
-        name, arguments = self.name, dict(self._task.args)
+        name = self.name
+        arguments = as_meant(import_module(f"{MODULES}.{name}").SPEC, self._task.args)
         path = arguments.pop("report", None) if name in _REPORTS else None
         if path:
             if not isinstance(path, str):
@@ -180,7 +182,7 @@ class Action(ActionBase):
         Then nothing is packed, copied and started, and progress is printed as it happens. Everywhere else Ansible runs
         the same ``work`` as an ordinary module.
         """
-        arguments = with_selectors(import_module(f"{MODULES}.{name}").SPEC, self.connected(arguments))
+        arguments = as_meant(import_module(f"{MODULES}.{name}").SPEC, self.connected(arguments))
         if isinstance(arguments.get("previous"), str):
             arguments["previous"] = read_document(arguments["previous"], "earlier result", _with_jobs)
         found = self._inside(name, arguments) if self._is_here() else None

@@ -11,6 +11,7 @@ from typing import Any
 from ..module_utils.execution.snapshot.collect import EVERYTHING
 from ..module_utils.inputs.files import read_document
 from ..module_utils.inputs.nodes import respell_nodes
+from ..module_utils.inputs.storages import respell_storages
 from ..module_utils.model.errors import Invalid
 from ..module_utils.model.quantity import few
 from ..module_utils.model.snapshot import from_plain
@@ -33,6 +34,7 @@ class JudgingAction(Action):
             return dict(snapshot)
         state = read_document(snapshot, "snapshot", from_plain)
         _refuse_partial(state)
+        options = respell_storages(options, [storage.id for storage in state.storages])
         return self.judged(respell_nodes(options, [node.name for node in state.nodes], "targets"), state)
 
     @abstractmethod

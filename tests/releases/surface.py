@@ -16,7 +16,7 @@ from typing import Any
 import yaml
 
 MENTIONED = " (mentioned)"
-"""Enough to keep a key of a result documented, but no promise: it may be the name of a node in a sample."""
+"""Enough to keep a key of a value documented, but no promise: it may be the name of a node in a sample."""
 _ROUTES = """
 import {0}.api, {0}.http.router
 for route in {0}.http.router.registered():
@@ -56,6 +56,8 @@ def _options(owner: str, options: Mapping[str, Any], above: str = "") -> Iterato
             yield f"{item} (required)" if row.get("required") and spelling == name else item
             if row.get("choices"):
                 yield f"{item} = {'|'.join(map(str, row['choices']))}"
+            if row.get("type") == "raw":
+                yield from (f"{item}.{key}{MENTIONED}" for key in _mentioned(row))
             yield from _options(owner, row.get("suboptions") or row.get("options") or {}, f"{above}{spelling}.")
 
 

@@ -9,6 +9,7 @@ import re
 
 from ..api.errors import ApiError, Invalid, NodeUnreachable, NotFound
 from ..api.session import Session
+from ..inputs.guests import single_guests
 from ..model.cluster import Guest, Node, Resources, resources, unnamed
 from ..model.meant import meant, spelled
 
@@ -86,6 +87,8 @@ def find_guest(seen: Resources, wanted: str) -> Guest:
     if len(found) > 1:
         listed = ", ".join(f"{guest.vmid} on {guest.node}" for guest in found)
         raise Invalid(f"The name {wanted} is not unique: {listed}. Use the VMID.")
+    if not found and single_guests(wanted, "guest") != [wanted]:
+        raise Invalid(f"guest is {wanted}, but this takes the ID or name of one guest. Run it once for each guest.")
     if not found and (unknown := unnamed(seen.guests, seen.nodes)):
         raise NodeUnreachable(
             f"No guest with a known name is called {wanted}. {unknown} If it is one of them, use its VMID."

@@ -67,9 +67,11 @@ class Selector:
             return frozenset(spelled(value, known(key)) for value in getattr(self, key))
 
         names = known("names") if self.names else set()
-        listed = select_guests({"listed": self.listed, "vmids": self.vmids or None}, guests) if self.listed else ()
+        listed = select_guests({"listed": self.listed}, guests) if self.listed else ()
+        both = [guest.vmid for guest in listed if not self.vmids or guest.vmid in self.vmids]
         return Selector(
-            vmids=frozenset(guest.vmid for guest in listed) or self.vmids,
+            # No guest has the number 0; an empty set would choose all.
+            vmids=frozenset(both or [0]) if listed else self.vmids,
             names=tuple(name for pattern in self.names for name in _respelled_pattern(pattern, names)),
             tags=respelled("tags"),
             pools=respelled("pools"),

@@ -3,6 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 drain_storage_targets: []
 drain_storage_nodes: []
+drain_storage_exclude: []
 drain_storage_parallel: 2
 drain_storage_bwlimit: "0"
 drain_storage_reserve: 5

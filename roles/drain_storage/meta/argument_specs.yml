@@ -27,6 +27,11 @@ argument_specs:
         type: list
         elements: str
         default: []
+      drain_storage_exclude:
+        description: Guests whose disks stay, such as V(111) or V(tags=gpu). They do not make the role fail.
+        type: list
+        elements: str
+        default: []
       drain_storage_parallel:
         description: Maximum number of guests to move at the same time.
         type: int

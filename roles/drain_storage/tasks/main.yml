@@ -15,6 +15,7 @@
     storage: "{{ drain_storage_storage }}"
     targets: "{{ drain_storage_targets }}"
     nodes: "{{ drain_storage_nodes }}"
+    exclude: "{{ drain_storage_exclude }}"
     reserve: "{{ drain_storage_reserve }}"
     allow_stop: "{{ drain_storage_allow_stop }}"
     accept: "{{ drain_storage_accept }}"
@@ -33,6 +34,7 @@
     storage: "{{ drain_storage_storage }}"
     targets: "{{ drain_storage_targets }}"
     nodes: "{{ drain_storage_nodes }}"
+    exclude: "{{ drain_storage_exclude }}"
     parallel: "{{ drain_storage_parallel }}"
     bwlimit: "{{ omit if drain_storage_bwlimit | string == '0' else drain_storage_bwlimit }}"
     reserve: "{{ drain_storage_reserve }}"
@@ -65,14 +67,13 @@
 
 - name: Make sure that the storage is empty
   ansible.builtin.assert:
-    that: drain_storage_result.empty
-    fail_msg: >-
-      {{ drain_storage_storage }} is not empty: {{ drain_storage_left[:10] | join(', ') }}{{ ' and ' ~
-      (drain_storage_left | length - 10) ~ ' more' if drain_storage_left | length > 10 }} could not be moved. The reasons
-      are shown above.
+    that: >-
+      drain_storage_result.empty
+      or (drain_storage_result.stays != [] and drain_storage_left == [] and drain_storage_result.unseen == {})
+    fail_msg: "{{ drain_storage_plan.storage }} could not be emptied. Follow the remedies above, and run this again."
     quiet: true
   vars:
-    drain_storage_left: "{{ drain_storage_result.stays | map(attribute='volid') }}"
+    drain_storage_left: "{{ drain_storage_result.stays | rejectattr('guest', 'in', drain_storage_plan.excluded) }}"
   when:
     - drain_storage_require_empty
     - not ansible_check_mode

@@ -25,34 +25,9 @@ argument_specs:
             description: Name of the rule in results.
             type: str
           guests:
-            description: Which guests to include. A guest must match one value of each option that is given. Defaults to
-              all.
-            type: dict
-            options:
-              listed:
-                description: IDs, ranges and names. Each must match a guest.
-                type: list
-                elements: str
-              vmids:
-                description: IDs.
-                type: list
-                elements: int
-              names:
-                description: Names, with C(*) and C(?) as wildcards.
-                type: list
-                elements: str
-              tags:
-                description: Tags. A guest needs at least one of them.
-                type: list
-                elements: str
-              pools:
-                description: Pools.
-                type: list
-                elements: str
-              nodes:
-                description: Nodes that the guests are on now.
-                type: list
-                elements: str
+            description: Which guests to include, such as V(100-105,db), V(tags=web nodes=pve1), or a dictionary with
+              C(vmids), C(names), C(tags), C(pools) and C(nodes). Defaults to all.
+            type: raw
           query:
             description: A JMESPath expression. It is applied to each guest; those for which it is true match.
             type: str

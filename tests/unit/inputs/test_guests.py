@@ -73,3 +73,9 @@ def test_migrate_takes_the_syntax_and_any_letter_case(guests, target, node):
     outcome = call(lab, "migrate", {"guests": guests, "target": target})
     assert not outcome.failed, outcome.result["msg"]
     assert sorted(lab.cluster.nodes[node].running) == [100, 101]
+
+
+@pytest.mark.parametrize(("answer", "vmids"), [([101, 105], [101]), ([105], []), ([0], [])])
+def test_the_answer_to_a_query_narrows_listed_guests(answer, vmids):
+    chosen = Selector.from_options({"listed": ["100-101"], "vmids": answer}).chosen(GUESTS)
+    assert [guest.vmid for guest in chosen] == vmids

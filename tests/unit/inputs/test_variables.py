@@ -97,3 +97,8 @@ def test_variables_of_the_role_in_the_inventory_count_unless_others_are_typed(pl
     given = read(playbook, "node=pve1", inventory=inventory)["given"]
     assert (given["targets"], given["bwlimit"], given["target_storage"]) == (["pve3"], "5000", {"a": "b"})
     assert read(playbook, "node=pve1 target=pve2", inventory=inventory)["given"]["targets"] == ["pve2"]
+
+
+def test_choices_that_playbooks_and_roles_compare_are_in_lower_case():
+    given = read("api_access", "state=Absent features=Audit,MIGRATE account=Bob@pve")["given"]
+    assert (given["state"], given["features"], given["account"]) == ("absent", ["audit", "migrate"], "Bob@pve")

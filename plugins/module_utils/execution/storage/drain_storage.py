@@ -8,13 +8,14 @@ A guest that cannot be moved does not stop the others.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from ...api.errors import Invalid, Lost, MobilityError, Passing, TaskFailed, TimedOut
 from ...api.session import Session
 from ...checks.judge import disk_kinds
 from ...checks.ties import stops_controller
+from ...inputs.guests import select_guests
 from ...model.cluster import Guest
 from ...model.quantity import count
 from ...planning.storage.content import Found, What
@@ -51,6 +52,7 @@ class StorageDrainRequest:
     stop_timeout: int = 180
     start_for: float | None = None
     timeout: float = 0.0
+    exclude: tuple[str, ...] = ()
 
 
 def from_options(options: Mapping[str, Any]) -> StorageDrainRequest:
@@ -66,6 +68,7 @@ def from_options(options: Mapping[str, Any]) -> StorageDrainRequest:
         StorageDrainRequest,
         options,
         storage=storage,
+        exclude=tuple(options.get("exclude") or ()),
         options=DrainOptions(
             targets=names(options.get("targets")),
             only_nodes=frozenset(options.get("nodes") or ()) or None,
@@ -83,6 +86,9 @@ def run(
 
     :raises TaskFailed: some guests could not be moved; the others were.
     """
+    if request.exclude:
+        guests = select_guests(request.exclude, read_resources(session).guests, "exclude")
+        request = replace(request, options=replace(request.options, exclude=frozenset(guest.vmid for guest in guests)))
     reading, plan = _plan(session, request)
     moves = [*_left_off(session, request.options, reading, plan), *plan.moves]
     result = {
@@ -92,6 +98,7 @@ def run(
         "bytes": plan.bytes,
         "done": [],
         "waiting": [],
+        "excluded": sorted(request.options.exclude),
         **_left(plan),
         "diff": {
             "before": {volid: plan.storage for move in plan.moves for volid in move.volids},

@@ -52,7 +52,7 @@ class DiskRequest:
 
 def from_options(options: Mapping[str, Any]) -> DiskRequest:
     """:raises Invalid: a value that cannot be right."""
-    keys = names(options.get("disk"))
+    keys = names([key.lower() for key in names(options.get("disk"))])
     storage = str(options.get("storage") or "").strip()
     source = str(options.get("from_storage") or "").strip() or None
     if not storage:

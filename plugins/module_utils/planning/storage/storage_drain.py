@@ -16,6 +16,7 @@ from ...model.cluster import Guest
 from ...model.disk import DiskKind
 from ...model.disk_move import DiskMove, StoragePlace
 from ...model.errors import Invalid
+from ...model.propstring import natural
 from ...model.quantity import gib
 from ...model.state import ClusterState
 from ...model.storage import DISK_CONTENT, same_volume, takes_disks
@@ -28,7 +29,7 @@ class DrainOptions:
     """:ivar targets: storages, best first; empty to choose from all. :ivar only_nodes: guests on these, None for all.
 
     :ivar reserve: percent of each target that stays free. :ivar allow_stop: containers may be restarted.
-    :ivar accept: ids of findings that do not keep a volume from moving.
+    :ivar accept: ids of findings that do not keep a volume from moving. :ivar exclude: guests whose disks stay.
     """
 
     targets: tuple[str, ...] = ()
@@ -36,6 +37,7 @@ class DrainOptions:
     reserve: float = 5.0
     allow_stop: bool = False
     accept: frozenset[str] = frozenset()
+    exclude: frozenset[int] = frozenset()
 
 
 @dataclass(frozen=True, slots=True)
@@ -114,7 +116,7 @@ def plan_drain(state: ClusterState, inventory: Inventory, options: DrainOptions)
     return DrainPlan(
         inventory.storage,
         moves=tuple(replace(move, after=_clones_of(move, moves)) for move in moves),
-        stays=tuple(sorted(stays, key=lambda item: (item.found.node, item.found.volid))),
+        stays=tuple(sorted(stays, key=lambda item: (natural(item.found.node), item.found.volid))),
         files=tuple(item for item in found if item.what is What.FILE),
         unseen=inventory.unseen,
     )
@@ -193,6 +195,8 @@ class _Placing:
     def hindrance(self, item: FoundDisk) -> tuple[str, str] | None:
         """Return why a disk cannot move to any storage, and how to fix it."""
         guest, disk, what = item.guest, item.disk, item.label
+        if guest.vmid in self.options.exclude:
+            return f"{guest.label} is excluded", "leave it out of exclude to move its disks"
         snapshots = ", ".join(
             name
             for name, config in sorted(self.inventory.snapshots.get(guest.vmid, {}).items())
@@ -219,7 +223,7 @@ class _Placing:
             return f"{what} is the {_IN_USE[disk.kind]} of a running VM", "shut the VM down"
         nodes = self.options.only_nodes
         if nodes is not None and guest.node not in nodes:
-            why = f"{what} is on {guest.node}, and only disks on {', '.join(sorted(nodes))} are selected"
+            why = f"{what} is on {guest.node}, and only disks on {', '.join(sorted(nodes, key=natural))} are selected"
             return why, f"run it for {guest.node} too, or leave nodes out"
         return None
 
@@ -348,7 +352,10 @@ class _Placing:
         """Return why no storage can take a disk, and how to fix it."""
         reasons = [f"{place.id}: {self._obstacle([self._move(item, place)])}" for place in self._candidates(item.guest)]
         if reasons:
-            return f"{item.label} fits nowhere: {'; '.join(reasons)}", "choose other targets"
+            remedy = "choose other targets"
+            if not self.options.targets and any(REPLICATION.id in reason for reason in reasons):
+                remedy = "name a storage in targets to move it without its replicas"
+            return f"{item.label} fits nowhere: {'; '.join(reasons)}", remedy
         named = f" of {', '.join(self.options.targets)}" if self.options.targets else ""
         why = f"no storage{named} on {item.guest.node} takes {item.label}"
         return why, "enable a storage with the right content on the node, or choose other targets"

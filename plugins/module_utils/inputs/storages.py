@@ -1,0 +1,54 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""IDs of storages in options, as the cluster spells them."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Collection, Mapping
+from typing import Any
+
+from ..model.meant import spelled
+
+
+def typed_storages(options: Mapping[str, Any]) -> list[str]:
+    """Return the IDs of existing storages in the options of a module."""
+    found = []
+
+    def note(name: str) -> str:
+        found.append(name)
+        return name
+
+    _renamed(options, note)
+    return found
+
+
+def respell_storages(options: Mapping[str, Any], storages: Collection[str]) -> dict[str, Any]:
+    """Return the options with ``NAS`` for ``nas``, or the other way round."""
+    return _renamed(options, lambda name: spelled(name, storages))
+
+
+def filters_by_storage(options: Mapping[str, Any]) -> bool:
+    """Return whether an unknown ID would match nothing instead of failing, as a source in ``target_storage`` does."""
+    mapping = options.get("target_storage")
+    is_mapping = isinstance(mapping, Mapping) or ":" in str(mapping)
+    return bool(is_mapping or options.get("from_storage") or options.get("storages"))
+
+
+def _renamed(options: Mapping[str, Any], rename: Callable[[str], str]) -> dict[str, Any]:
+    found = dict(options)
+    # zfs_storage defines a storage, and remote_migrate names those of another cluster.
+    if "blocksize" in options or "target_cluster" in options:
+        return found
+    for name, value in options.items():
+        if name == "policy" and isinstance(value, Mapping):
+            found[name] = _renamed(value, rename)
+        elif name == "target_storage" and isinstance(value, Mapping):
+            found[name] = {key and rename(str(key)): item and rename(str(item)) for key, item in value.items()}
+        elif name == "target_storage" and isinstance(value, str):
+            found[name] = re.sub(r"[^\s,:]+", lambda word: rename(word[0]), value)
+        elif name in ("storage", "from_storage", "working_storage") and isinstance(value, str):
+            found[name] = value and rename(value)
+        elif (name == "storages" or (name == "targets" and "storage" in options)) and isinstance(value, list):
+            found[name] = [rename(str(item)) for item in value]
+    return found
