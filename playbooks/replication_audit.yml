@@ -36,8 +36,9 @@
          + audit_copies.offsite | selectattr('state', 'in', audit_fail_on) }}
     audit_servers: "{{ audit_copies.offsite_unread if audit_fail_on else [] }}"
     audit_labels: "{{ audit_bad | map(attribute='label') | unique }}"
+    audit_total: "{{ (audit_copies.jobs + audit_copies.offsite) | length }}"
     audit_problem: >-
-      {% if audit_bad %}Problems with {{ audit_bad | length }} of {{ (audit_copies.jobs + audit_copies.offsite) | length }} copies:
+      {% if audit_bad %}Problems with {{ audit_bad | length }} of {{ audit_total }} {{ 'copy' if audit_total == 1 else 'copies' }}:
       {{ audit_labels[:10] | join(', ') }}{{ ' and ' ~ (audit_labels | length - 10) ~ ' more' if audit_labels | length > 10 }}.
       {% endif %}{% if audit_servers %}The offsite copies on {{ audit_servers | join(', ') }} cannot be read:
       check SSH and zpool status there.{% endif %}
@@ -99,7 +100,7 @@
       check_mode: false
       when: audit_output | length > 0
 
-    - name: Write alert rules
+    - name: Write alert rules to {{ audit_rules }}
       ansible.builtin.template:
         src: replication.rules.yml.j2
         dest: "{{ audit_rules }}"

@@ -38,7 +38,7 @@ def test_guests_move_and_only_that_is_printed(lab: Lab) -> None:
     assert not [heading for heading in HEADINGS if heading in outcome], outcome.text
     assert {nodes(lab)[100], nodes(lab)[200]} == {"pve3"}
     again = play("pve.mobility.migrate", lab, variables=given)
-    assert "100 web is on pve3\n200 dns is on pve3\n" in again, again.text
+    assert "100 web is already on pve3\n200 dns is already on pve3\n" in again, again.text
 
 
 def test_a_failure_is_one_sentence(lab: Lab) -> None:

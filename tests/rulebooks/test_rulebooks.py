@@ -82,7 +82,7 @@ def rulebook(place: Outside, lab: Lab, **variables: float) -> Iterator[Output]:
 def test_a_stale_copy_and_a_node_that_goes_down_start_the_right_playbooks(outside: Outside) -> None:
     place = outside.in_field()
     with running_lab(CLUSTER, speed=1) as lab, rulebook(place, lab, interval=1, confirm=2, rpo=900) as output:
-        output.wait_for("Problems with 1 of 1 copies: 100 db")
+        output.wait_for("Problems with 1 of 1 copy: 100 db")
         assert "101 web" not in output.text, "no node is down yet"
         lab.control("POST", "/node", {"node": "pve3", "action": "power-off"})
         # 101 was on pve3: the playbook was told which node it is.

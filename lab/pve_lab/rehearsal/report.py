@@ -79,7 +79,7 @@ def tables(outcome: Outcome) -> Iterator[Table]:
         Table("Guests", ("Guest", "Path", "Paused", "Why"), [_guest(story) for story in by_pause(outcome.stories)]),
         Table(
             "Memory",
-            ("Node", "Peak", "Of", "Share"),
+            ("Node", "Peak", "Installed", "Share"),
             [
                 (name, _gib(peak), _gib(outcome.sizes[name]), f"{peak / outcome.sizes[name]:.0%}")
                 for name, peak in peaks(outcome).items()
@@ -122,7 +122,7 @@ def text(outcome: Outcome) -> str:
     """For the terminal."""
     lines = ["", answer(outcome)]
     for table in tables(outcome):
-        lines += ["", table.heading, *_aligned(table.rows[:SHOWN])]
+        lines += ["", table.heading, *_aligned([table.columns, *table.rows[:SHOWN]])]
         if len(table.rows) > SHOWN:
             lines.append(f"  … and {len(table.rows) - SHOWN} more")
     if outcome.others:

@@ -6,6 +6,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from ..model.propstring import natural
 from .finding import Finding, Kind, Severity
 from .scope import Scope
 
@@ -22,7 +23,7 @@ def replicated_without_backup(scope: Scope) -> Iterator[Finding]:
     if not state.knows("backup"):
         return
     for guest in scope.guests():
-        targets = sorted(job.target for job in state.jobs_of(guest.vmid) if job.removing is None)
+        targets = sorted((job.target for job in state.jobs_of(guest.vmid) if job.removing is None), key=natural)
         if targets and not any(job.covers(guest.vmid, guest.node, guest.pool) for job in state.backup_jobs):
             yield NO_BACKUP.found(
                 f"{guest.label} is replicated to {', '.join(targets)}, but is not in any backup job",

@@ -6,6 +6,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from ..model.propstring import natural
 from ..model.quantity import count
 from ..model.recovery import dead_node_remedy
 from .finding import Finding, Kind, Severity
@@ -31,7 +32,7 @@ def quorum(scope: Scope) -> Iterator[Finding]:
     if votes.qdevice is not None and not votes.qdevice.connected:
         yield QDEVICE_DOWN.found(f"the cluster has {votes.tally(scope.state.offline)}", spare=scope.state.spare_votes())
     # Work on other nodes goes on. Only the cluster as a whole is not in order.
-    for name in sorted(scope.state.offline) if scope.only_nodes is None else ():
+    for name in sorted(scope.state.offline, key=natural) if scope.only_nodes is None else ():
         guests = [guest.vmid for guest in scope.state.guests_on(name)]
         yield NODE_DOWN.found(
             f"{name} is offline, with {count(len(guests), 'guest')}" if guests else f"{name} is offline",

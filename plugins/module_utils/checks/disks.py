@@ -10,6 +10,7 @@ from dataclasses import replace
 
 from ..model.disk import DiskKind, is_foreign, owner_of
 from ..model.disk_move import DiskMove
+from ..model.propstring import natural
 from ..model.quantity import count, gib
 from ..model.storage import DISK_CONTENT, takes_disks
 from .finding import Finding, Kind, Severity
@@ -188,7 +189,7 @@ def replication(move: DiskMove) -> Iterator[Finding]:
     inside = move.source is not None and (move.source.type == "zfspool" or (move.source.shared and not place.shared))
     if not jobs or not inside or not disk.replicable:
         return
-    missing = sorted({job.target for job in jobs if not place.on(job.target)})
+    missing = sorted({job.target for job in jobs if not place.on(job.target)}, key=natural)
     if place.type == "zfspool" and not missing:
         return
     listed = ", ".join(job.id for job in jobs)

@@ -12,6 +12,7 @@ from ..model.foresee import knows_affinity, unwanted
 from ..model.ha import MOVING, HaStatus, Service
 from ..model.ha_config import HaRule
 from ..model.move import MoveFacts
+from ..model.propstring import natural
 from .finding import Finding, Kind, Severity
 
 DISARMED = Kind(
@@ -197,7 +198,7 @@ def _node_affinity(move: MoveFacts, rule: HaRule) -> Iterator[Finding]:
     """Report rules that make the HA manager bring the guest back shortly after the move."""
     target, guest = move.target.name, move.guest
     kind = "group" if rule.group else "rule"
-    nodes = ", ".join(sorted(rule.nodes))
+    nodes = ", ".join(sorted(rule.nodes, key=natural))
     allowed = (target in rule.nodes) is rule.positive
     resource = move.state.ha_resource(guest.sid)
     if not allowed and (rule.strict or not rule.positive):

@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from ..model.cluster import Guest
 from ..model.guest_config import GuestConfig
 from ..model.ha_config import allowed_nodes
+from ..model.propstring import natural
 from ..model.quantity import are
 from .finding import Finding, Kind, Severity
 from .scope import Scope
@@ -70,7 +71,7 @@ def _local(scope: Scope, guest: Guest, config: GuestConfig, others: frozenset[st
     elif without:
         yield NO_REPLICA.found(
             f"the HA manager may start {guest.label} on {', '.join(without)}, which"
-            f" {are(without, 'has', 'have')} no replica (replicas are on {', '.join(sorted(replicas))})",
+            f" {are(without, 'has', 'have')} no replica (replicas are on {', '.join(sorted(replicas, key=natural))})",
             guest=guest.vmid,
             without=without,
             replicas=sorted(replicas),
@@ -82,7 +83,7 @@ def _storages(scope: Scope, guest: Guest, config: GuestConfig, others: frozenset
         storage = scope.state.storage(name)
         if storage is None or storage.disabled or storage.nodes is None:
             continue
-        without = sorted(others - frozenset(storage.nodes))
+        without = sorted(others - frozenset(storage.nodes), key=natural)
         if without:
             yield STORAGE_MISSING.found(
                 f"the HA manager may start {guest.label} on {', '.join(without)}, where storage {name} is not"

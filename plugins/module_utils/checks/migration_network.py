@@ -17,6 +17,7 @@ from ..model.move import MoveFacts
 from ..model.network import DEFAULT_MTU, Interface
 from ..model.node_facts import NodeFacts
 from ..model.options import ClusterOptions
+from ..model.propstring import natural
 from .finding import Finding, Kind, Severity
 from .scope import Scope
 
@@ -95,7 +96,7 @@ def prove(network: str, nodes: Iterable[NodeNetwork]) -> CheckedNetwork:
     wanted = ipaddress.ip_network(network, strict=False)
     places: list[NetworkPlace] = []
     findings: list[Finding] = []
-    for node in sorted(nodes, key=lambda item: item.node):
+    for node in sorted(nodes, key=lambda item: natural(item.node)):
         if node.interfaces is None:
             findings.append(_unproven(node, network))
             continue

@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from ..model.grouped import grouped
 from ..model.move import MoveFacts
 from ..model.node_facts import NodeFacts
+from ..model.propstring import natural
 from ..model.quantity import few
 from ..model.release import GUEST_IDENTITY, parse_version, text
 from ..model.version import Machine, older, ordered
@@ -137,7 +138,7 @@ def mixed(scope: Scope) -> Iterator[Finding]:
         )
         yield MIXED.found(f"nodes run different releases: {listed}", releases=releases)
     versions = {facts.name: version for facts in alive if (version := parse_version(facts.version))}
-    outdated = sorted(name for name, version in versions.items() if version < GUEST_IDENTITY)
+    outdated = sorted((name for name, version in versions.items() if version < GUEST_IDENTITY), key=natural)
     if 0 < len(outdated) < len(versions):
         newer = few(sorted(versions.keys() - outdated), 4)
         yield ONE_WAY.found(f"guests that have been on {newer} cannot return to {few(outdated, 4)}", nodes=outdated)

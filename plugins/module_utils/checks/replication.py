@@ -10,6 +10,7 @@ from typing import Any
 from ..model.cluster import Guest
 from ..model.disk import Disk, DiskKind
 from ..model.move import MoveFacts
+from ..model.propstring import natural
 from ..model.recovery import command, holder
 from ..model.replication import ReplicationJob
 from ..model.schedule import longest_gap
@@ -119,7 +120,7 @@ def replicated(state: ClusterState, vmid: int) -> list[Disk]:
 
 
 def _elsewhere(move: MoveFacts) -> Finding:
-    known = sorted(job.target for job in move.replication if job.removing is None)
+    known = sorted((job.target for job in move.replication if job.removing is None), key=natural)
     replicas = ", ".join(known)
     facts: dict[str, Any] = {"guest": move.guest.vmid, "node": move.target.name}
     if not move.live:

@@ -16,6 +16,7 @@ from ..api.read import cluster_time
 from ..api.session import Session
 from ..model.access import Access, Token, access
 from ..model.privileges import FEATURES, REPLICATE
+from ..model.propstring import natural
 from ..model.quantity import and_more
 from ..model.release import USERS, Version, text
 from ..planning.access import AccessScope, AccessStep, Account, after, foreign, grants, lines, plan
@@ -141,7 +142,7 @@ def _expires(wanted: Account, token: Token | None, now: int) -> int:
 
 def _refuse_old_nodes(wanted: Account, versions: Mapping[str, Version]) -> None:
     """:raises Unsupported: a node does not have a privilege that is wanted."""
-    old = sorted(name for name, version in versions.items() if version < (9, 0))
+    old = sorted((name for name, version in versions.items() if version < (9, 0)), key=natural)
     if old and not wanted.absent and any(REPLICATE.privilege in grant.privileges for grant in wanted.grants):
         raise Unsupported(
             f"{', '.join(old)} must be upgraded to Proxmox VE 9.0 or newer first, which has the privilege"

@@ -18,6 +18,7 @@
     renew: "{{ api_access_renew }}"
     secret_file: "{{ api_access_secret_file or omit }}"
   register: api_access_result
+  vars: {api_access_quiet: true}
 
 - name: Show the privileges
   ansible.builtin.debug:

@@ -41,8 +41,8 @@
   ansible.builtin.assert:
     that: migration_network_bad | length == 0
     fail_msg: >-
-      {{ migration_network_bad | map(attribute='message') | join('; ') }}. The remedies are shown above. Nothing was
-      changed.
+      {{ migration_network_bad | unique(attribute='id') | map(attribute='message') | join('; ') }}. All findings and their
+      remedies are shown above. Nothing was changed.
     quiet: true
   vars:
     migration_network_severities: "{{ {'block': ['block'], 'warn': ['block', 'warn'], 'never': []}[migration_network_fail_on] }}"
@@ -61,7 +61,7 @@
     quiet: true
   when: "'insecure' in [migration_network_type, migration_network_replication.type | default('secure')]"
 
-- name: Set type, network and limits
+- name: Set type, network and limits of migrations
   pve.mobility.cluster_options:
     migration:
       type: "{{ migration_network_type }}"
@@ -81,6 +81,6 @@
 - name: Show the changes
   ansible.builtin.debug:
     msg:
-      before: "{{ migration_network_set.diff.before.splitlines() }}"
-      after: "{{ migration_network_set.diff.after.splitlines() }}"
+      - "datacenter.cfg before: {{ migration_network_set.diff.before.splitlines() | join('; ') or 'no such settings' }}"
+      - "datacenter.cfg after:  {{ migration_network_set.diff.after.splitlines() | join('; ') }}"
   when: migration_network_set.diff.before != migration_network_set.diff.after

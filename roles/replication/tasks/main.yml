@@ -9,6 +9,7 @@
     ha: "{{ replication_ha }}"
     report: "{{ replication_report or omit }}"
   register: replication_run
+  vars: {replication_quiet: true}
   failed_when: replication_run is failed and replication_run.failure.failed_jobs is not defined
 
 - name: Set the result

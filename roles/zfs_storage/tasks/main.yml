@@ -68,7 +68,7 @@
     - zfs_storage_create_datasets
     - zfs_storage_found.create | length > 0
 
-- name: Repair what is safe
+- name: Create or repair the definitions of storages
   pve.mobility.zfs_storage:
     storage: "{{ item.storage }}"
     pool: "{{ item.pool }}"
@@ -118,8 +118,8 @@
   ansible.builtin.assert:
     that: zfs_storage_bad | length == 0
     fail_msg: >-
-      The cluster does not meet the standard: {{ zfs_storage_bad | map(attribute='message') | join('; ') }}. The
-      remedies are shown above.
+      The cluster does not meet the standard: {{ zfs_storage_bad | unique(attribute='id') | map(attribute='message') | join('; ') }}.
+      All findings and their remedies are shown above.
     quiet: true
   vars:
     zfs_storage_severities: "{{ {'block': ['block'], 'warn': ['block', 'warn'], 'never': []}[zfs_storage_fail_on] }}"

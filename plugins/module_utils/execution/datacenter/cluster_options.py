@@ -20,6 +20,7 @@ from ...checks.judge import kinds
 from ...checks.migration_network import INSECURE, prove
 from ...model import datacenter
 from ...model.datacenter import DatacenterChange, Wish, wish
+from ...model.propstring import natural
 from ...model.quantity import are
 from ...model.release import DATACENTER, Version, text
 from ..accepting import accepted
@@ -105,7 +106,7 @@ def judge(session: Session, change: DatacenterChange) -> list[Finding]:
 def _forgotten(wanted: Wish, versions: Mapping[str, Version]) -> list[Finding]:
     """Nodes that will drop what is written now, with their next own write."""
     needed, what = wanted.needs()
-    names = sorted(name for name, version in versions.items() if version < needed)
+    names = sorted((name for name, version in versions.items() if version < needed), key=natural)
     if not names:
         return []
     return [

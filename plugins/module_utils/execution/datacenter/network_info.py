@@ -22,6 +22,7 @@ from ...model.datacenter import check_network
 from ...model.history import ObservedMove, summary
 from ...model.network import corosync_links, interfaces
 from ...model.options import ClusterOptions, cluster_options
+from ...model.propstring import natural
 from ..locate import read_resources
 from ..rights import hidden, read_rights
 from ..snapshot.history import HistoryReading
@@ -45,7 +46,7 @@ def run(session: Session, networks: Sequence[str], recent: int = 10) -> dict[str
     proofs = [prove(network, nodes) for network in wanted]
     moves = _observed(session, recent) if recent else ()
     findings = [item for proof in proofs for item in proof.findings]
-    findings.sort(key=lambda item: (item.severity.rank, item.id, item.node or ""))
+    findings.sort(key=lambda item: (item.severity.rank, item.id, natural(item.node or "")))
     return {
         "changed": False,
         "ok": not any(item.severity is Severity.BLOCK for item in findings),
@@ -134,5 +135,5 @@ def node_networks(session: Session) -> tuple[NodeNetwork, ...]:
             why=unknown.get(name, "it did not answer" if name in online else "it is offline"),
             hidden=hidden,
         )
-        for name in sorted(addresses)
+        for name in sorted(addresses, key=natural)
     )

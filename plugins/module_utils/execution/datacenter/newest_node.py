@@ -15,7 +15,7 @@ from dataclasses import dataclass, replace
 from ...api.errors import Blocked, Invalid, NodeUnreachable, NoQuorum, PermissionDenied, Unsupported
 from ...api.session import Session
 from ...checks.finding import Finding, Severity
-from ...model.propstring import truth
+from ...model.propstring import natural, truth
 from ...model.quantity import few
 from ...model.release import DATACENTER, NEWEST_KNOWN, STORAGE, USERS, CommonFile, Release, Version, parse_version, text
 
@@ -111,7 +111,7 @@ def refuse_if_keys_would_be_lost(
             nodes=newer,
             release=text(writer.release),
         )
-    silent = sorted(set(known) - set(versions))
+    silent = sorted(set(known) - set(versions), key=natural)
     if silent and file.loses(writer.version, NEWEST_KNOWN) and UNPROVEN not in (accept or ()):
         accepting = f"accept {UNPROVEN} if no node runs more than {runs}"
         found = Finding(

@@ -17,7 +17,7 @@ from ...model import codec
 from ...model.cluster import Guest, Resources
 from ...model.disk_move import StoredVolume, stored_volume
 from ...model.guest_config import GuestConfig
-from ...model.propstring import whole
+from ...model.propstring import natural, whole
 from ...planning.storage.zfs_storage import StorageOnNode
 from ..snapshot.guests import GuestReading
 from ..snapshot.reader import Reader
@@ -40,7 +40,7 @@ class NodeZfs:
 
 def read_nodes(reader: Reader, resources: Resources) -> dict[str, NodeZfs]:
     """Return the answers of all nodes, sorted by name; those that are offline have reasons only."""
-    found = {node.name: NodeZfs() for node in sorted(resources.nodes, key=lambda node: node.name)}
+    found = {node.name: NodeZfs() for node in resources.nodes}
     for node in resources.nodes:
         if not node.online:
             reader.dead[node.name] = "it is offline"
@@ -105,6 +105,5 @@ def refuse_unknown(option: str, names: Iterable[str], resources: Resources, hint
     known = {node.name for node in resources.nodes}
     unknown = sorted(set(names) - known)
     if unknown:
-        raise Invalid(
-            f"{option}: the cluster has no node {', '.join(unknown)} (it has {', '.join(sorted(known))}).{hint}"
-        )
+        listed = ", ".join(sorted(known, key=natural))
+        raise Invalid(f"{option}: the cluster has no node {', '.join(unknown)} (it has {listed}).{hint}")

@@ -20,7 +20,7 @@ from ...model.cluster import Guest, Resources
 from ...model.codec import plain
 from ...model.disk import Disk, DiskKind
 from ...model.guest_config import GuestConfig
-from ...model.propstring import words
+from ...model.propstring import natural, words
 from ...model.quantity import count
 from ...model.storage import storage
 from ...model.zfs_storage import ZfsDefinition, wanted
@@ -235,11 +235,16 @@ def _remapped(reader: Reader, resources: Resources, recent: int) -> list[Finding
 
 
 def _result(found: Audit, held: Sequence[Standard], strays: Sequence[Stray]) -> dict[str, Any]:
-    ranked = sorted(found.findings, key=lambda item: (item.severity.rank, item.id, item.storage or "", item.node or ""))
+    ranked = sorted(
+        found.findings, key=lambda item: (item.severity.rank, item.id, item.storage or "", natural(item.node or ""))
+    )
     total = sum(move["bytes"] for move in found.moves)
     blocks = sum(item.severity is Severity.BLOCK for item in ranked)
     warns = sum(item.severity is Severity.WARN for item in ranked)
-    summary = f"{count(len(held), 'ZFS storage')}: {blocks} block, {warns} warn, {len(found.repairs)} to repair"
+    parts = [count(number, word) for number, word in ((blocks, "blocking finding"), (warns, "warning")) if number]
+    summary = f"{count(len(held), 'ZFS storage')}: {', '.join(parts)}"
+    if found.repairs:
+        summary += f", {count(len(found.repairs), 'definition')} to repair"
     if found.moves:
         summary += f", {count(len(found.moves), 'disk')} to move"
         summary += f" ({total / 2**30:.1f} GiB)" if total else ", nothing to copy"

@@ -17,6 +17,7 @@ from ...model.cluster import Guest
 from ...model.disk import Disk, DiskKind
 from ...model.guest_config import GuestConfig
 from ...model.ha_config import allowed_nodes
+from ...model.propstring import natural
 from ...model.quantity import duration
 from ...model.state import ClusterState
 from .copies import Contents, Start, Starts
@@ -188,7 +189,7 @@ class Outlooks:
         )
 
     def _copies(self, guest: Guest) -> Iterator[Copy]:
-        for job in sorted(self.state.jobs_of(guest.vmid), key=lambda job: job.target):
+        for job in sorted(self.state.jobs_of(guest.vmid), key=lambda job: natural(job.target)):
             if job.removing is not None or job.target == guest.node:
                 continue
             key = (guest.vmid, job.target)
@@ -248,7 +249,7 @@ class Outlooks:
         every = {node.name for node in self.state.nodes}
         allowed = allowed_nodes(self.state.rules_of(guest.sid), every)
         holders = {guest.node, *(copy.node for copy in found if copy.last_sync)}
-        nodes = sorted(allowed) if allowed != every else None
+        nodes = sorted(allowed, key=natural) if allowed != every else None
         return HaView(True, nodes=nodes, ok=data == "shared" or allowed <= holders, starts=starts)
 
     def _from_shared(self, item: Outlook) -> None:

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field, replace
 from ...checks.finding import Finding, Severity
 from ...checks.pinned import pinned
 from ...model.cluster import Guest
+from ...model.propstring import natural
 from ...model.quantity import count
 from ...model.state import ClusterState
 from ..drain import judge_drain
@@ -154,7 +155,12 @@ def _ordered(findings: Iterable[Finding]) -> tuple[Finding, ...]:
         sorted(
             seen.values(),
             key=lambda item: (
-                item.severity.rank, item.guest is None, item.guest or 0, item.node or "", item.storage or "", item.id
+                item.severity.rank,
+                item.guest is None,
+                item.guest or 0,
+                natural(item.node or ""),
+                item.storage or "",
+                item.id,
             ),
         )
-    )  # fmt: skip
+    )

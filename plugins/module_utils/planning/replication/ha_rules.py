@@ -12,6 +12,8 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
 from ...model.ha_config import HaResource, HaRule
+from ...model.propstring import natural
+from ...model.quantity import are
 
 PREFIX = "replicas-"
 LONGEST = 60
@@ -92,7 +94,7 @@ def rule_name(nodes: Iterable[str]) -> str:
 def _contradiction(sid: str, rule: HaRule, nodes: tuple[str, ...]) -> Contradiction:
     why = f"HA rule {rule.id} does not keep {sid} from nodes without a copy"
     if rule.strict and rule.positive:
-        why = f"HA rule {rule.id} lets {sid} start on {', '.join(sorted(set(rule.nodes) - set(nodes)))}, which"
-        why += " holds no copy"
+        others = sorted(set(rule.nodes) - set(nodes), key=natural)
+        why = f"HA rule {rule.id} lets {sid} start on {', '.join(others)}, which {are(others, 'holds', 'hold')} no copy"
     remedy = f"make the nodes of {rule.id} {', '.join(nodes)} and strict, or replicate to all of its nodes"
     return Contradiction(rule.id, resource=sid, why=why, remedy=remedy)

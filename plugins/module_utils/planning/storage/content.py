@@ -16,6 +16,7 @@ from ...model.cluster import Guest
 from ...model.disk import Disk
 from ...model.disk_move import StoragePlace, StoredVolume
 from ...model.guest_config import GuestConfig
+from ...model.propstring import natural
 from ...model.state import ClusterState
 from ...model.storage import DISKS, same_backing
 
@@ -96,7 +97,7 @@ def classify(state: ClusterState, inventory: Inventory) -> list[Found]:
     ids = same_backing(state.storages, inventory.storage)
     users = _users(state, inventory, ids)
     held = _held(inventory, ids)
-    unread = sorted({guest.node for guest in state.guests if state.config(guest.vmid) is None})
+    unread = sorted({guest.node for guest in state.guests if state.config(guest.vmid) is None}, key=natural)
     found = [
         _one(state, inventory, node, volume, users, held, unread)
         for node in sorted(inventory.volumes)

@@ -14,7 +14,7 @@ from typing import Any
 from ...checks.finding import Finding, Severity, block, warn
 from ...model.cluster import Guest
 from ...model.codec import plain
-from ...model.propstring import words
+from ...model.propstring import natural, words
 from ...model.quantity import count
 from ...model.storage import DISK_CONTENT, DISKS, Storage, takes_disks
 from ...model.zfs_storage import CONTENT, Fixed, StorageChange, ZfsDefinition, plan
@@ -223,7 +223,7 @@ def _twice(standards: Sequence[Standard], strays: Sequence[Stray]) -> Iterator[F
         nodes = {name: [item.node for item in on if item.enabled] for where, name, on in defined if where == dataset}
         names = sorted(nodes)
         everywhere = [node for on in nodes.values() for node in on]
-        shared = sorted({node for node in everywhere if everywhere.count(node) > 1})
+        shared = sorted({node for node in everywhere if everywhere.count(node) > 1}, key=natural)
         if shared:
             yield warn(
                 "storage-twice",

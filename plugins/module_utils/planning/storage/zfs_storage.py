@@ -10,6 +10,7 @@ from dataclasses import dataclass, replace
 from ...checks.finding import Finding, Severity, block, finding, warn
 from ...model.cluster import Guest
 from ...model.disk_move import StoredVolume
+from ...model.propstring import natural
 from ...model.storage import Storage, takes_disks
 from ...model.zfs_storage import StorageChange
 
@@ -187,7 +188,7 @@ def _twice(change: StorageChange, others: Iterable[Storage], here: Iterable[str]
     pool = (change.after or {}).get("pool")
     for other in sorted(others, key=lambda item: item.id):
         same_place = other.type == "zfspool" and other.where == pool and other.id != change.id
-        shared = sorted(node for node in here if other.on(node))
+        shared = sorted((node for node in here if other.on(node)), key=natural)
         if same_place and shared:
             yield block(
                 "storage-twice",
