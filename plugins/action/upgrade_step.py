@@ -83,7 +83,7 @@ class ActionModule(Action):
             try:
                 exists = os.path.isfile(self._find_needle("tasks", path))
             except AnsibleError:
-                exists = False
+                exists = os.path.isfile(ROLES / "rolling_upgrade/tasks" / path)
             if not exists:
                 raise Invalid(f"The file of tasks {path} does not exist. Correct its path. Nothing was changed.")
         for path in filter(None, (variables["plan_report"], *variables["reports"])):

@@ -183,3 +183,26 @@ def test_a_kernel_that_will_not_boot_needs_no_restart_and_a_busy_apt_is_waited_f
             assert lab.api(f"/nodes/{name}/status")["uptime"] > 86400, "it was not restarted"
         assert guests(lab)[100]["node"] == "pve1"
         assert "qmigrate" not in tasks(lab, "pve1"), "nothing was moved"
+
+
+def test_the_role_takes_nodes_together_with_the_hooks_of_its_playbook(tmp_path: Path) -> None:
+    (tmp_path / "tasks").mkdir()
+    (tmp_path / "tasks/verify.yml").write_text("- debug: {msg: 'checked {{ rolling_upgrade_node }}'}")
+    (tmp_path / "boot.yml").write_text("- include_tasks: '{{ role_path }}/tasks/restart.yml'")
+    options = {"nodes": ["pve1", "pve2", "pve3"], "parallel_nodes": 2, "auto": "yes", "folder": str(tmp_path)}
+    options |= {"after": "verify.yml", "restart": "boot.yml", "bwlimit": 0, "back_timeout": 1200}
+    role = {"role": "pve.mobility.rolling_upgrade", **{f"rolling_upgrade_{key}": options[key] for key in options}}
+    (tmp_path / "site.yml").write_text(json.dumps([{"hosts": "localhost", "gather_facts": False, "roles": [role]}]))
+    cluster = {"node_defaults": CLUSTER["node_defaults"], "nodes": [f"pve{number}" for number in range(1, 8)]}
+    with running_lab(cluster, speed=60.0) as lab:
+        done = play(
+            tmp_path / "site.yml",
+            lab,
+            inventory=write(tmp_path, lab.info["control"], lab.info["nodes"]),
+            environment=QUICK,
+        )
+        assert done.code == 0, done.text
+        assert "(nodes 2 to 3 of 3)" in done
+        for name in options["nodes"]:
+            assert done.text.count(f"checked {name}") == 1
+            assert lab.api(f"/nodes/{name}/status")["current-kernel"]["release"] == "7.0.2-1-pve"

@@ -246,8 +246,8 @@ def answer(report: Mapping[str, Any]) -> str:
     return f"{figures(report)} {' '.join(item.rstrip('.') + '.' for item in wrong)}".rstrip()
 
 
-def lines(report: Mapping[str, Any]) -> list[str]:
-    """For the terminal: the answer, then a line a node."""
+def lines(report: Mapping[str, Any], *, guests: bool = True) -> list[str]:
+    """For the terminal: the answer, a line for each node, and the ``guests`` that failed, stayed or were shut down."""
     found = [f"{report['title']}: {report['answer']}"]
     width = max((len(row["title"]) for row in report["nodes"]), default=0)
     found += [f"  {row['title']:{width}}  {outcome(row)}" for row in report["nodes"]]
@@ -255,7 +255,7 @@ def lines(report: Mapping[str, Any]) -> list[str]:
     for row in report["nodes"]:
         if row["kept_files"]:
             found.append(f"  {row['name']} keeps your version of {few(row['kept_files'])}; the package has a new one")
-    for title, rows in _rest(report):
+    for title, rows in _rest(report) if guests else ():
         found += [f"  {title}: {label_of(row)} on {row['node']}: {row['why']}" for row in rows[:20]]
     return found
 

@@ -166,7 +166,8 @@ def _stays(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
     for stay in told[:ROWS]:
         word = "will be shut down during the upgrade" if stay["fate"] == "stop" else f"blocks {stay['node']}"
         colour = "yellow" if len(untold(plan, [stay])) == len(plan["problems"]) else "red"
-        yield f"  {stay['guest']} {stay['name']}  {word}: {stay['why']}", colour
+        remedy = f"; {stay['remedy']}" if stay["remedy"] and stay["fate"] == "holds" else ""
+        yield f"  {stay['guest']} {stay['name']}  {word}: {stay['why']}{remedy}", colour
     if len(told) > ROWS:
         yield f"  … and {len(told) - ROWS} more guests that cannot move", "yellow"
     onboot = [stay for stay in plan["stays"] if ONBOOT in stay["findings"]][:ROWS]

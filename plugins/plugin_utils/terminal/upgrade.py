@@ -63,7 +63,7 @@ class UpgradeTerminal:
         report = of_journal(journal)
         self.report.say("")
         # The failed task has printed why the upgrade has stopped.
-        for text in work_report.lines(report | {"answer": report["figures"], "left": []}):
+        for text in work_report.lines(report | {"answer": report["figures"], "left": []}, guests=report["good"]):
             self.report.say(text)
         if journal["paused"]:
             self.report.say(journal["paused"])

@@ -4,7 +4,7 @@
 #
 # The usual installation, for the user's own tasks (rolling_upgrade_install) to include.
 - name: Start the installation
-  pve.mobility.node_packages: &packages
+  pve.mobility.node_packages:
     node: "{{ rolling_upgrade_node }}"
     state: started
     run_id: "{{ rolling_upgrade_round.id }}"
@@ -13,6 +13,8 @@
 
 - name: Wait for the installation
   pve.mobility.node_packages:
-    <<: *packages
+    node: "{{ rolling_upgrade_node }}"
     state: installed
+    run_id: "{{ rolling_upgrade_round.id }}"
+    major: "{{ rolling_upgrade_leaps }}"
   delegate_to: "{{ rolling_upgrade_host }}"

@@ -14,39 +14,46 @@
     - name: Run your tasks before the upgrade
       ansible.builtin.include_tasks: upgrade_hook.yml
       vars: {rolling_upgrade_hook: before}
-      <<: &own_tasks
-        when: rolling_upgrade_hook in rolling_upgrade_run.hooks
-        loop: "{{ rolling_upgrade_round.steps }}"
-        loop_control: {loop_var: rolling_upgrade_step, label: "{{ rolling_upgrade_node }}"}
+      when: &given rolling_upgrade_hook in rolling_upgrade_run.hooks
+      loop: &steps "{{ rolling_upgrade_round.steps }}"
+      loop_control: &step {loop_var: rolling_upgrade_step, label: "{{ rolling_upgrade_node }}"}
     - name: Start the installation
       pve.mobility.upgrade_step: {step: start_installation, node: "{{ item }}"}
-      <<: &each_node
-        delegate_to: "{{ rolling_upgrade_hosts[item] | default(item) }}"
-        loop: "{{ rolling_upgrade_round.steps | map(attribute='node') }}"
+      delegate_to: &node "{{ rolling_upgrade_hosts[item] | default(item) }}"
+      loop: &nodes "{{ rolling_upgrade_round.steps | map(attribute='node') }}"
     - name: Run your tasks that install
       ansible.builtin.include_tasks: upgrade_hook.yml
       vars: {rolling_upgrade_hook: install}
-      <<: *own_tasks
+      when: *given
+      loop: *steps
+      loop_control: *step
     - name: Wait for the installation
       pve.mobility.upgrade_step: {step: finish_installation, node: "{{ item }}"}
-      <<: *each_node
+      delegate_to: *node
+      loop: *nodes
     - name: Make sure again that the cluster can run without the nodes
       pve.mobility.upgrade_step: {step: allow_restarts}
       delegate_to: "{{ rolling_upgrade_shell }}"
     - name: Restart the nodes that need it
       pve.mobility.upgrade_step: {step: restart, node: "{{ item }}"}
-      <<: *each_node
+      delegate_to: *node
+      loop: *nodes
     - name: Run your tasks that restart
       ansible.builtin.include_tasks: upgrade_hook.yml
       vars: {rolling_upgrade_hook: restart}
-      <<: *own_tasks
+      when: *given
+      loop: *steps
+      loop_control: *step
     - name: Wait until the nodes are back
       pve.mobility.upgrade_step: {step: wait, node: "{{ item }}"}
-      <<: *each_node
+      delegate_to: *node
+      loop: *nodes
     - name: Run your tasks after the upgrade
       ansible.builtin.include_tasks: upgrade_hook.yml
       vars: {rolling_upgrade_hook: after}
-      <<: *own_tasks
+      when: *given
+      loop: *steps
+      loop_control: *step
     - name: Return the nodes to service, unless a step has failed
       pve.mobility.upgrade_step: {step: end_round}
       delegate_to: "{{ rolling_upgrade_shell }}"
