@@ -178,6 +178,8 @@ WRONG = {
     "": "cluster file: must be a mapping with 'nodes:' at least",
     "[1, 2]\n": "cluster file: must be a mapping with 'nodes:' at least",
     "nodes: {pve1: {}\n": "is not valid YAML: ",
+    "nodes:\n\tpve1: {}\n": "line 2 has a tab",
+    "name:\xa0a\nnodes: [pve1]\n": "line 1 has a no-break space",
     "nodes: {}\n": "nodes: at least one node is needed",
     "nodes: {pve1: {relase: 9.2}}\n": "nodes.pve1: unknown key 'relase' (did you mean 'release'?)",
     "nodes: {pve1: {release: 7.4}}\n": "nodes.pve1.release: release 7.4 is too old for the lab (oldest: 8.4)",

@@ -99,12 +99,22 @@ def read_yaml(source: str | Path) -> Any:
     except yaml.MarkedYAMLError as error:
         mark = error.problem_mark or error.context_mark
         where = f", line {mark.line + 1} column {mark.column + 1}" if mark else ""
-        fail(f"{name}{where}", f"is not valid YAML: {' '.join(str(error.problem or error.context).split())}")
+        problem = " ".join(str(error.problem or error.context).split())
+        fail(f"{name}{where}", f"is not valid YAML: {problem}{_invisible(text)}")
     except (yaml.YAMLError, ValueError) as error:
         fail(name, f"is not valid YAML: {' '.join(str(error).split())}")
     if not isinstance(value, dict):
         fail(name, "must be a mapping with 'nodes:' at least (see docs/lab.md)")
     return value
+
+
+def _invisible(text: str) -> str:
+    """Return a hint at the first line with a character that looks like blanks, but is none to YAML."""
+    for number, line in enumerate(text.splitlines(), 1):
+        if "\xa0" in line or line.lstrip(" ").startswith("\t"):
+            what = "a no-break space" if "\xa0" in line else "a tab"
+            return f"; line {number} has {what}: use blanks"
+    return ""
 
 
 def _check_size(name: str, text: str) -> None:

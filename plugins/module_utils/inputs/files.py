@@ -113,8 +113,15 @@ def parse_json(text: str, what: str) -> Any:
     if printed := _AD_HOC.search(text, 0, 2**16):
         text = "\n" * text.count("\n", 0, printed.end()) + text[printed.end() :]
     too_deep = f"The {what} is nested deeper than the limit of {MAX_NESTING} levels: check that it is the right one."
+
+    def constant(word: str) -> float:
+        # Every comparison with NaN is false, so that no limit would be exceeded.
+        if word == "NaN":
+            raise Invalid(f"The {what} has NaN in place of a number: create it again.")
+        return float(word)
+
     try:
-        value = json.loads(text)
+        value = json.loads(text, parse_constant=constant)
     except RecursionError:
         raise Invalid(too_deep) from None
     except json.JSONDecodeError as problem:

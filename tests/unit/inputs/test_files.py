@@ -33,6 +33,7 @@ WRONG = {
     "not a text file": b"PK\x03\x04\0\0",
     "limit of 50 levels": b"[" * 51 + b"]" * 51,
     "nested deeper": b"[" * 100_000,
+    "NaN in place of a number": b'{"cpu": NaN}',
     "thousands of digits": b"1" * 5000,
 }
 
