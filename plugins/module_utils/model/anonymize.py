@@ -99,6 +99,8 @@ class _Names:
                 return self._volume(text)
             case "path":
                 return "/".join(self._named("part", part) for part in text.split("/"))
+            case "daemon":
+                return self._named("node" if text in self._seen["node"] else "part", text)
             case "address":
                 return re.sub(r"[^\s,;]+", lambda match: self._address(match[0]), text)
             case "upid":

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from .grouped import grouped
-from .names import NodeName, Path, Sentence
+from .names import DaemonId, NodeName, Path, Sentence
 from .propstring import truth
 from .quantity import count
 from .version import older
@@ -33,7 +33,7 @@ class CephDaemon:
     """:ivar id: ``3`` of osd.3, ``pve1`` of mon.pve1. :ivar standby: of a metadata server that serves no rank."""
 
     kind: str
-    id: Path
+    id: DaemonId
     node: NodeName
     up: bool = True
     version: str = ""

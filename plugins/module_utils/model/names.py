@@ -30,6 +30,8 @@ VolumeId = Annotated[str, "volume"]
 """``storage:volume``, ``none``, ``cdrom`` or a path."""
 Path = Annotated[str, "path"]
 """A directory, a pool, a dataset: names with slashes between them."""
+DaemonId = Annotated[str, "daemon"]
+"""Of a Ceph daemon: mostly a number or the name of its node."""
 TaskId = Annotated[str, "upid"]
 TaskSubject = Annotated[str, "subject"]
 """What a task is about: mostly the number of a guest, else the name of anything."""
