@@ -10,18 +10,23 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
     Blocked,
     Conflict,
     Invalid,
+    NotFound,
+    TaskFailed,
 )
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Pinned, Policy
 from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight.verdict import check_cluster
 from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.planner import plan_upgrade
 from ansible_collections.pve.mobility.plugins.module_utils.work.owner import NotOwner
 from ansible_collections.pve.mobility.plugins.module_utils.work.record import Records
+from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.printer import Terminal
 from tests.agreement.session import snapshot
+from tests.chaos.wire import connected, scratch
 from tests.integration import test_import_vm as imports
 from tests.integration.as_user import call
-from tests.integration.drain_case import drain, running, session, start, where
+from tests.integration.drain_case import drain, moves, running, session, start, where
 from tests.integration.inprocess import Killed
 from tests.integration.test_drain import GPU, NODES
+from tests.integration.upgrade_job import Job, outdated
 from tests.releases.stored import unpack
 
 VM = {"node": "pve1", "memory": "4G", "disk": "ceph:8G"}
@@ -45,6 +50,19 @@ def journal(tmp_path, monkeypatch):
 
 def work(lab):
     return call(lab, "status", {}).result["work"]
+
+
+def watch_down(lab):
+    """Return a set that collects how many guests are down at once."""
+    down = set()
+
+    def watch():
+        while True:
+            down.add(len(where(lab)) - len(running(lab)))
+            yield lab.engine.sleep(0.2)
+
+    lab.engine.spawn(watch())
+    return down
 
 
 def interrupt(lab, journal, after, **options):
@@ -177,14 +195,8 @@ def test_an_excluded_guest_stays_and_the_result_says_so(lab, journal):
 
 @pytest.mark.parametrize(("limit", "ha"), [(1, False), (2, False), (1, True)])
 def test_containers_restart_within_their_budget(journal, limit, ha):
-    lab, down = start(guests=dict.fromkeys(range(200, 205), DNS | ({"ha": True} if ha else {}))), set()
-
-    def watch():
-        while True:
-            down.add(5 - len(running(lab)))
-            yield lab.engine.sleep(0.2)
-
-    lab.engine.spawn(watch())
+    lab = start(guests=dict.fromkeys(range(200, 205), DNS | ({"ha": True} if ha else {})))
+    down = watch_down(lab)
     unlimited = drain(lab, journal(), check=True)["plan"]["seconds"]
     assert drain(lab, journal(), max_down={"DNS": limit})["plan"]["seconds"] > unlimited
     drain(lab, journal(), max_down={"dns": limit}, back=True)
@@ -211,3 +223,63 @@ def test_a_large_cluster_is_planned_without_the_configurations_of_other_nodes(jo
     used = session(lab)
     assert [move["guest"] for move in drain(lab, journal(), used, check=True)["plan"]["moves"]] == [100]
     assert used.sent < 100
+
+
+@pytest.mark.parametrize(("parallel_nodes", "homing"), [(1, "each"), ("auto", "end")])
+def test_a_whole_upgrade_keeps_the_budget(parallel_nodes, homing):
+    containers = {200 + n: DNS | {"node": f"pve{n // 2 + 1}"} | ({"ha": True} if n % 2 else {}) for n in range(6)}
+    lab = start(
+        node_defaults={"release": "9.1", "upgrade": "9.2", "memory": "64G", "boot": "60s"},
+        nodes=NODES | ({"pve5": {}, "pve6": {}, "pve7": {}} if parallel_nodes == "auto" else {}),
+        guests=containers | {120: GPU | {"tags": ["dns"]}},
+    )
+    down, homes = watch_down(lab), where(lab)
+    with scratch(), connected(lab, lambda: None):
+        Job(lab, pinned="stop", max_down={"dns": 1}, parallel_nodes=parallel_nodes, homing=homing).succeed()
+    assert (max(down), outdated(lab), where(lab), running(lab)) == (1, [], homes, set(homes))
+
+
+@pytest.mark.parametrize("pause_s", [20, 23, 26])
+def test_a_guest_that_was_just_started_does_not_count_as_down(journal, pause_s):
+    lab = start(nodes=NODES, guests={200: DNS, 120: GPU | {"tags": ["dns"]}})
+    down = watch_down(lab)
+    drain(lab, journal(), pinned="stop", max_down={"dns": 1})
+    lab.advance(pause_s)
+    assert drain(lab, journal(), back=True, max_down={"dns": 1}, check=True)["changed"]
+    assert drain(lab, journal(), back=True, max_down={"dns": 1})["summary"]["moved"] == 1
+    assert max(down) == 1
+
+
+def test_a_return_fails_if_only_another_machine_knows_who_left(lab, journal):
+    drain(lab, journal(), pinned="stop", record="file", to=["pve4"])
+    lab.advance(15)
+    with pytest.raises(NotFound, match=r"No guest was moved back.* 100.* 101.* recently left pve1"):
+        drain(lab, journal("second"), back=True)
+    drain(lab, journal(), back=True)
+    for node in ("pve1", "pve4"):
+        for record in ("cluster", "file"):
+            (warning,) = drain(lab, journal("second"), node=node, back=True, record=record)["warnings"]
+            assert warning.endswith("is recorded."), "all are home, and were only visitors on pve4"
+
+
+def test_a_drain_in_which_every_move_fails_ends_soon_and_names_the_guests(journal):
+    lab = start(
+        nodes={f"pve{n}": {} for n in range(1, 7)},
+        guests={100 + n: VM | {"name": "app", "memory": "1G"} for n in range(15)},
+        faults=[{"task": "qmigrate", "phase": "memory", "effect": {"fail": "no luck"}}],
+    )
+    with pytest.raises(TaskFailed, match=r"no luck.* app and 9 more did not move either. 0 of 15 guests") as error:
+        drain(lab, journal())
+    assert (len(error.value.message) < 500, len(moves(lab))) == (True, 15 * 3)
+    assert "pve1 is not empty. Run the drain again" in call(lab, "status", {}).result["lines"][-1]
+
+
+def test_the_cause_of_a_refusal_is_printed_once(journal):
+    lab, terminal, lines = start(nodes=NODES, guests={120: GPU, 121: GPU, 200: DNS}), Terminal(), []
+    terminal.say = lambda text, _colour=None: lines.append(text)
+    with pytest.raises(Blocked, match="120 gpu, 121 gpu cannot leave pve1") as error:
+        drain(lab, journal(), report=terminal, max_down={"dns": 0})
+    output = " ".join([*lines, error.value.message])
+    assert [output.count(cause) for cause in ("is a device", "max_down allows")] == [1, 1]
+    drain(lab, journal(), report=terminal, pinned="stop", check=True)
+    assert any(line.startswith("  120 gpu, 121 gpu  will be shut down: ") for line in lines)

@@ -15,7 +15,7 @@ from ..model.cluster import Guest
 from ..model.codec import plain
 from ..model.privileges import RECORDS
 from ..model.quantity import duration, few
-from ..model.record import EMPTIED, FORMAT, RecordedGuest, WorkRecord, printable, utc
+from ..model.record import EMPTIED, FORMAT, RESTORED, RecordedGuest, WorkRecord, printable, utc
 from ..work.record import Records
 from ..work.report import label_of
 from .drain.record import open_moves, unrecorded_drains
@@ -150,4 +150,14 @@ def _lines(row: Mapping[str, Any]) -> Iterator[str]:
     elif row["state"] == "running":
         yield f"  If that run is dead, its lease ends in {duration(row['lease_s'])}. To resume now: {row['command']}"
     else:
-        yield f"  Next: {row['command']}"
+        yield from _next_steps(row)
+
+
+def _next_steps(row: Mapping[str, Any]) -> Iterator[str]:
+    command, step = row["command"], row["step"] if row["kind"] == "drain" and row["state"] == "waiting" else ""
+    if step == "partly drained":
+        yield f"  {row['subject']} is not empty. Run the drain again, or undo it: {command}"
+    else:
+        yield f"  Next: {command}"
+    if step in (RESTORED, "partly returned") and row["away"]:
+        yield f"  To leave the guests where they are: {command.replace('=returned', '=abandoned')}"

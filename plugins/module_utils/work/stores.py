@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 
-from ..api.errors import ApiError, Invalid, Locked, MaybeSent, NodeUnreachable, NotFound, Passing
+from ..api.errors import ApiError, Conflict, Invalid, Locked, MaybeSent, NodeUnreachable, NotFound, Passing
 from ..api.session import Session
 from ..model.record import PARENT_POOL
 
@@ -61,6 +61,11 @@ class PoolStore:
             except ApiError as error:
                 if "already exists" in error.reason:
                     return
+                if "File too large" in error.reason:
+                    raise Conflict(
+                        "The record of work does not fit into /etc/pve/user.cfg, which is limited to 1 MiB. Remove"
+                        " unused users or permissions, or start new work with record=file."
+                    ) from None
                 if error.status >= 500 and error.kind == ApiError.kind and "is not empty" not in error.reason:
                     raise Passing(error.message) from None
                 raise

@@ -13,7 +13,7 @@ from ...module_utils.checks.judge import kinds
 from ...module_utils.checks.ties import CONTROLLER
 from ...module_utils.model.grouped import grouped
 from ...module_utils.model.propstring import natural
-from ...module_utils.model.quantity import count, duration, few, joined
+from ...module_utils.model.quantity import are, count, duration, few, joined
 from ...module_utils.planning.upgrade.onboot import ONBOOT
 from .progress import size
 
@@ -201,11 +201,14 @@ def drain_lines(
         head += ": no guests to move"
     yield head, None
     yield from move_lines(moves if each else ())
-    for stay in stays:
+    for alike in grouped(((stay["fate"], stay["why"], stay["remedy"]), stay) for stay in stays).values():
+        stay = alike[0]
         colour = {"holds": "red", "stop": "yellow"}.get(stay["fate"])
-        word = {"holds": "cannot leave", "stop": "will be shut down", "stays": "stays"}[stay["fate"]]
+        word = {"holds": "cannot leave", "stop": "will be shut down", "stays": are(alike, "stays", "stay")}[
+            stay["fate"]
+        ]
         remedy = f"; {stay['remedy']}" if stay["remedy"] and stay["fate"] == "holds" else ""
-        yield f"  {stay['guest']} {stay['name']}  {word}: {stay['why']}{remedy}", colour
+        yield f"  {few(list(map(_label, alike)), ROWS)}  {word}: {stay['why']}{remedy}", colour
     for problem in untold(plan, stays):
         yield f"  {problem}", "red"
 

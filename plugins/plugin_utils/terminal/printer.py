@@ -66,7 +66,11 @@ class Terminal(Report):
         now = self._clock.monotonic()
         for row in rows:
             self.findings(row.get("findings", ()))
-            if row["state"] == "total" and not row["held_by"] and row["guests"] <= row["done"] + row["moving"]:
+            if (
+                row["state"] == "total"
+                and not row["held_by"]
+                and row["guests"] <= row["done"] + row["moving"] + row["failed"]
+            ):
                 # Each guest that is left has a line of its own.
                 continue
             key = (row["vmid"], row.get("disk"))

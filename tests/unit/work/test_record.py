@@ -148,3 +148,10 @@ def test_all_records_together_stay_small(lab):
     records(lab).acquire("drain", "pve1").save(away=away)
     with pytest.raises(Conflict, match="would exceed 64 KB"):
         records(lab).acquire("drain", "pve2").save(away=away)
+
+
+def test_a_full_user_configuration_is_explained():
+    reason = "create pool failed: unable to write '/etc/pve/user.cfg.tmp.1' - File too large"
+    fault = {"match": {"method": "POST", "path": "/pools"}, "effect": {"status": 500, "reason": reason}}
+    with pytest.raises(Conflict, match=r"user\.cfg.*record=file"):
+        records(Lab.from_dict({"nodes": ["pve1"], "faults": [fault]})).acquire("drain", "pve1")

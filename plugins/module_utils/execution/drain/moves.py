@@ -32,7 +32,7 @@ from ...model.condition import Condition, guest_status
 from ...model.grouped import grouped
 from ...model.ha import MOVING as HA_MOVING
 from ...model.move import Mode
-from ...model.quantity import and_more
+from ...model.quantity import and_more, count
 from ...model.replication import ReplicationJob
 from ...planning.placement.budgets import budgets_of
 from ...planning.placement.plan import ParallelLimits
@@ -61,6 +61,8 @@ AHEAD = 16
 SYNC_TIME = 1800.0
 LOG_EVERY = 8.0
 """Seconds after which the log of a move is read again; how the task stands is known for all of them at once."""
+SAME_FAILURES = 3
+"""Moves of a guest that may fail with the same cause. Then the cause is not the target, and each attempt disturbs."""
 COMES_ALONG = 180.0
 """Seconds after its leader within which the HA manager takes a guest along."""
 
@@ -196,7 +198,13 @@ class StepMoves:
         # Nobody has started it again, or it has left its node and the one that it is on does not answer.
         status, node = error.details.get("status"), error.details.get("node")
         lost = (ran and status == "stopped") or (status == "unknown" and node != entry.move.source)
-        if lost or error.details.get("retry") is False or not self.queue.targets(entry):
+        repeated = {why for why in entry.failed.values() if cause(why) == cause(error.message)}
+        if (
+            lost
+            or len(repeated) >= SAME_FAILURES
+            or error.details.get("retry") is False
+            or not self.queue.targets(entry)
+        ):
             self._give_up(entry, error.message)
 
     def _give_up(self, entry: DrainMove, why: str) -> None:
@@ -404,8 +412,8 @@ class StepMoves:
         left = sum(entry.open for entry in self.state.entries.values()) - len(self.followers)
         where = self.state.node or "the guests"
         return TimedOut(
-            f"The work on {where} did not end within {timeout:g} s; {len(self.followers)} moves in progress continue,"
-            f" and {left} did not start. Run this again to resume.",
+            f"The work on {where} did not end within {timeout:g} s, with {count(len(self.followers), 'move')} still in"
+            f" progress and {left} not started. Run this again to resume.",
             journal=str(self.state.journal.path),
         )
 

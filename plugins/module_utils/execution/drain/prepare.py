@@ -32,7 +32,7 @@ from ..selector import Selector
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
 from .record import DrainRecord, require_same_cluster
 from .request import DrainRequest
-from .result import check_mode_result
+from .result import check_mode_result, explain_refusal
 
 MANY_GUESTS = 300
 
@@ -78,7 +78,7 @@ def prepare(work: DrainRecord, request: DrainRequest, report: Report) -> Prepare
         require_same_cluster(session, plan, "The plan")
         # The other guests were judged with the plan, which counts all the memory that they may use.
         step = request.step_of(plan)
-        _require_policy_kept(session, request, plan, step)
+        _require_policy_kept(work, request, plan, step)
         sources = {move.source for move in plan.moves_of(step)} | set(request.emptied)
         state = collect(session, SnapshotParts(EVERYTHING, Selector(nodes=frozenset(sources))))
         findings = _planned_findings(state, request, plan.moves_of(step))
@@ -87,9 +87,10 @@ def prepare(work: DrainRecord, request: DrainRequest, report: Report) -> Prepare
     if plan.problems and plan.kind == "drain" and request.node in state.offline:
         why = f"{request.node} is offline, so its guests cannot be moved: {dead_node_remedy(request.node)}."
         raise Blocked(f"{why} Nothing was changed.", **check_mode_result(plan, step, work.path))
-    report.plan(plan.as_dict(), step.number)
     if plan.problems and plan.kind == "drain":
-        raise Blocked(f"{plan.refusal} Nothing was changed.", **check_mode_result(plan, step, work.path))
+        why = explain_refusal(plan, step.number, report)
+        raise Blocked(f"{why} Nothing was changed.", **check_mode_result(plan, step, work.path))
+    report.plan(plan.as_dict(), step.number)
     _refuse_one_way(plan, step, state)
     findings += [
         stops_controller(stay.label) for stay in plan.stays if stay.guest in stopping and is_controller(stay.name)
@@ -145,7 +146,7 @@ def _is_conclusive(plan: Plan, state: ClusterState) -> bool:
     return not lacks_room and all(state.config(move.guest) is not None for move in plan.moves)
 
 
-def _require_policy_kept(session: Session, request: DrainRequest, plan: Plan, step: Step) -> None:
+def _require_policy_kept(work: DrainRecord, request: DrainRequest, plan: Plan, step: Step) -> None:
     """:raises Blocked: a saved plan touches an excluded guest, or exceeds a disruption budget."""
     policy, moves = request.policy, plan.moves_of(step)
     stays = [stay for stay in plan.stays if stay.step == step.number and stay.fate is Fate.STOP]
@@ -154,7 +155,8 @@ def _require_policy_kept(session: Session, request: DrainRequest, plan: Plan, st
         f"{vmid} is excluded, but is part of the plan. Create it again." for vmid in sorted(touched & policy.exclude)
     ]
     if policy.max_down:
-        problems += budget_problems(read_resources(session).guests, policy.max_down, moves, stays)
+        guests = read_resources(work.session).guests
+        problems += budget_problems(guests if step.node else work.as_started(guests), policy.max_down, moves, stays)
     if problems:
         raise Blocked(f"{problems[0]} No guest was moved.")
 

@@ -11,6 +11,7 @@ from pathlib import Path
 
 from ...api.errors import Conflict, Invalid
 from ...api.session import Session
+from ...model.cluster import Guest
 from ...model.codec import Malformed, built
 from ...model.record import RESTORED, RecordedGuest, WorkRecord, printable, summaries
 from ...planning.placement.plan import How, Move, Plan
@@ -118,6 +119,11 @@ class DrainRecord(ExitStack):
         }
         asked = (move for move in moves if move.how in (How.REQUEST, How.ALONG))
         return [RecordedGuest(move.guest, move.source, homes.get(move.guest, "")) for move in asked]
+
+    def as_started(self, guests: Iterable[Guest]) -> tuple[Guest, ...]:
+        """Return the guests as a return finds them. It first starts those that were shut down, except in check mode."""
+        off = set() if self.borrowed else {item.vmid for item in self.record.stopped}
+        return tuple(replace(guest, status="running") if guest.vmid in off else guest for guest in guests)
 
     def require_node_not_held(self) -> None:
         """:raises Conflict: other work, such as an upgrade, has taken the node out of service."""

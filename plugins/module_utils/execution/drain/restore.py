@@ -4,13 +4,16 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import replace
+from functools import cache
 from typing import Any
 
 from ...api import tasks
 from ...api.errors import Blocked, Conflict, MobilityError, NotFound, TaskFailed
 from ...api.session import Session
 from ...model.cluster import Guest, Resources
+from ...model.quantity import few
 from ...model.record import RESTORED, RecordFlag, WorkRecord
 from ...planning.placement.plan import Plan
 from ...planning.upgrade.planner import plan_return
@@ -24,8 +27,12 @@ from .journal import Journal
 from .prepare import resolve_exclusions, snapshots
 from .record import DrainRecord
 from .request import DrainRequest
-from .stop import POLL, guest_row, restart_containers, start_stopped
+from .result import explain_refusal
+from .stop import POLL, guest_row, restart_containers, start_stopped, status_of
 from .view import ClusterView
+
+RECENT_S = 7 * 86400
+"""A node whose guests have left within this time may have been drained by a run without a record in the cluster."""
 
 
 def restore(session: Session, request: DrainRequest, report: Report = SILENT, *, check: bool = False) -> dict[str, Any]:
@@ -106,6 +113,7 @@ def abandon(session: Session, request: DrainRequest, report: Report = SILENT, *,
         if not check:
             work.own().close()
             Journal(work.path, []).renew()
+        report.say(f"The drain of {work.subject} {'will be' if check else 'was'} given up, and its record removed")
         return result | {"changed": True, "warnings": warnings}
 
 
@@ -154,8 +162,7 @@ def _move_back(work: DrainRecord, request: DrainRequest, report: Report, check: 
             _wait_for_returning(work, request, report)
         plan = _plan_return(work, request)
     if plan.problems and plan.moves:
-        report.plan(plan.as_dict(), 1)
-        raise Blocked(f"{plan.refusal} No guest was moved back.")
+        raise Blocked(f"{explain_refusal(plan, 1, report)} No guest was moved back.")
     result: dict[str, Any] = {"changed": False}
     if plan.steps:
         result = DrainRun(work, replace(request, node="", plan=plan, step=1), path, report=report).run(check)
@@ -178,6 +185,7 @@ def _plan_return(work: DrainRecord, request: DrainRequest) -> Plan:
     owed = {item.vmid for item in work.record.away} - request.policy.exclude
     nodes = {item.node for item in work.record.away}
     state = next(snapshots(work, lambda guest: guest.vmid in owed or guest.node in nodes))
+    state = replace(state, guests=work.as_started(state.guests))
     away = _away(work.record, Resources(state.guests, state.nodes))
     return plan_return(state, {guest.vmid: home for guest, home in away if guest.vmid in owed}, request.policy)
 
@@ -231,10 +239,23 @@ def _unknown(work: DrainRecord, what: str) -> str:
 
 def _nothing_recorded(work: DrainRecord) -> str:
     """Return the warning for a return without a record. :raises NotFound: guests have left, and nobody knows why."""
+    node, seen = work.subject, read_resources(work.session)
     finished_here = work.path.with_name(f"{work.path.name}.old").exists()
-    if not finished_here and not _would_know(work) and _departed(work, read_resources(work.session)):
+    if not finished_here and not _would_know(work) and _departed(work, seen):
         raise NotFound(_unknown(work, "have to return"))
-    return f"No unfinished drain of {work.subject} is recorded, so no guest was moved back or started."
+    nothing = f"No guest was moved back or started: no unfinished drain of {node} is recorded."
+    if not (departed := _departed(work, seen, since=work.records.now() - RECENT_S)):
+        return nothing
+    message = (
+        f"{nothing} But {few(departed)} recently left {node}. After a drain with record=file, an older token or an"
+        " older release, run this where that drain ran. Otherwise use pve.mobility.migrate, or state=restored to move"
+        " nothing."
+    )
+    # A guest that has just returned may still be listed as stopped.
+    here = (guest for guest in seen.guests if guest.node == node)
+    if not any(guest.running or status_of(work.session, guest_row(guest, "")) == "running" for guest in here):
+        raise NotFound(message)
+    return message
 
 
 def _unreadable(work: DrainRecord, seen: Resources, what: str, started: list[int] | None = None) -> str:
@@ -248,8 +269,17 @@ def _unreadable(work: DrainRecord, seen: Resources, what: str, started: list[int
     return f"The {what} of the drain could not be read.{listed} Check guests and maintenance mode of {work.subject}."
 
 
-def _departed(work: DrainRecord, seen: Resources) -> list[str]:
-    """Return the guests that are elsewhere after a recent move from the node, whoever moved them."""
-    rows = tasks.newest(work.session, work.subject) if (node := seen.node(work.subject)) and node.online else ()
-    moved = {str(row.get("id")) for row in rows if row.get("type") in MOVE_TASKS}
-    return [guest.label for guest in seen.guests if str(guest.vmid) in moved and guest.node != work.subject]
+def _departed(work: DrainRecord, seen: Resources, since: int = 0) -> list[str]:
+    """Return the guests that are elsewhere after a move from the node, whoever moved them. :param since: Unix time."""
+
+    @cache
+    def departures(name: str) -> Counter[str]:
+        rows = tasks.newest(work.session, name) if (node := seen.node(name)) and node.online else ()
+        return Counter(str(row.get("id")) for row in rows if row["type"] in MOVE_TASKS and row["starttime"] >= since)
+
+    # A guest that has left its present node just as often was only a visitor.
+    return [
+        guest.label
+        for guest in seen.guests
+        if (left := departures(work.subject)[str(guest.vmid)]) and left > departures(guest.node)[str(guest.vmid)]
+    ]

@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -14,7 +15,7 @@ from ...model.cluster import Guest
 from ...model.quantity import count, duration, few
 from ...planning.placement.plan import Fate, Move, Plan, Step
 from ...planning.placement.targets import EXCLUDED
-from ...work.report import Row, label_of
+from ...work.report import Report, Row, label_of
 from .moves import StepMoves
 from .state import DONE, FAILED, MAINTENANCE, SYNCING, DrainState, cause
 from .stop import Shutdowns
@@ -171,16 +172,27 @@ def failure(state: DrainState, result: Mapping[str, Any]) -> MobilityError | Non
     held = [row for row in held if row["vmid"] not in result["maintenance"]]
     if not failed and not held:
         return None
-    first = failed[0]["msg"] if failed else f"{held[0]['vmid']} {held[0]['name']}: {held[0]['why']}"
-    others = len(failed) + len(held) - 1
-    more = f" (and {count(others, 'more guest')})" if others else ""
+    first = failed[0]["msg"] if failed else f"{label_of(held[0])}: {held[0]['why']}"
     what = f"{state.node} is not empty" if result["left"] else "Some guests were not moved"
-    moved = result["summary"]["moved"]
-    return TaskFailed(
-        f"{what}: {first.rstrip('.')}{more}. {moved} {'guest was' if moved == 1 else 'guests were'} moved. Fix the"
-        " cause and run this again.",
-        **result,
-    )
+    others = [label_of(row) for row in (*failed, *held)][1:]
+    more = f" {few(others)} did not move either." if others else ""
+    moved = f"{result['summary']['moved']} of {count(len(result['moves']), 'guest')} moved"
+    return TaskFailed(f"{what}: {first.rstrip('.')}.{more} {moved}. Fix the cause and run this again.", **result)
+
+
+def explain_refusal(plan: Plan, step: int, report: Report) -> str:
+    """Return why the plan cannot be carried out, and print the rest of the plan, so that no cause appears twice."""
+    first, *others = plan.problems
+    causes = {f"{stay.label} cannot leave {stay.node}: {stay.why}; {stay.remedy}.": stay for stay in plan.stays}
+    alike = []
+    if stay := causes.get(first):
+        alike = [item for item in plan.stays if (item.fate, item.why) == (stay.fate, stay.why)]
+        first = few([item.label for item in alike]) + first.removeprefix(stay.label)
+        others = [problem for problem in others if causes.get(problem) not in alike]
+    stays = tuple(item for item in plan.stays if item not in alike)
+    if plan.moves or stays or others:
+        report.plan(replace(plan, problems=tuple(others), stays=stays).as_dict(), step)
+    return replace(plan, problems=(first, *others)).refusal
 
 
 # ---------------------------------------------------------------- while it runs
@@ -189,9 +201,8 @@ def failure(state: DrainState, result: Mapping[str, Any]) -> MobilityError | Non
 def total(state: DrainState, work: StepMoves, seconds: float) -> Row:
     """Return the progress of the whole drain."""
     entries = list(state.entries.values())
-    ended = [entry for entry in entries if entry.stage in (DONE, FAILED)]
-    bytes_ = sum(entry.move.bytes for entry in entries)
-    sent = sum(entry.move.bytes for entry in ended)
+    bytes_ = sum(entry.move.bytes for entry in entries if entry.stage != FAILED)
+    sent = sum(entry.move.bytes for entry in entries if entry.stage == DONE)
     sent += sum(
         min(follower.progress.carried, state.entries[number].move.bytes) for number, follower in work.followers.items()
     )

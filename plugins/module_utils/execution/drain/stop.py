@@ -26,6 +26,7 @@ from ...work.record import Lease
 from ...work.report import Report
 from ..locate import read_resources
 from ..rights import read_rights, require
+from .arrivals import LIST_LAG_S
 from .record import open_moves, union
 from .state import DrainState
 from .view import ClusterView
@@ -145,6 +146,12 @@ def start_stopped(session: Session, lease: Lease, nodes: Collection[str] | None 
         require(read_rights(session), ["drain"], "to find the guests that were shut down")
     lease.save(stopped=tuple(item for item in lease.record.stopped if item.vmid not in due or item.vmid in failed))
     _require_started(guests, failed)
+
+    def listed() -> bool:
+        return all(guest.running for guest in read_resources(session).guests if guest.vmid in due)
+
+    # The next plan would take them for stopped, and count them against their disruption budgets.
+    wait(listed, session.clock, session.clock.monotonic() + LIST_LAG_S, POLL, "the list of guests")
     return [guest_row(guest, "started") for guest in guests]
 
 

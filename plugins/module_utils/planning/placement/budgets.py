@@ -36,7 +36,8 @@ class DisruptionBudget:
         if not added or len(down) <= self.limit:
             return ""
         names = [self.members[vmid] + (" (already down)" if vmid not in added else "") for vmid in sorted(down)]
-        return f"max_down allows {self.limit} of the guests with the tag {self.tag} to be down, not {few(names)}"
+        allowed = f"max_down allows {self.limit} of the guests with the tag {self.tag} to be down"
+        return f"{allowed}, but {few(names)} would be"
 
 
 def parse_max_down(value: Mapping[Any, Any] | None) -> dict[str, int]:
