@@ -47,6 +47,7 @@ class DrainStep:
         view.nodes = tuple(sorted({entry.move.source for entry in state.entries.values()} | set(state.nodes)))
         if state.plan is not None and state.nodes:
             view.planned_at = state.plan.made_at or 0
+            view.planned_nodes = () if work.borrowed else state.plan.nodes
         self.moves = StepMoves(
             session=self.session,
             lease=self.lease,

@@ -34,6 +34,7 @@ SHARE = 10
 class ClusterView:
     """:ivar nodes: whose guests are moved; snapshots made on the way read the configurations of these only.
     :ivar planned_at: Unix time of the plan. Nodes that others have emptied since then take no guests.
+    :ivar planned_nodes: that the plan itself empties. Its later steps fill them again.
     """
 
     session: Session
@@ -41,6 +42,7 @@ class ClusterView:
     records: Records
     nodes: tuple[str, ...] = ()
     planned_at: int = 0
+    planned_nodes: tuple[str, ...] = ()
     _seen: Resources | None = None
     _seen_at: float = 0.0
     _by_vmid: dict[int, Guest] = field(default_factory=dict)
@@ -87,6 +89,7 @@ class ClusterView:
         """Return the nodes with their cordons as they are now."""
         records = self.records.all(FRESH_S)
         emptied = [work for work in summaries(records) if work.emptied and work.updated > self.planned_at > 0]
+        emptied = [work for work in emptied if work.subject not in self.planned_nodes]
         return with_cordons(self.seen().nodes, {work.subject: work.kind for work in emptied} | cordons(records))
 
     def around(self, arriving: Mapping[str, frozenset[int]]) -> Around:
