@@ -9,7 +9,12 @@ from typing import Any
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.connection import from_options
-from ansible_collections.pve.mobility.plugins.module_utils.api.errors import ApiError, Invalid, Passing, from_answer
+from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
+    ApiError,
+    Invalid,
+    TransientError,
+    from_answer,
+)
 
 
 @pytest.mark.parametrize(
@@ -68,7 +73,7 @@ def test_a_node_whose_storages_hang_is_not_called_down() -> None:
 def test_who_reads_waits_for_a_lock() -> None:
     # Nodes read their replication jobs under a lock. If one fails that holds it, it stays for two minutes.
     reason = "cfs-lock 'file-replication_cfg' error: got lock request timeout"
-    assert isinstance(from_answer(500, reason, None, "GET", "/nodes/pve1/replication", "pve1"), Passing)
+    assert isinstance(from_answer(500, reason, None, "GET", "/nodes/pve1/replication", "pve1"), TransientError)
     assert from_answer(500, reason, None, "POST", "/cluster/replication", "pve1").kind == "locked"
 
 

@@ -68,7 +68,7 @@ class ApiError(MobilityError):
         self.parameters = parameters or {}
 
 
-class Passing(ApiError):
+class TransientError(ApiError):
     """There was no answer just now. A later request may succeed, so long work continues."""
 
 
@@ -86,11 +86,11 @@ class Locked(ApiError):
     kind = "locked"
 
 
-class NoQuorum(Passing):
+class NoQuorum(TransientError):
     kind = "no_quorum"
 
 
-class NodeUnreachable(Passing):
+class NodeUnreachable(TransientError):
     """No answer from an API host, or from the node that it passed the request on to."""
 
     kind = "node_unreachable"
@@ -215,7 +215,7 @@ def from_answer(
     if any(text in lowered for text in _NOT_FOUND):
         return NotFound(f"{reason} ({where}).", **facts)
     # Reading changes nothing, so a failure that says nothing known is one of the node: it restarts, or is overloaded.
-    kind = Passing if method == "GET" and status >= 500 else ApiError
+    kind = TransientError if method == "GET" and status >= 500 else ApiError
     return kind(f"Proxmox VE reported an error: {reason or f'HTTP {status}'} ({where}).", **facts)
 
 

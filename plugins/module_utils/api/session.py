@@ -25,7 +25,7 @@ from urllib.parse import quote
 
 from .clock import Clock
 from .connection import CONNECT_TIMEOUT, Connection
-from .errors import ApiError, Invalid, MaybeSent, NodeUnreachable, Passing, PermissionDenied, from_answer
+from .errors import ApiError, Invalid, MaybeSent, NodeUnreachable, PermissionDenied, TransientError, from_answer
 
 PROXMOXER_ERROR: str | None = None
 try:
@@ -121,13 +121,13 @@ class Session:
     def insist(self, look: Callable[[], Value]) -> Value:
         """Repeat ``look`` until it works, and return its value: for a look on which the success of long work depends.
 
-        It may write: what is :class:`Passing` was not carried out.
+        It may write: a request that raises :class:`TransientError` was not carried out.
         """
         began = self.clock.monotonic()
         while True:
             try:
                 return look()
-            except Passing:
+            except TransientError:
                 if self.clock.monotonic() - began > INSIST:
                     raise
                 self.pass_on()
@@ -148,7 +148,7 @@ class Session:
                 if not self._answered:
                     raise
                 self.clock.sleep(1.0)
-            except Passing:
+            except TransientError:
                 # This host may see the cluster badly.
                 self.rotate()
                 raise

@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from typing import Generic, Protocol, TypeVar
 
 from ..api.clock import Clock
-from ..api.errors import MobilityError, Passing
+from ..api.errors import MobilityError, TransientError
 from ..model.quantity import duration
 from .report import SILENT, Report, Row
 
@@ -57,7 +57,7 @@ class Work(Protocol):
     def poll(self) -> None:
         """Do what can be done now.
 
-        :raises Passing: the cluster could not answer; the next poll tries again.
+        :raises TransientError: the cluster could not answer; the next poll tries again.
         :raises MobilityError: the work has failed for good.
         """
 
@@ -84,7 +84,7 @@ class _Silence:
 def drive(work: Work, clock: Clock, until: float | None, report: Report, outage: float = OUTAGE) -> bool:
     """Poll until the work is over or the clock passes ``until``. Return whether it is over.
 
-    :raises Passing: nobody has answered for ``outage`` seconds.
+    :raises TransientError: nobody has answered for ``outage`` seconds.
     """
     silent: _Silence | None = None
     while True:
@@ -92,7 +92,7 @@ def drive(work: Work, clock: Clock, until: float | None, report: Report, outage:
         try:
             work.poll()
             silent = None
-        except Passing as problem:
+        except TransientError as problem:
             if silent is None:
                 silent = _Silence(now)
                 report.say(f"  Waiting for the cluster: {problem.message}", "yellow")
@@ -151,7 +151,7 @@ def wait(
     def look_and_announce() -> Value:
         try:
             found = look()
-        except Passing as problem:
+        except TransientError as problem:
             notice.waiting_for(f"an answer: {problem.message}")
             raise
         if not found:
@@ -187,7 +187,7 @@ class Group(Generic[Key, Item]):
             try:
                 item.poll()
                 self._silent.pop(key, None)
-            except Passing as problem:
+            except TransientError as problem:
                 if self._notice is None or not self._silent:
                     self._notice = WaitNotice(self.clock, now)
                 self._notice.waiting_for(f"an answer: {problem.message}")

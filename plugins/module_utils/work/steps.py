@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from ..api import tasks
-from ..api.errors import Lost, Passing, TaskFailed
+from ..api.errors import Lost, TaskFailed, TransientError
 from ..api.session import Session
 from ..api.upid import Upid
 from .engine import AGAIN, OUTAGE, WaitNotice
@@ -51,7 +51,7 @@ class ClusterSteps:
         while True:
             try:
                 return call(*arguments)
-            except Passing as silence:
+            except TransientError as silence:
                 if self.session.clock.monotonic() > notice.since + OUTAGE:
                     # Lanes that are polled again after an error would seem to be over.
                     raise Lost(silence.message) from None

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 
-from ..api.errors import ApiError, Conflict, Invalid, Locked, MaybeSent, NodeUnreachable, NotFound, Passing
+from ..api.errors import ApiError, Conflict, Invalid, Locked, MaybeSent, NodeUnreachable, NotFound, TransientError
 from ..api.session import Session
 from ..model.record import PARENT_POOL
 
@@ -67,7 +67,7 @@ class PoolStore:
                         " unused users or permissions, or start new work with record=file."
                     ) from None
                 if error.status >= 500 and error.kind == ApiError.kind and "is not empty" not in error.reason:
-                    raise Passing(error.message) from None
+                    raise TransientError(error.message) from None
                 raise
 
         self.session.insist(attempt)

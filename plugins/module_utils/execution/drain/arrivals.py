@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 
 from ...api import read
-from ...api.errors import NotFound, Passing, TimedOut
+from ...api.errors import NotFound, TimedOut, TransientError
 from ...api.progress import Progress
 from ...api.tasks import TaskLog
 from ...api.upid import Upid
@@ -76,7 +76,7 @@ class Arrivals:
             try:
                 with contextlib.suppress(NotFound):
                     progress.feed(TaskLog(upid).read_on(self.view.session), 0.0)
-            except Passing:
+            except TransientError:
                 # It may be coming here.
                 return self.nodes[0]
             self._targets[upid.text] = progress.target or ""

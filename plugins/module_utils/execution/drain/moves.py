@@ -20,9 +20,9 @@ from ...api.errors import (
     Locked,
     MobilityError,
     NotFound,
-    Passing,
     TaskFailed,
     TimedOut,
+    TransientError,
 )
 from ...api.session import Session
 from ...checks.condition import stranded
@@ -145,7 +145,7 @@ class StepMoves:
             raise
 
     def _ended(self, entry: DrainMove, follower: Follower, error: MobilityError | None) -> None:
-        if isinstance(error, Passing):
+        if isinstance(error, TransientError):
             # Nobody has answered for minutes. Once somebody does, the move is found again, or what it came to.
             self._postpone(entry, "nobody answers")
         elif error is not None:
@@ -290,7 +290,7 @@ class StepMoves:
             deadline = self._sync_looks.setdefault(entry.move.id, now + SYNC_TIME)
             try:
                 done = sync.synced(self.session, built(ReplicationJob, entry.job))
-            except Passing:
+            except TransientError:
                 continue
             except (TaskFailed, ApiError) as error:
                 # The move itself copies what is missing, or says why it cannot.
@@ -326,7 +326,7 @@ class StepMoves:
             decision = self._decide(guest, targets)
         except Blocked as refusal:
             return self._handle_failure(entry, _shortened(refusal, guest, targets), targets)
-        except (Locked, Conflict, Passing, NotFound) as error:
+        except (Locked, Conflict, TransientError, NotFound) as error:
             self.view.forget()
             return self._postpone(entry, error.message)
         except MobilityError as error:
@@ -394,7 +394,7 @@ class StepMoves:
                 start(self.session, self.request, moving, decision.known)
             except NotOwner:
                 raise
-            except (Locked, Passing) as error:
+            except (Locked, TransientError) as error:
                 return self._postpone(entry, error.message)
             except MobilityError as error:
                 return self._handle_failure(entry, error, (moving.target,))

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from ...api import tasks
-from ...api.errors import ApiError, MaybeSent, MobilityError, Passing, PermissionDenied, TaskFailed
+from ...api.errors import ApiError, MaybeSent, MobilityError, PermissionDenied, TaskFailed, TransientError
 from ...api.session import Session
 from ...model.cluster import Guest
 from ...model.condition import Condition, guest_status
@@ -92,7 +92,7 @@ class Shutdowns:
         self.state.note("stopping", row=guest_row(guest, "stopping"))
         try:
             power(self.session, guest, guest.managed, on=False, timeout=self.timeout)
-        except Passing:
+        except TransientError:
             raise
         except MobilityError as error:
             if status_of(self.session, guest_row(guest, "")) != "stopped":

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from ...api import tasks
-from ...api.errors import MobilityError, Passing
+from ...api.errors import MobilityError, TransientError
 from ...api.progress import Progress
 from ...api.session import Session
 from ...api.upid import Upid
@@ -75,7 +75,7 @@ class Attached:
 
     def poll(self) -> None:
         for number, item, error in self.group.poll():
-            if isinstance(error, Passing) and isinstance(item, Follower):
+            if isinstance(error, TransientError) and isinstance(item, Follower):
                 error = outcome.lost(item, error)
             failed = {}
             if error is not None:

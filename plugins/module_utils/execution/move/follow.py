@@ -7,7 +7,7 @@ from __future__ import annotations
 from typing import Any
 
 from ...api import tasks
-from ...api.errors import ApiError, MaybeSent, Passing
+from ...api.errors import ApiError, MaybeSent, TransientError
 from ...api.progress import Phase
 from ...api.upid import Upid
 from ...work.report import Row
@@ -52,7 +52,7 @@ class Follower(MoveObserver):
         moving = self.moving
         try:
             tasks.cancel(self.session, Upid.parse(str(moving.task)))
-        except (MaybeSent, Passing):
+        except (MaybeSent, TransientError):
             # The next poll asks again.
             return
         except ApiError as error:

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from ...api.errors import Locked, MobilityError, Passing, PermissionDenied, TaskFailed
+from ...api.errors import Locked, MobilityError, PermissionDenied, TaskFailed, TransientError
 from ...api.read import cluster_time
 from ...api.session import Session
 from ...checks.nodes import MAINTENANCE
@@ -75,7 +75,7 @@ def run(
     try:
         if not drive(follower, session.clock, moving.asked_at + request.timeout if request.timeout else None, report):
             outcome.out_of_time(follower, request.timeout, request.on_timeout == "cancel")
-    except Passing as silence:
+    except TransientError as silence:
         raise outcome.lost(follower, silence) from None
     except TaskFailed as failure:
         if SECOND not in failure.message:

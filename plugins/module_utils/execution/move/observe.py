@@ -8,7 +8,7 @@ import math
 from dataclasses import dataclass, field, replace
 
 from ...api import read, tasks
-from ...api.errors import ApiError, MobilityError, NodeUnreachable, NotFound, Passing
+from ...api.errors import ApiError, MobilityError, NodeUnreachable, NotFound, TransientError
 from ...api.progress import Phase, Progress
 from ...api.session import Session
 from ...api.upid import Upid
@@ -204,7 +204,7 @@ class MoveObserver:
         """Return the guest on a node, None if it is not there. Exact within a second, unlike /cluster/resources."""
         try:
             row = read.current(self.session, replace(self.moving.guest, node=node))
-        except Passing:
+        except TransientError:
             raise
         except ApiError as error:
             if "does not exist" in error.reason:

@@ -7,7 +7,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from ...api.errors import MobilityError, Passing, TaskFailed, TimedOut
+from ...api.errors import MobilityError, TaskFailed, TimedOut, TransientError
 from ...api.session import Session
 from ...checks.partners import PARTNER_STUCK
 from ...model.grouped import grouped
@@ -56,7 +56,7 @@ class SeveralMoves:
 
     def poll(self) -> None:
         for guest, follower, error in self.group.poll():
-            self.end(guest, follower, outcome.lost(follower, error) if isinstance(error, Passing) else error)
+            self.end(guest, follower, outcome.lost(follower, error) if isinstance(error, TransientError) else error)
             self.queue, self.later = self.later + self.queue, []
         while self.queue and len(self.group.items) < self.parallel:
             self.start(self.queue[0])

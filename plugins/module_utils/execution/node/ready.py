@@ -13,7 +13,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
-from ...api.errors import ApiError, Blocked, Invalid, MobilityError, Passing, TimedOut
+from ...api.errors import ApiError, Blocked, Invalid, MobilityError, TimedOut, TransientError
 from ...api.read import cluster_time, replication_on
 from ...api.session import Session
 from ...model.maintenance import maintenance
@@ -137,7 +137,7 @@ def _may(session: Session, wanted: ReadyRequest) -> None:
     uses += [f"cluster_ready.{name}" for name in ("backups", "replication") if name in wanted.checks]
     try:
         rights = read_rights(session)
-    except Passing:
+    except TransientError:
         session.rotate()
         return
     require(rights, uses, "to check the cluster")
@@ -174,7 +174,7 @@ def _look(session: Session, wanted: ReadyRequest, host: Host | None) -> ClusterS
     seen = ClusterStatus()
     try:
         rows = session.get("/cluster/status") or ()
-    except Passing as silence:
+    except TransientError as silence:
         session.rotate()
         seen.problems.append(Problem("quorum", silence.message.rstrip("."), "bring back one of the nodes in api_host"))
         return seen
@@ -317,7 +317,7 @@ def _look_at_node(session: Session, wanted: ReadyRequest, node: str, seen: Clust
         status = session.get(f"/nodes/{node}/status")
         services = session.get(f"/nodes/{node}/services") or ()
         storages = session.get(f"/nodes/{node}/storage", {"enabled": True}) or ()
-    except Passing as silence:
+    except TransientError as silence:
         yield Problem("nodes", silence.message.rstrip("."), "wait until its API responds", node=node)
         return
     seen.kernel = str((status.get("current-kernel") or {}).get("release") or "") or None

@@ -11,7 +11,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from ...api.errors import Blocked, MobilityError, NodeUnreachable, NoQuorum, Passing, TaskFailed, TimedOut
+from ...api.errors import Blocked, MobilityError, NodeUnreachable, NoQuorum, TaskFailed, TimedOut, TransientError
 from ...api.session import Session
 from ...checks.finding import Finding
 from ...checks.remote import SOURCE_KEPT
@@ -233,7 +233,7 @@ class RemoteMoves:
             if row.state == "moved" and not row.problems:
                 # It leaves the record now, so a run that is interrupted later must have said what was not rebuilt.
                 self._print(row)
-        with contextlib.suppress(Passing):
+        with contextlib.suppress(TransientError):
             # Otherwise the next guest writes the record anyway.
             if not self.queue and self.group.items and len(self.debts.open) < owed:
                 self.debts.save()

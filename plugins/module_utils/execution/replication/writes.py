@@ -7,7 +7,7 @@ from __future__ import annotations
 from typing import Any
 
 from ...api import read
-from ...api.errors import ApiError, Locked, MaybeSent, MobilityError, Passing
+from ...api.errors import ApiError, Locked, MaybeSent, MobilityError, TransientError
 from ...api.session import Session
 from ...model.replication import ReplicationJob
 from ...planning.replication.replica_set import JobChange
@@ -31,7 +31,7 @@ def write(session: Session, change: JobChange, cleanup: str = "full") -> None:
     for attempt in range(1, TRIES + 1):
         try:
             return _send(session, change, cleanup)
-        except (Locked, Passing):
+        except (Locked, TransientError):
             if attempt == TRIES:
                 raise
         except MaybeSent as lost:

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from ...api.errors import Invalid, Lost, MobilityError, Passing, TaskFailed, TimedOut
+from ...api.errors import Invalid, Lost, MobilityError, TaskFailed, TimedOut, TransientError
 from ...api.session import Session
 from ...checks.judge import disk_kinds
 from ...checks.ties import stops_controller
@@ -115,7 +115,7 @@ def run(
     try:
         if drive(drain, session.clock, until, report) and drain.left:
             return result | _finish(drain, drain.left)
-    except Passing as silence:
+    except TransientError as silence:
         raise Lost(
             f"Emptying {request.storage} could not be followed for {OUTAGE:.0f} s ({silence.message.rstrip('.')})."
             f" {drain.rest}",
@@ -241,7 +241,7 @@ class StorageDrain:
         base = _guest_row(work.guest, work.request.storage)
         if error is not None:
             self._lost.append(work)
-            self._failed(base, outcome.lost(work, error) if isinstance(error, Passing) else error)
+            self._failed(base, outcome.lost(work, error) if isinstance(error, TransientError) else error)
         else:
             seconds = round(self.session.clock.monotonic() - work.asked_at, 1)
             state = "moved" if work.moves else "started" if work.power_since is not None else "there"
@@ -287,7 +287,7 @@ class StorageDrain:
         try:
             seen = read_resources(self.session, FRESH)
             decision = decide_disks(self.session, request, seen, self.reading)
-        except Passing:
+        except TransientError:
             raise
         except MobilityError as error:
             self._failed(base, error)

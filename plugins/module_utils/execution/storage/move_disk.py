@@ -7,7 +7,7 @@ from __future__ import annotations
 from typing import Any
 
 from ...api import tasks
-from ...api.errors import ApiError, MobilityError, Passing, PermissionDenied, TimedOut
+from ...api.errors import ApiError, MobilityError, PermissionDenied, TimedOut, TransientError
 from ...api.session import Session
 from ...api.upid import Upid
 from ...model.cluster import Guest
@@ -50,7 +50,7 @@ def run(
         if not drive(mover, session.clock, work.asked_at + request.timeout if request.timeout else None, report):
             _out_of_time(mover)
         return result | finish(mover)
-    except Passing as silence:
+    except TransientError as silence:
         raise disk_outcome.lost(work, silence) from None
 
 

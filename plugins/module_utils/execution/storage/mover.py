@@ -21,9 +21,9 @@ from ...api.errors import (
     MaybeSent,
     MobilityError,
     NotFound,
-    Passing,
     TaskFailed,
     TimedOut,
+    TransientError,
 )
 from ...api.progress import Progress
 from ...api.read import cluster_time
@@ -276,7 +276,7 @@ class DiskMover:
                 upid = find_started(self.session, guest, doubt, types=MOVE_TASKS, known=work.known)
             except Lost as unknown:
                 return self._give_up(unknown)
-        except Passing:
+        except TransientError:
             raise
         except ApiError as refusal:
             if self._retry(step, refusal):
@@ -321,7 +321,7 @@ class DiskMover:
                 self.session.put(f"{work.guest.path}/config", {changed: value, "digest": config.digest or None})
             except MaybeSent:
                 return
-            except Passing:
+            except TransientError:
                 raise
             except ApiError as refusal:
                 self._retry(step, refusal)
