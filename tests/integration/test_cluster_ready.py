@@ -13,6 +13,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blo
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.ready import from_options, run
 from tests.conformance.client import Lab
 from tests.integration.inprocess import LabSession
+from tests.integration.replicas import control
 from tests.integration.test_node_maintenance import run_on
 
 CLUSTER: dict[str, Any] = {
@@ -52,6 +53,22 @@ def test_a_healthy_cluster_is_ready() -> None:
     assert (result["ready"], result["problems"], result["ceph"]["health"]) == (True, [], "HEALTH_OK")
     assert abs(result["time"] - lab.engine.now) < 5
     assert ready(start())["ceph"] == {"present": False, "health": None, "noout": False}
+
+
+@pytest.mark.parametrize(
+    ("check", "path"),
+    [
+        ("nodes", "/cluster/ha/status/manager_status"),
+        ("replication", "/nodes/pve1/replication"),
+        ("backups", "/cluster/tasks"),
+    ],
+)
+def test_what_cannot_be_read_is_not_ready(check, path):
+    lab = start()
+    effect = {"status": 500, "reason": "zfs error: cannot open 'tank': I/O error"}
+    control(lab, "POST", "/lab/fault", match={"method": "GET", "path": path}, effect=effect)
+    assert " is unknown: " in problems(lab)[check]
+    assert ready(lab, accept=[check])["ready"] is True
 
 
 def test_no_node_may_be_taken_away_from_what_has_just_quorum() -> None:

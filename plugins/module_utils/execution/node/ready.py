@@ -190,7 +190,7 @@ def _look(session: Session, wanted: ReadyRequest, host: Host | None) -> ClusterS
     local = next((str(row["name"]) for row in rows if row.get("local")), next(iter(nodes), ""))
     seen.time = cluster_time(session, local) or 0
     if "replication" in wanted.checks:
-        seen.problems += _replication(session, online, seen.time)
+        seen.problems += _replication(session, online, wanted.without, seen.time)
     if "backups" in wanted.checks:
         seen.problems += _backups(session)
     if wanted.node is not None and nodes[wanted.node]:
@@ -199,6 +199,10 @@ def _look(session: Session, wanted: ReadyRequest, host: Host | None) -> ClusterS
             seen.problems += _groups(session, nodes)
     seen.problems += [Problem("ceph", *objection) for objection in _ceph(session, wanted, nodes, seen, host)]
     return seen
+
+
+def _unknown(check: str, what: str, error: ApiError) -> Problem:
+    return Problem(check, f"{what} is unknown: {error.message.rstrip('.')}", "check again when the API answers")
 
 
 def _quorum(
@@ -221,7 +225,9 @@ def _nodes(session: Session, wanted: ReadyRequest, nodes: Iterable[str], online:
         yield Problem("nodes", f"{name} is offline", f"bring {name} back", node=name)
     try:
         answer = session.get("/cluster/ha/status/manager_status")
-    except ApiError:
+    except ApiError as error:
+        if must:
+            yield _unknown("nodes", "the state of the HA manager", error)
         return
     for name in sorted(must & online):
         state = maintenance(answer, name)
@@ -248,11 +254,13 @@ def _groups(session: Session, nodes: Iterable[str]) -> Iterator[Problem]:
     yield Problem("groups", text, "see the log of pve-ha-crm on the HA master")
 
 
-def _replication(session: Session, nodes: Iterable[str], now: int) -> Iterator[Problem]:
+def _replication(session: Session, nodes: Iterable[str], away: frozenset[str], now: int) -> Iterator[Problem]:
     for node in nodes:
         try:
             jobs = replication_on(session, node)
-        except ApiError:
+        except ApiError as error:
+            if node not in away:
+                yield _unknown("replication", f"the state of replication on {node}", error)
             continue
         for job in jobs:
             if text := _late(job, now):
@@ -275,7 +283,8 @@ def _late(job: ReplicationJob, now: int) -> str:
 def _backups(session: Session) -> Iterator[Problem]:
     try:
         rows = session.get("/cluster/tasks") or ()
-    except ApiError:
+    except ApiError as error:
+        yield _unknown("backups", "whether a backup is running", error)
         return
     for row in rows:
         if row.get("type") == "vzdump" and not row.get("endtime"):
