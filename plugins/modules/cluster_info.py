@@ -18,7 +18,8 @@ description:
   - V(nodes) and V(guests) alone cost 1 request. V(all) costs at most 22 requests for the cluster, 5 for each online
     node and 1 for each guest, and a few more where versions of QEMU differ, guests are moving, or local storages hold
     cloud-init drives, snippets, unused disks, or disks of stopped or HA guests, or VMs have shared ISO images.
-    A guest with snapshots costs 1 more, and 1 for each snapshot.
+    A guest with snapshots costs 1 more, and 1 for each snapshot. So does a local disk that might not fit on another
+    storage, and a running container if at most 200 guests are read.
   - V(history) costs 2 more requests for each node, and at least one for each log.
   - With a password instead of a token, each of up to 8 parallel connections requests a ticket first.
 notes:
@@ -170,6 +171,8 @@ guest_configs:
     - C(snapshot_disks) is what its snapshots refer to, C(absent) are volumes that its node does not have,
       C(snippets) the files of C(cicustom), and C(ties) other settings that depend on the node. C(controller) is true
       if the module seems to run in this guest.
+    - C(pending_disks) is what only pending changes refer to; for containers only if at most 200 guests are read.
+      C(used) has the used bytes of local disks whose full size might not fit elsewhere. C(migrate_speed) is in MiB/s.
   returned: when V(guest_configs) is in O(subset)
   type: list
   elements: dict

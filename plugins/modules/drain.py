@@ -123,7 +123,9 @@ options:
         stays on the node. This is a best effort, as in M(pve.mobility.migrate).
     type: str
   with_conntrack_state:
-    description: Whether live migrations transfer the firewall's connection tracking state, where both nodes can.
+    description:
+      - Whether live migrations transfer the firewall's connection tracking state, where both nodes can.
+      - For guests under HA, Proxmox VE up to 9.2 drops this, and 9.3 may do so too.
     type: bool
     default: true
   stop_timeout:

@@ -98,6 +98,8 @@ options:
     description:
       - Whether a live migration transfers the firewall's connection tracking state, so that connections survive.
       - By default it does if both nodes run Proxmox VE 9.0 or later, as in the web interface.
+      - The HA manager drops it before 9.3. From 9.3 on, V(true) sends the move of an HA guest to the HA manager
+        directly, which needs C(Sys.Console) on C(/).
     type: bool
   max_pause:
     description:

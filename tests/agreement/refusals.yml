@@ -85,9 +85,9 @@ refusals:
     "local cdrom image, only in a snapshot":
       finding: local-media
     "volumes that only a pending change has":
-      handled: seen just before the move by the precondition call, but not by preflight
+      handled: they are judged like unused disks and media
     "snapshots that the current state does not descend from":
-      handled: read if it has any parent, else as for pending changes
+      handled: read if it has any parent, else seen just before the move by the precondition call
     "unable to determine size for volume":
       finding: volume-missing
     "unable to determine format for volume":
@@ -190,7 +190,7 @@ refusals:
     "is bigger than bridge MTU":
       finding: nic-mtu
     "volumes that only a pending change has":
-      handled: not read, and the error names the volume
+      handled: they are judged like unused disks, where at most 200 guests are read
     "skips mount points with shared=1":
       unforeseeable: only the administrator knows whether the target has the path
     "skips devices":
@@ -291,7 +291,7 @@ harm:
   disk-leaves-replication: each later replication run fails; shared storage only warns
   guest-stranded: the migration hangs for ever
   ha-partner-stuck: the HA manager takes a partner along whose own move is blocked
-  memory: the guests already use more than the target has; assigning more only warns
+  memory: more would be in use than the target has; assigning more only warns
   network-corosync: only when that network is being chosen; for moves it warns
   network-unproven: only when that network is being chosen
   no-target: there is no node to move to

@@ -66,6 +66,16 @@ def only_in_snapshot(world: World) -> str | None:
     return f"only a snapshot has {value}"
 
 
+def only_pending(world: World) -> str | None:
+    if world.drawn or world.subject.get("running") is False:
+        return None
+    new = [_disk(world, _volume(world, "tank", owner, "disk-20")) for owner in (GUEST, 9999)]
+    if world.is_vm:
+        new += [{"sata5": f"{name}:iso/setup.iso,media=cdrom"} for name in ("local", "media")]
+    world.subject["pending"] = world.pick(*new)
+    return f"pending {world.subject['pending']}"
+
+
 def affinity(world: World) -> str | None:
     if not world.is_vm:
         return None
@@ -73,4 +83,13 @@ def affinity(world: World) -> str | None:
     return f"affinity {world.subject['affinity']}"
 
 
-TWISTS = [pinned_names, foreign_volume, alias, named_cloudinit, only_in_snapshot, only_in_snapshot, affinity]
+TWISTS = [
+    pinned_names,
+    foreign_volume,
+    alias,
+    named_cloudinit,
+    only_in_snapshot,
+    only_in_snapshot,
+    only_pending,
+    affinity,
+]

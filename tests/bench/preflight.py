@@ -44,6 +44,7 @@ def _agreement(cases: int) -> dict[str, float]:
     return {
         "preflight_cases": cases,
         "preflight_misses": words[Word.MISS],
+        "preflight_failed_after_warning": words[Word.WARNED],
         "preflight_false_alarms": words[Word.FALSE_ALARM],
         "preflight_wrong_causes": words[Word.WRONG_CAUSE],
         "preflight_foreseen_wrongly": differing,

@@ -96,7 +96,7 @@ def tried(seed: int, count: int) -> Iterator[Refusal]:
     """Give roles and playbooks in turn ``count`` wrong inputs."""
     dice = random.Random(seed)
     known = [
-        *((name, "", names) for name, names in playbooks().items()),
+        *((name, "", names) for name, names in playbooks().items() if names),
         *((name, f"{name}_", names) for name, names in roles().items()),
     ]
     values = [value for value in WRONG if _sendable(value)]

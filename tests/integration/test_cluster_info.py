@@ -129,7 +129,8 @@ def test_everything_in_as_many_requests_as_the_documentation_says(lab: Lab) -> N
     state = snapshot(cost)
     assert set(state.parts) == set(PARTS) - {"history"} and state.all_guests
     # Of the nodes with running VMs, pve1 alone has a newer QEMU than another.
-    assert cost.requests == expected(online=3, guests=5, replicating=1, releases=2, newer=1, listed=1)
+    # The running container is also asked for pending changes.
+    assert cost.requests == 1 + expected(online=3, guests=5, replicating=1, releases=2, newer=1, listed=1)
     assert {(item.part, item.node) for item in state.unknown} == {
         (part, "pve4") for part in ("node_facts", "guest_configs", "storages", "running", "replication")
     }

@@ -277,7 +277,7 @@ def test_only_guests_of_the_node_are_read() -> None:
 
     lab = start()
     look(lab, Watching(lab), node="pve2")
-    assert [path for path in asked if path.endswith("/config")] == ["/nodes/pve2/qemu/106/config"]
+    assert [path for path in asked if path.endswith(("/config", "/pending"))] == ["/nodes/pve2/qemu/106/pending"]
 
 
 def test_it_says_who_starts_the_guest() -> None:

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.api.errors import TaskFailed
+from ansible_collections.pve.mobility.plugins.module_utils.api.errors import TaskFailed, Unsupported
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.migrate import run
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.request import MoveRequest
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import Report
@@ -89,6 +89,13 @@ def test_connections_move_where_both_nodes_support_it(source: str, options: dict
     lab = start({"pve1": {"release": source}, "pve2": {"release": "9.2"}})
     migrate(lab, **options)
     assert ("conntrack state entries" in logs(lab)[0]) is moves
+
+
+def test_connections_of_ha_guests_move_from_9_3_on() -> None:
+    old, new = (start({name: {"release": it} for name in ("pve1", "pve2", "pve3")}, ha=True) for it in ("9.2", "9.3"))
+    with pytest.raises(Unsupported, match="HA manager ignores with_conntrack_state"):
+        migrate(old, with_conntrack_state=True)
+    assert migrate(new, with_conntrack_state=True)["moved"] and "conntrack state entries" in logs(new)[0]
 
 
 def test_a_drain_cancels_such_a_move_once_and_tries_no_other_target(tmp_path: Path) -> None:

@@ -77,6 +77,8 @@ def read(monkeypatch: pytest.MonkeyPatch) -> Callable[..., Any]:
                 answer = answer(before) if callable(answer) else answer
                 if isinstance(answer, Exception):
                     raise answer
+                if path.endswith("/pending") and answer:
+                    return [{"key": key, "value": value} for key, value in answer.items()]
                 return answer
 
         monkeypatch.setattr(reader, "Session", Fake)
@@ -87,7 +89,7 @@ def read(monkeypatch: pytest.MonkeyPatch) -> Callable[..., Any]:
 
 
 GONE = refusal(
-    500, "Configuration file 'nodes/pve1/qemu-server/100.conf' does not exist", "/nodes/pve1/qemu/100/config"
+    500, "Configuration file 'nodes/pve1/qemu-server/100.conf' does not exist", "/nodes/pve1/qemu/100/pending"
 )
 
 
@@ -99,8 +101,8 @@ def test_a_guest_that_moved_meanwhile_is_read_where_it_is_now(read: Callable[...
                 node("pve2"),
                 vm(100, "pve1" if before == 0 else "pve2"),
             ],
-            "/nodes/pve1/qemu/100/config": GONE,
-            "/nodes/pve2/qemu/100/config": {"memory": "1024"},
+            "/nodes/pve1/qemu/100/pending": GONE,
+            "/nodes/pve2/qemu/100/pending": {"memory": "1024"},
         }
     )
     state = read(world, "guests", "guest_configs")
@@ -113,8 +115,8 @@ def test_a_guest_that_vanished_is_left_out(read: Callable[..., Any]) -> None:
     world = World(
         {
             "/cluster/resources": lambda before: [node("pve1"), vm(101), *([vm(100)] if before == 0 else [])],
-            "/nodes/pve1/qemu/100/config": GONE,
-            "/nodes/pve1/qemu/101/config": {"memory": "1024"},
+            "/nodes/pve1/qemu/100/pending": GONE,
+            "/nodes/pve1/qemu/101/pending": {"memory": "1024"},
         }
     )
     state = read(world, "guests", "guest_configs")
@@ -131,8 +133,8 @@ def test_a_guest_that_cannot_be_caught_is_unknown(read: Callable[..., Any]) -> N
                 node("pve2"),
                 vm(100, "pve1" if before == 0 else "pve2"),
             ],
-            "/nodes/pve1/qemu/100/config": GONE,
-            "/nodes/pve2/qemu/100/config": GONE,
+            "/nodes/pve1/qemu/100/pending": GONE,
+            "/nodes/pve2/qemu/100/pending": GONE,
         }
     )
     state = read(world, "guests", "guest_configs")
@@ -149,8 +151,8 @@ def test_many_guests_that_moved_together_are_looked_up_together(read: Callable[.
         ]
     }
     for vmid in range(100, 150):
-        answers[f"/nodes/pve1/qemu/{vmid}/config"] = GONE
-        answers[f"/nodes/pve2/qemu/{vmid}/config"] = {"memory": "1024"}
+        answers[f"/nodes/pve1/qemu/{vmid}/pending"] = GONE
+        answers[f"/nodes/pve2/qemu/{vmid}/pending"] = {"memory": "1024"}
     world = World(answers)
     state = read(world, "guests", "guest_configs")
     assert len(state.guest_configs) == 50
@@ -189,7 +191,7 @@ def test_a_storage_that_hangs_does_not_make_its_node_look_dead(read: Callable[..
             "/cluster/resources": [node("pve1"), vm(100)],
             "/nodes/pve1/storage": late,
             "/nodes/pve1/version": {"version": "9.2.11"},
-            "/nodes/pve1/qemu/100/config": {"memory": "1024"},
+            "/nodes/pve1/qemu/100/pending": {"memory": "1024"},
         }
     )
     state = read(world, "guests", "guest_configs", "storages")
@@ -280,13 +282,13 @@ def test_machine_versions_are_asked_once_for_each_qemu_and_processes_where_they_
             *(node(name) for name in names),
             *(vm(100 + number, name) for number, name in enumerate(names)),
         ],
-        "/nodes/pve4/qemu/103/config": {"vga": "std,clipboard=vnc"},
+        "/nodes/pve4/qemu/103/pending": {"vga": "std,clipboard=vnc"},
     }
     for name, qemu in zip(names, ("10.1.2-1", "10.1.2-1", "11.0.0-1", "10.1.2-1"), strict=True):
         answers[f"/nodes/{name}/status"] = {}
         answers[f"/nodes/{name}/apt/versions"] = versions(qemu)
         answers[f"/nodes/{name}/capabilities/qemu/machines"] = [{"id": f"pc-q35-{qemu[:4]}"}]
-        answers.setdefault(f"/nodes/{name}/qemu/{99 + int(name[3])}/config", {})
+        answers.setdefault(f"/nodes/{name}/qemu/{99 + int(name[3])}/pending", {})
         answers[f"/nodes/{name}/qemu"] = [{"vmid": 99 + int(name[3]), "status": "running", "running-machine": "m"}]
     world = World(answers)
     state = read(world, "node_facts", "guest_configs", "running")
@@ -375,10 +377,10 @@ def test_cloud_init_drives_and_hook_scripts_are_looked_for_where_they_would_matt
                 ]
                 for name in ("pve1", "pve2")
             },
-            "/nodes/pve1/qemu/100/config": {
+            "/nodes/pve1/qemu/100/pending": {
                 "ide2": "tank:vm-100-cloudinit,media=cdrom", "hookscript": "local:snippets/a.pl"
             },
-            "/nodes/pve1/qemu/101/config": {"ide2": "ceph:vm-101-cloudinit,media=cdrom"},
+            "/nodes/pve1/qemu/101/pending": {"ide2": "ceph:vm-101-cloudinit,media=cdrom"},
             "/nodes/pve1/storage/tank/content": [{"volid": "tank:vm-100-cloudinit"}],
             "/nodes/pve2/storage/tank/content": [{"volid": "tank:vm-100-cloudinit"}, {"volid": "tank:vm-7-disk-0"}],
             "/nodes/pve1/storage/local/content": [{"volid": "local:snippets/a.pl"}, {"volid": "local:snippets/b.pl"}],
@@ -404,8 +406,8 @@ def test_disks_of_guests_that_ha_keeps_stopped_are_looked_for_at_home(read: Call
             "/cluster/ha/resources": [{"sid": "vm:100", "state": "stopped"}, {"sid": "vm:101"}],
             "/storage": [{"storage": "tank", "type": "zfspool", "content": "images"}],
             **{f"/nodes/{name}/storage": [{"storage": "tank", "enabled": 1, "active": 1}] for name in ("pve1", "pve2")},
-            "/nodes/pve1/qemu/100/config": {"scsi0": "tank:vm-100-disk-0", "unused0": "tank:vm-100-disk-1"},
-            "/nodes/pve1/qemu/101/config": {"scsi0": "tank:vm-101-disk-0"},
+            "/nodes/pve1/qemu/100/pending": {"scsi0": "tank:vm-100-disk-0", "unused0": "tank:vm-100-disk-1"},
+            "/nodes/pve1/qemu/101/pending": {"scsi0": "tank:vm-101-disk-0"},
             "/nodes/pve1/storage/tank/content": [{"volid": f"tank:vm-{vmid}-disk-0"} for vmid in (100, 101)],
         }
     )

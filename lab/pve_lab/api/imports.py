@@ -39,4 +39,6 @@ def volume(call: Call) -> dict[str, Any]:
     if form == "vmx":
         raise Die(f"volume '{volid}' has size zero")
     shown = "raw" if found.vm is not None else found.format
-    return {"format": shown, "size": found.size, "used": found.used, "path": path(cluster, volid)}
+    # LVMPlugin.pm:volume_size_info
+    used = 0 if cluster.storages.definition(call["storage"]).type in ("lvm", "lvmthin") else found.used
+    return {"format": shown, "size": found.size, "used": used, "path": path(cluster, volid)}

@@ -102,12 +102,17 @@ class GuestReader:
         if template:
             self._make_template(guest)
         self._snapshots(guest, snapshots)
+        for key, value in Map(spec.at("pending"), pending).rest():
+            guest.config.pending[key] = self._value(spec.at("pending"), guest.type, key, value)
+        for key, value in guest.config.pending.items():
+            defined = value.partition(":")[0] in self._cluster.storages.definitions()
+            # A size instead of a name asks for a volume at the next start.
+            if defined and is_disk(guest.type, key) and not re.match(r"[^:,]+:[\d.]+[KMGT]?(?:,|$)", value):
+                self._disks.ensure(f"{spec.at('pending')}.{key}", guest.node.name, guest.type, guest.vmid, value)
         for volid in missing:
             if volid not in print_guest_config(guest.config) or not self._cluster.storages.find(volid, guest.node.name):
                 fail(spec.at("missing"), f"'{volid}' is not a volume of the guest")
             self._cluster.storages.free(volid, guest.node.name)
-        for key, value in Map(spec.at("pending"), pending).rest():
-            guest.config.pending[key] = self._value(spec.at("pending"), guest.type, key, value)
         self._cluster.fs.write(guest_path(guest.node.name, guest.type, guest.vmid), print_guest_config(guest.config))
         if running is not None:
             guest.node.running[guest.vmid] = running

@@ -55,6 +55,7 @@ class Guests:
             self.pools.setdefault(pool, []).append(vmid)
         row: dict[str, Any] = {"node": node, "type": kind}
         sections: dict[str, dict[str, str]] = {}
+        pending: dict[str, str] = {}
         if config is None:
             self._notes.add("The configurations of guests {names} are unknown. The copies have no disks.", vmid)
             row["config"] = _unread(guest, kind)
@@ -67,9 +68,12 @@ class Guests:
                 row["snapshots"] = [snapshot]
                 self._notes.add("Of snapshots of guests, only the latest ones are known.")
             row["config"] = _config(vmid, kind, config, self._now)
+            for disk in rows(config.at("pending_disks"), config.take("pending_disks")):
+                key = disk.text("key", "")
+                pending[key] = _disk(kind, key, disk)
             self.volumes |= {
                 (node, str(value).partition(",")[0])
-                for section in (row["config"], *sections.values())
+                for section in (row["config"], pending, *sections.values())
                 for key, value in section.items()
                 if is_disk(kind, key) or key in ("hookscript", "vmstate")
             }
@@ -78,10 +82,10 @@ class Guests:
         tags = guest.names("tags")
         if tags:
             row["config"]["tags"] = ";".join(tags)
-        if sections:
+        if sections or pending:
             current = {key: str(value) for key, value in row["config"].items()}
             dated = {name: section | {"snaptime": str(self._now)} for name, section in sections.items()}
-            row["config"] = print_guest_config(GuestConfig(current, snapshots=dated))
+            row["config"] = print_guest_config(GuestConfig(current, pending, snapshots=dated))
         row["running"] = self._process(guest, process)
         if row["running"] is not False:
             row |= self._activity(vmid, node, guest)
@@ -180,6 +184,7 @@ def _vm(row: Map) -> dict[str, Any]:
         "balloon": balloon // MIB if balloon else None,
         "cores": row.integer("cores"),
         "sockets": row.integer("sockets"),
+        "migrate_speed": row.integer("migrate_speed"),
         "vcpus": row.integer("vcpus"),
         "cpu": cpu.text("type", "kvm64") + (f",flags={flags}" if flags else ""),
         "machine": row.text("machine"),

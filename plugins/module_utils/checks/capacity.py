@@ -40,7 +40,11 @@ def memory(move: MoveFacts) -> Iterator[Finding]:
     need, there = _need(move), _there(move)
     if not need.memory:
         return
+    # What the node uses beside its guests may be a cache that shrinks (ZFS) or not (Ceph): the API does not say.
+    used = max(target.mem - move.state.loads.get(target.name, Load()).used, 0) + there.used
     if max(there.least, there.used) + need.memory > target.maxmem:
+        # A VM reports less than its process holds, and all of that is sent.
+        brings = need.used + max(0, guest.memory_in_use - guest.mem)
         taken = (
             f"{gib(there.least)} of {gib(target.maxmem)} are already assigned"
             if there.least >= there.used
@@ -49,8 +53,8 @@ def memory(move: MoveFacts) -> Iterator[Finding]:
         )
         yield MEMORY.found(
             f"{guest.label} needs {gib(need.memory)} on {target.name}, where {taken}",
-            # Assigning more than there is does no harm as long as the guests do not use it.
-            severity=Severity.WARN if need.used and there.used + need.used <= target.maxmem else None,
+            # Assigning more than there is does no harm as long as it is not used.
+            severity=Severity.WARN if used + brings <= target.maxmem else None,
             node=target.name,
             needs=need.memory,
             promised=there.least,
@@ -58,8 +62,6 @@ def memory(move: MoveFacts) -> Iterator[Finding]:
             has=target.maxmem,
         )
         return
-    # What the node uses beside its guests may be a cache that shrinks (ZFS) or not (Ceph): the API does not say.
-    used = max(target.mem - move.state.loads.get(target.name, Load()).used, 0) + there.used
     if max(there.memory, used) + need.memory > target.maxmem * (1 - move.thresholds.memory_headroom / 100):
         what = "assigned" if there.memory >= used else "in use"
         share = (max(there.memory, used) + need.memory) / target.maxmem * 100

@@ -41,7 +41,8 @@ def processor(move: MoveFacts) -> Iterator[Finding]:
         return
     if here.vendor and target.cpu.vendor and here.vendor != target.cpu.vendor:
         yield VENDOR.found(
-            f"{move.guest.label} is running on {_vendor(here)}, but {move.target.name} has {_vendor(target.cpu)}",
+            f"{move.guest.label} is running on {_vendor(here)}, but {move.target.name} has {_vendor(target.cpu)},"
+            " where it may hang or crash after a live move",
             severity=Severity.WARN if config.cpu.type.startswith(_ANY_VENDOR) else None,
             node=move.target.name,
             vendors={move.guest.node: here.vendor, move.target.name: target.cpu.vendor},

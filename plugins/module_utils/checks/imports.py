@@ -88,6 +88,7 @@ class ImportFacts:
     """What is known before an import.
 
     :ivar memory: bytes that are free on the node for a VM that is started; None if unknown, or if it is not started.
+    :ivar maybe_cache: bytes that the node uses beside its guests. The cache of ZFS among them shrinks when needed.
     :ivar places: the storages, as the node sees them. :ivar taken: bytes that others of the same wave need, by storage.
     :ivar bridges: of the node; None if unknown. :ivar unreadable: why disks cannot be read, by volume.
     :ivar working: the storage to which an OVA is extracted; None if there is none.
@@ -103,6 +104,7 @@ class ImportFacts:
     places: Mapping[str, StoragePlace]
     taken: Mapping[str, int] = field(default_factory=dict)
     memory: int | None = None
+    maybe_cache: int = 0
     bridges: frozenset[str] | None = None
     unreadable: Mapping[str, str] = field(default_factory=dict)
     working: str | None = None
@@ -190,6 +192,7 @@ def devices(facts: ImportFacts) -> Iterator[Finding]:
     if facts.memory is not None and needed > facts.memory:
         yield MEMORY.found(
             f"{name} needs {gib(needed)} of memory, but {facts.node} only has {gib(max(0, facts.memory))} free",
+            severity=Severity.WARN if needed <= facts.memory + facts.maybe_cache else None,
             node=facts.node,
             needed=needed,
             free=facts.memory,
@@ -228,7 +231,8 @@ def storages(facts: ImportFacts) -> Iterator[Finding]:
         taken = facts.taken.get(name, 0)
         if size + taken > place.avail:
             # Disks of which little is used may fit together, but one that does not fit alone can fill the storage.
-            most, unsure = "up to " if place.thin else "", place.thin and size <= place.avail
+            data = min(size, facts.source.file_bytes or size)
+            most, unsure = "up to " if place.thin else "", place.thin and data <= place.avail
             others = f", and {gib(taken)} for others of this wave" if taken > 0 else ""
             yield SPACE.found(
                 f"storage {name} has {gib(place.avail)} free on {facts.node}, {most}{gib(size)} needed for"

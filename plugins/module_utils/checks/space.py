@@ -19,7 +19,7 @@ SPACE = Kind(
 SPACE_UNSURE = Kind(
     "space-unsure",
     Severity.WARN,
-    "check that the used space of the volumes fits (zfs list, lvs)",
+    "check that the used space of the volumes fits (zfs list, lvs), because a full pool stops its other guests too",
 )
 HEADROOM = Kind("space-headroom", Severity.WARN, "free space on the target, or choose another one")
 
@@ -123,10 +123,20 @@ def _needs(volumes: tuple[Travel, ...], live: bool, move: MoveFacts) -> dict[str
             need.replicas.append(volume.disk.key)
             continue
         need.keys.append(volume.disk.key)
-        need.most += size
-        if _whole(volume, storage, live):
-            need.sure += size
+        sure, most = (size, size) if _whole(volume, storage, live) else _thin(volume, storage)
+        need.sure += sure
+        need.most += most
     return found
+
+
+def _thin(volume: Travel, storage: Storage) -> tuple[int, int]:
+    """Return the least and the most that a copy with holes takes. Another type of storage may compress differently."""
+    source, used, size = volume.storage, volume.used, volume.full_copy
+    if used is None or source is None or source.type != storage.type:
+        return 0, size
+    # zfs send takes the reservation of a thick volume along.
+    reserved = source.type == "zfspool" and not source.sparse and volume.disk.format != "subvol"
+    return min(used, size), max(used, size) if volume.snapshots or reserved else used
 
 
 def _whole(volume: Travel, storage: Storage, live: bool) -> bool:

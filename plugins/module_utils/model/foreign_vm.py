@@ -41,6 +41,7 @@ class ForeignVm:
     :ivar running: on its old host. :ivar archive: the disks are in an OVA, which has so many bytes; 0 if they are not.
     :ivar hidden: keys under which Proxmox VE has found another disk, which it leaves out.
     :ivar split: VMDK files whose data is in other files. :ivar version: changes when its files do.
+    :ivar file_bytes: the size of the files with its disks, which may be compressed; 0 if unknown.
     """
 
     source: VolumeId
@@ -54,6 +55,7 @@ class ForeignVm:
     hidden: tuple[str, ...] = ()
     split: tuple[VolumeId, ...] = ()
     version: str = ""
+    file_bytes: int = 0
 
     @property
     def on_esxi(self) -> bool:

@@ -28,6 +28,7 @@ from .ties import container_ties, vm_ties
 
 MIB = 2**20
 _NET = re.compile(r"^net\d+$")
+_NEW = re.compile(r"[^/:]+:[\d.]+")
 DEFAULT_CPU = "kvm64"
 """What Proxmox VE takes when a VM's configuration names no CPU type."""
 _DEVICE = re.compile(r"^(?:(hostpci|usb|serial|parallel|virtiofs|dev)\d+|(ivshmem|hostusb|hostpci))$")
@@ -110,11 +111,21 @@ class SnapshotDisk:
 
     @property
     def detached(self) -> Disk:
-        """Return it for a guest that no longer has it. A disk is then copied like an unused one."""
-        disk = self.disk
-        unused = disk.storage is not None and disk.attached and disk.kind is not DiskKind.CLOUDINIT
-        key = f"{disk.key} in snapshot {', '.join(self.snapshots)}"
-        return replace(disk, key=key, kind=DiskKind.UNUSED if unused else disk.kind)
+        """Return it for a guest that no longer has it."""
+        return _detached(self.disk, f"snapshot {', '.join(self.snapshots)}")
+
+
+def _detached(disk: Disk, where: str) -> Disk:
+    """A disk that the current configuration lacks is copied like an unused one."""
+    unused = disk.storage is not None and disk.attached and disk.kind is not DiskKind.CLOUDINIT
+    return replace(disk, key=f"{disk.key} in {where}", kind=DiskKind.UNUSED if unused else disk.kind)
+
+
+def pending_disks(config: GuestConfig, pending: Mapping[str, Any]) -> tuple[Disk, ...]:
+    """Return what only pending changes refer to. ``tank:8`` is a volume that has yet to be created."""
+    current = {disk.volid for disk in config.disks}
+    disks = guest_config(config.vmid, config.type, config.node, pending).disks
+    return tuple(disk for disk in disks if not (disk.empty or disk.volid in current or _NEW.fullmatch(disk.volid)))
 
 
 def snapshot_disks(snapshots: Mapping[str, GuestConfig]) -> tuple[SnapshotDisk, ...]:
@@ -140,6 +151,8 @@ class GuestConfig:
     :ivar snapshot_disks: what its snapshots refer to; None if they were not read. :ivar absent: volumes that were
         looked for on its node, and are not there. :ivar snippets: the files of ``cicustom`` by their role.
     :ivar ties: see :mod:`ties`. :ivar controller: the machine that read this configuration seems to be this guest.
+    :ivar pending_disks: what only changes that wait for a restart refer to. :ivar migrate_speed: MiB/s; 0 for no limit.
+    :ivar used: bytes that disks take on their storage, without snapshots, by key; only where that was read.
     """
 
     vmid: int
@@ -182,14 +195,19 @@ class GuestConfig:
     snippets: Mapping[str, VolumeId] = field(default_factory=dict)
     ties: Mapping[str, Sentence] = field(default_factory=dict)
     controller: bool = False
+    pending_disks: tuple[Disk, ...] = ()
+    used: Mapping[str, int] = field(default_factory=dict)
+    migrate_speed: int = 0
 
     @property
     def all_disks(self) -> tuple[Disk, ...]:
-        """Return its disks and those that only snapshots have: Proxmox VE moves and replicates all of them."""
-        if not self.snapshot_disks:
+        """Return its disks and those that only snapshots or pending changes have: Proxmox VE moves all of them."""
+        if not self.snapshot_disks and not self.pending_disks:
             return self.disks
         current = {disk.volid for disk in self.disks}
-        return (*self.disks, *(item.detached for item in self.snapshot_disks if item.disk.volid not in current))
+        others = {disk.volid: _detached(disk, "a pending change") for disk in self.pending_disks}
+        others |= {item.disk.volid: item.detached for item in self.snapshot_disks or ()}
+        return (*self.disks, *(disk for disk in others.values() if disk.volid not in current))
 
     def snapshots_of(self, disk: Disk) -> tuple[str, ...]:
         """Return the snapshots that hold a disk. If they were not read, the latest counts for all attached disks."""
@@ -200,6 +218,8 @@ class GuestConfig:
     def replicates(self, disk: Disk) -> bool:
         """Return whether replication jobs try to copy a disk: ``replicate=0`` only counts if all snapshots have it."""
         held = (item.disk.replicable for item in self.snapshot_disks or () if item.disk.volid == disk.volid)
+        if self.type == "lxc" and any(item.volid == disk.volid for item in self.pending_disks):
+            return any(held)
         return (disk.replicable or any(held)) and not is_foreign(disk.volid, self.vmid)
 
     @property

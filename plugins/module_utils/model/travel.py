@@ -22,6 +22,7 @@ class Travel:
     :ivar storage: its definition; None when that is not known. :ivar copied: it lies on storage of the source alone.
     :ivar replicated: a replication job sends it to the target, as the first step of the move too; its storage stays.
     :ivar replica: the target holds a replica from an earlier run, so that only the difference is sent.
+    :ivar used: bytes that it takes on its storage, None if unknown. :ivar snapshots: it has some, which take more.
     """
 
     disk: Disk
@@ -30,6 +31,8 @@ class Travel:
     copied: bool
     replica: bool = False
     replicated: bool = False
+    used: int | None = None
+    snapshots: bool = False
 
     def mirrored(self, live: bool) -> bool:
         """Whether a live move mirrors it, block by block; other volumes are copied before the mirror starts."""
@@ -59,7 +62,14 @@ def travelling(
         to = storage_map.get(disk.storage, storage_map.get("", disk.storage)) if mapped else disk.storage
         found.append(
             Travel(
-                disk=disk, storage=storage, to=to, copied=local, replica=replicated and synced, replicated=replicated
+                disk=disk,
+                storage=storage,
+                to=to,
+                copied=local,
+                replica=replicated and synced,
+                replicated=replicated,
+                used=config.used.get(disk.key),
+                snapshots=bool(config.snapshots_of(disk)),
             )
         )
     return tuple(found)

@@ -99,3 +99,11 @@ def test_a_thin_storage_may_have_room_for_more() -> None:
     assert [item.severity for item in judge_import(thin)] == [Severity.WARN]
     full = replace(GOOD, places={"tank": replace(TANK, thin=True, avail=GIB)})
     assert [item.severity for item in judge_import(full)] == [Severity.BLOCK]
+    small_file = replace(full, source=replace(SOURCE, file_bytes=GIB // 2))
+    assert [item.severity for item in judge_import(small_file)] == [Severity.WARN]
+
+
+@pytest.mark.parametrize(("cache", "severity"), [(2, Severity.BLOCK), (8, Severity.WARN)])
+def test_memory_that_may_be_a_cache_does_not_block(cache: int, severity: Severity) -> None:
+    facts = replace(GOOD, **vm(settings={"memory": "4096"}), memory=GIB, maybe_cache=cache * GIB)
+    assert [item.severity for item in judge_import(facts)] == [severity]

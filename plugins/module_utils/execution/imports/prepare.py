@@ -143,6 +143,10 @@ class ImportPlanner:
             raise NotFound(f"No node that is online has all of these storages: {', '.join(sorted(wanted))}.")
         return sorted(able, key=lambda node: (self._is_closed(node), -(self._free[node] or 0)))
 
+    def _beside_guests(self, node: str) -> int:
+        guests = sum(guest.memory_in_use for guest in self.seen.guests if guest.node == node and guest.running)
+        return max(0, find_node(self.seen, node).mem - guests)
+
     def _is_closed(self, node: str) -> bool:
         return node in self._cordons or find_node(self.seen, node).maintenance
 
@@ -168,6 +172,7 @@ class ImportPlanner:
             places=there,
             taken={name: self._taken[self._key(name, node)] - copied[name] for name in vm.needs()},
             memory=self._free.get(node) if request.start or request.live else None,
+            maybe_cache=self._beside_guests(node),
             bridges=frozenset(str(row["iface"]) for row in bridges),
             unreadable=unreadable(self.session, node, source),
             working=working,

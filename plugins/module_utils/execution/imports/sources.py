@@ -110,7 +110,10 @@ class SourceCatalog:
             row = self._get(volids[0], f"/nodes/{node}/storage/{storage}/import-metadata", volume=volume)
             vm = foreign_vm(volids[0], row, whole(rows[0], "size") if rows[0]["format"] == "ova" else 0)
         split = tuple(disk.volid for disk in vm.disks if self._is_split(node, disk.volid))
-        return replace(vm, split=split, version=self.version(node, vm))
+        sizes = [whole(self._file(node, disk.volid), "size") for disk in vm.disks]
+        return replace(
+            vm, split=split, file_bytes=vm.archive or (sum(sizes) if all(sizes) else 0), version=self.version(node, vm)
+        )
 
     def version(self, node: str, vm: ForeignVm) -> str:
         """Return a digest of its disks, and of the sizes and times of its files. An ESXi host reports no times."""

@@ -30,6 +30,7 @@ class Moving:
     :ivar master_seen: clock at that time.
     :ivar still_since: clock since when ``carried`` bytes have been copied, and no more.
     :ivar conntrack: the state of the firewall's connection tracking is to move too.
+    :ivar ha_direct: the request goes to the HA manager, not to the node of the guest.
     :ivar max_pause_ms: it is cancelled when the allowed pause is raised above this; 0 for never.
     :ivar cancelled_at_ms: the allowed pause at which that was done.
     :ivar abandoned_since: clock since when the target has the guest, and the source cannot finish the move.
@@ -60,6 +61,7 @@ class Moving:
     carried: int = 0
     memory: int = 0
     conntrack: bool = False
+    ha_direct: bool = False
     max_pause_ms: int = 0
     cancelled_at_ms: int = 0
     abandoned_since: float | None = None

@@ -207,7 +207,7 @@ def _judge(session: Session, request: MoveRequest, around: Around, guest: Guest,
         ha = None
     mode = _mode_of(guest, request.mode, before.running)
     if ha is not None:
-        _refuse_dropped(guest, request)
+        _refuse_dropped(session, guest, request)
         queued = _queued(session, guest, request, ha)
         if queued is not None:
             return queued
@@ -253,6 +253,7 @@ def _judge(session: Session, request: MoveRequest, around: Around, guest: Guest,
     moving = Moving.of(guest, facts.target.name, mode=mode, was_running=before.running, ha=facts.managed)
     moving.storage_map = dict(request.storage_map)
     moving.conntrack = _takes_conntrack(session, request, facts)
+    moving.ha_direct = facts.managed and facts.live and bool(request.with_conntrack_state)
     return MoveDecision(
         guest=guest, target=moving.target, mode=mode.value, moving=moving, facts=facts, findings=findings
     )
@@ -294,7 +295,11 @@ def _mode_of(guest: Guest, wanted: str, running: bool) -> Mode:
     return mode
 
 
-def _refuse_dropped(guest: Guest, request: MoveRequest) -> None:
+def _refuse_dropped(session: Session, guest: Guest, request: MoveRequest) -> None:
+    if request.with_conntrack_state and guest.type == "qemu":
+        paths = ("/version", f"/nodes/{guest.node}/version")
+        if all(parse_version(session.get(path).get("version")) >= (9, 3) for path in paths):
+            request = replace(request, with_conntrack_state=None)
     dropped = request.dropped_by_ha
     if dropped:
         raise Unsupported(

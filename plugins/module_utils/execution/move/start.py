@@ -8,7 +8,7 @@ import contextlib
 from collections.abc import Container
 from typing import Any
 
-from ...api import tasks
+from ...api import read, tasks
 from ...api.errors import ApiError, Lost, MaybeSent
 from ...api.session import Session
 from ...api.upid import Upid
@@ -37,6 +37,9 @@ def start(session: Session, request: MoveRequest, moving: Moving, known: frozens
         require_uncordoned(session, moving.target)
     path = f"{moving.guest.path}/migrate"
     moving.asked_at = session.clock.monotonic()
+    if moving.ha_direct:
+        _ask_ha_manager(session, moving)
+        return
     params = parameters(request, moving)
     try:
         upid = Upid.parse(str(session.post(path, params)))
@@ -48,6 +51,15 @@ def start(session: Session, request: MoveRequest, moving: Moving, known: frozens
         moving.ha, moving.request_task = True, upid.text
     else:
         moving.task = upid.text
+
+
+def _ask_ha_manager(session: Session, moving: Moving) -> None:
+    """Use the one request that is known to pass connection tracking on to the HA manager. It has no task."""
+    moving.since = read.cluster_time(session, moving.source) or moving.since
+    # The status of the manager shows whether the request has arrived.
+    with contextlib.suppress(MaybeSent):
+        params = {"node": moving.target, "with-conntrack-state": True}
+        session.post(f"/cluster/ha/resources/{moving.sid}/migrate", params)
 
 
 def parameters(request: MoveRequest, moving: Moving) -> dict[str, Any]:

@@ -90,6 +90,14 @@ class ClusterReading:
     def sees_all_volumes(self) -> bool:
         return self._rights is not None and self._rights.may("/storage", "Datastore.Allocate")
 
+    def sees_volumes(self, storage: str, vmid: int) -> bool:
+        """Return whether the user may ask about the volumes of a guest on a storage."""
+        rights, path = self._rights, f"/storage/{storage}"
+        return rights is not None and (
+            rights.may(path, "Datastore.Allocate")
+            or (rights.may(path, "Datastore.Audit") and rights.may(f"/vms/{vmid}", "VM.Config.Disk"))
+        )
+
     def note_hidden_volumes(self) -> None:
         """Lists of volumes leave out what one may not touch."""
         if self._rights is not None and not self.sees_all_volumes:

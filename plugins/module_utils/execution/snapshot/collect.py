@@ -8,6 +8,7 @@ machine versions, and the processes of a node only where their machine version c
 another node, or a guest has a VNC clipboard. A local storage with cloud-init drives, or with hook scripts, is 1 more
 for each node, and so is one with unused disks or disks of stopped or HA guests, for their nodes. A guest with snapshots
 costs 1 more, and 1 for each snapshot. Nodes and guests alone are 1 request. Ceph is 7 more where the nodes run it.
+See also :mod:`usage` and ``FEW_GUESTS``.
 
 A guest that moves while it is being read is looked up again, once; one that vanishes is left out.
 """
@@ -33,6 +34,7 @@ from .guests import GuestReading
 from .history import HistoryReading
 from .nodes import NodeReading
 from .reader import Reader
+from .usage import UsageReading
 from .volumes import VolumeReading
 
 FREE = frozenset({"nodes", "guests"})
@@ -40,6 +42,9 @@ FREE = frozenset({"nodes", "guests"})
 
 EVERYTHING = frozenset(PARTS) - {"history", "ceph"}
 """What is needed to judge moves."""
+
+FEW_GUESTS = 200
+"""Up to this number, pending changes of running containers are worth a second request for each."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,10 +101,11 @@ def _read(reader: Reader, wanted: SnapshotParts, asked: tuple[Node, ...], guests
     # Only the nodes where the guests are now know how their jobs are doing.
     with_jobs = frozenset(guest.node for guest in guests if guest.vmid in replicated)
     nodes = NodeReading(reader, parts=parts, nodes=asked, with_jobs=with_jobs)
-    configs = GuestReading(reader, guests)
     plan: list[Callable[[], Any]] = []
     to_read = (guest for guest in guests if wanted.configs is None or guest.vmid in wanted.configs)
     by_node = grouped((guest.node, guest) for guest in to_read if "guest_configs" in parts)
+    for_moves = parts >= EVERYTHING
+    configs = GuestReading(reader, guests, for_moves and sum(map(len, by_node.values())) <= FEW_GUESTS)
     for node in asked:
         steps = nodes.steps(node.name), configs.steps(by_node.get(node.name, ()))
         plan.append(partial(_read_node, reader, node.name, *steps))
@@ -114,6 +120,9 @@ def _read(reader: Reader, wanted: SnapshotParts, asked: tuple[Node, ...], guests
             # The list of guests may still show one as running that the HA manager has just failed to start.
             volumes.verify(configs.found[guest.vmid], guest.running and not guest.managed)
     later += volumes.steps(nodes.storages)
+    usage = UsageReading(reader, cluster)
+    if for_moves:
+        later += usage.steps(configs.found.values(), nodes.storages)
     if "history" in parts:
         later += history.steps()
     reader.each(later)
@@ -123,7 +132,7 @@ def _read(reader: Reader, wanted: SnapshotParts, asked: tuple[Node, ...], guests
         **nodes.fields(cluster),
         "cordons": cordons(cluster.records),
         "guests": configs.guests(),
-        "guest_configs": tuple(volumes.verified(configs.found[vmid]) for vmid in sorted(configs.found)),
+        "guest_configs": tuple(usage.measured(volumes.verified(configs.found[vmid])) for vmid in sorted(configs.found)),
         "history": history.found(),
         "volumes": volumes.found(),
     }

@@ -8,10 +8,11 @@ import threading
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 from functools import partial
+from typing import Any
 
 from ...api.errors import NotFound
 from ...model.cluster import Guest, Resources
-from ...model.guest_config import GuestConfig, SnapshotDisk, guest_config, snapshot_disks
+from ...model.guest_config import GuestConfig, SnapshotDisk, guest_config, pending_disks, snapshot_disks
 from ..controller import is_controller
 from ..locate import read_resources
 from .reader import Reader
@@ -20,7 +21,8 @@ from .reader import Reader
 class GuestReading:
     """:ivar found: configurations by vmid."""
 
-    def __init__(self, reader: Reader, guests: Iterable[Guest]) -> None:
+    def __init__(self, reader: Reader, guests: Iterable[Guest], pending_of_containers: bool = False) -> None:
+        self._pending_of_containers = pending_of_containers
         self.reader = reader
         self.found: dict[int, GuestConfig] = {}
         self._guests = {guest.vmid: guest for guest in guests}
@@ -41,15 +43,27 @@ class GuestReading:
             self._look_again(guest)
 
     def _read(self, guest: Guest) -> None:
-        answer = self.reader.get("guest_configs", f"{guest.path}/config", {"current": 1})
+        answer, rows = self._ask(guest)
         if answer is None:
             return
         config = guest_config(guest.vmid, guest.type, guest.node, answer)
+        if pending := {row["key"]: row["pending"] for row in rows if "pending" in row}:
+            config = replace(config, pending_disks=pending_disks(config, pending))
         if config.snapshot is not None:
             config = replace(config, snapshot_disks=self._read_snapshots(guest))
         if is_controller(config.name, config.nics):
             config = replace(config, controller=True)
         self.found[guest.vmid] = config
+
+    def _ask(self, guest: Guest) -> tuple[dict[str, Any] | None, list[dict[str, Any]]]:
+        """Return the current configuration, and the rows of ``pending``. These have all of it, except raw LXC keys."""
+        if guest.type == "qemu":
+            rows = self.reader.get("guest_configs", f"{guest.path}/pending")
+            return (None, []) if rows is None else ({row["key"]: row["value"] for row in rows if "value" in row}, rows)
+        answer = self.reader.get("guest_configs", f"{guest.path}/config", {"current": 1})
+        if answer is None or not (guest.running and self._pending_of_containers):
+            return answer, []
+        return answer, self.reader.get("guest_configs.pending", f"{guest.path}/pending") or []
 
     def _read_snapshots(self, guest: Guest) -> tuple[SnapshotDisk, ...] | None:
         """Return what the snapshots refer to; None if one of them cannot be read."""

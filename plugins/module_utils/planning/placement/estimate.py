@@ -5,10 +5,11 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 
 from ...model.cluster import Guest
+from ...model.guest_config import MIB
 from ...model.history import fastest, summary
 from ...model.move import Mode, MoveFacts
 from ...model.state import ClusterState
@@ -74,10 +75,8 @@ class Rates:
             rate = link = thresholds.link_mbit * 125_000
             if state.options is None or state.options.migration_type == "secure":
                 rate = min(rate, _ENCRYPTED)
-        limits = state.options.bwlimit if state.options is not None else {}
-        limit = limits.get("migration", limits.get("default", 0.0))
-        if limit:
-            rate = min(rate, limit * 1024)
+        if state.options is not None:
+            rate = min(rate, _limit(state.options.bwlimit))
         return cls(
             rate,
             link,
@@ -98,16 +97,32 @@ def _memory(guest: Guest, rate: float) -> int:
     return int(used * (1 + min(_AGAIN, _CHANGE * used / rate)))
 
 
-def rate_limit(facts: MoveFacts) -> float:
-    """Return the bytes a second that the option ``bwlimit`` allows a move. The HA manager ignores that option."""
-    return facts.bwlimit * 1024 if facts.bwlimit and not facts.managed else math.inf
+def _limit(limits: Mapping[str, float]) -> float:
+    """Return the bytes a second that the ``bwlimit`` of the datacenter or of a storage allows migrations."""
+    return limits.get("migration", limits.get("default", 0.0)) * 1024 or math.inf
+
+
+def _parts(facts: MoveFacts, rate: float) -> Iterator[tuple[int, float]]:
+    """Return the bytes and the rate of each whole copy of a disk, then of the memory."""
+    for volume in facts.volumes:
+        if volume.full_copy:
+            ends = () if volume.replicated else (volume.storage, facts.state.storage(volume.to))
+            yield volume.full_copy, min([rate, *(_limit(storage.bwlimit) for storage in ends if storage is not None)])
+    if facts.live:
+        if facts.config is not None and facts.config.migrate_speed > 0:
+            rate = min(rate, facts.config.migrate_speed * MIB)
+        yield _memory(facts.guest, rate), rate
 
 
 def estimate_move(facts: MoveFacts, rates: Rates) -> Estimate:
     """Estimate one move. Data that a replica has costs nothing; changes since then are unknown."""
     disks = sum(volume.full_copy for volume in facts.volumes)
-    rate = min(rates.rate, rate_limit(facts))
-    sent = disks + (_memory(facts.guest, rate) if facts.live else 0)
+    # The HA manager ignores the option bwlimit.
+    rate = min(rates.rate, facts.bwlimit * 1024) if facts.bwlimit and not facts.managed else rates.rate
+    parts = list(_parts(facts, rate))
+    sent = sum(size for size, _own in parts)
+    if any(size and own < rate for size, own in parts):
+        rate = sent / sum(size / own for size, own in parts)
     around = 2 * beside(facts.mode, any(volume.replica for volume in facts.volumes))
     seconds = sent / rate + around + (HA_OVERHEAD if facts.managed else 0.0)
     downtime: float | None = None

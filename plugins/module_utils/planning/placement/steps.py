@@ -11,7 +11,7 @@ from itertools import chain
 from ...model.grouped import grouped
 from ...model.move import Mode, MoveFacts
 from .budgets import DisruptionBudget
-from .estimate import HA_OVERHEAD, Rates, beside, estimate_move, rate_limit
+from .estimate import HA_OVERHEAD, Estimate, Rates, beside, estimate_move
 from .plan import How, Move, ParallelLimits
 from .schedule import Gate, Job, schedule
 from .targets import Placed
@@ -32,18 +32,17 @@ class Timed:
     stuck: tuple[Placed, ...] = ()
 
 
-def job_of(facts: MoveFacts, size: int) -> Job:
-    """:param size: bytes that it sends."""
+def job_of(facts: MoveFacts, estimate: Estimate) -> Job:
     each = beside(facts.mode, any(volume.replica for volume in facts.volumes))
     ha = HA_OVERHEAD if facts.managed else 0.0
     return Job(
         facts.guest.vmid,
         source=facts.guest.node,
         target=facts.target.name,
-        bytes=size,
+        bytes=estimate.bytes,
         lead=each + ha * _HA_LEAD,
         tail=each + ha * (1 - _HA_LEAD),
-        limit=rate_limit(facts),
+        limit=estimate.rate,
         ha=facts.managed,
     )
 
@@ -100,7 +99,7 @@ def timed(
     ordered = in_order(items, {vmid: found.seconds for vmid, found in estimates.items()})
     jobs = [
         replace(
-            job_of(item.judged.facts, estimates[item.guest.vmid].bytes),
+            job_of(item.judged.facts, estimates[item.guest.vmid]),
             after=tuple(other for other in item.after if other in estimates),
             beside=item.along if item.along in estimates else None,
             need=item.need,

@@ -1,0 +1,66 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""How much of local volumes is used. One request each, so only for guests whose full size might not fit somewhere.
+
+Only ZFS and files have an answer: LVM-thin always reports 0.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import replace
+from functools import partial
+
+from ...api.errors import ApiError, NodeUnreachable
+from ...model.disk import Disk
+from ...model.disk_move import FILES
+from ...model.guest_config import GuestConfig
+from ...model.propstring import whole
+from ...model.storage import StorageStatus, takes_disks
+from .cluster import ClusterReading
+from .reader import Reader
+
+
+class UsageReading:
+    """What cannot be read is not noted as unknown: the finding ``space-unsure`` says so where it matters."""
+
+    def __init__(self, reader: Reader, cluster: ClusterReading) -> None:
+        self._reader, self._cluster = reader, cluster
+        self._used: dict[int, dict[str, int]] = {}
+        self._silent: set[str] = set()
+
+    def steps(
+        self, configs: Iterable[GuestConfig], statuses: Mapping[str, Iterable[StorageStatus]]
+    ) -> Iterator[Callable[[], None]]:
+        """:param statuses: storages of each node that answers."""
+        storages = [
+            item for item in self._cluster.storages if item.type in ("zfspool", *FILES) and takes_disks(item.content)
+        ]
+        types, local = {item.id: item.type for item in storages}, {item.id for item in storages if not item.shared}
+        least: dict[str, float] = {}
+        for row in (row for rows in statuses.values() for row in rows if row.active and row.storage in types):
+            least[types[row.storage]] = min(row.avail, least.get(types[row.storage], math.inf))
+        for config in configs:
+            disks = [disk for disk in config.disks if disk.storage in local and disk.attached]
+            size = sum(disk.size or 0 for disk in disks)
+            for disk in disks:
+                name = disk.storage or ""
+                if size > least.get(types[name], math.inf) and self._cluster.sees_volumes(name, config.vmid):
+                    yield partial(self._read, config, disk)
+
+    def measured(self, config: GuestConfig) -> GuestConfig:
+        used = self._used.get(config.vmid)
+        return replace(config, used=dict(sorted(used.items()))) if used else config
+
+    def _read(self, config: GuestConfig, disk: Disk) -> None:
+        if config.node in self._silent:
+            return
+        try:
+            row = self._reader.session().get(f"/nodes/{config.node}/storage/{disk.storage}/content/{disk.volid}")
+        except ApiError as error:
+            if isinstance(error, NodeUnreachable):
+                self._silent.add(config.node)
+            return
+        if used := whole(row or {}, "used"):
+            self._used.setdefault(config.vmid, {})[disk.key] = used
