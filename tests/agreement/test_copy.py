@@ -51,6 +51,9 @@ def taken(lab: Lab, *, anonymous: bool = False) -> dict[str, Any]:
     plain: dict[str, Any] = json.loads(json.dumps(to_plain(anonymize(state) if anonymous else state)))
     # Proxmox VE sorts them by name, and storage10 comes before storage2.
     plain["storage_status"].sort(key=lambda row: (row["node"], row["storage"]))
+    # A copy spreads what a storage uses over its volumes, which is not exact to the byte.
+    for config in plain["guest_configs"]:
+        config["used"] = {key: round(used, -6) for key, used in config["used"].items()}
     return plain
 
 

@@ -54,7 +54,7 @@ def memory(move: MoveFacts) -> Iterator[Finding]:
         yield MEMORY.found(
             f"{guest.label} needs {gib(need.memory)} on {target.name}, where {taken}",
             # Assigning more than there is does no harm as long as it is not used.
-            severity=Severity.WARN if used + brings <= target.maxmem else None,
+            severity=Severity.WARN if need.used and used + brings <= target.maxmem else None,
             node=target.name,
             needs=need.memory,
             promised=there.least,

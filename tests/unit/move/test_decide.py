@@ -194,8 +194,10 @@ def affinity(nodes: str, **more: Any) -> list[dict[str, Any]]:
     ],
 )
 def test_options_that_ha_would_drop_are_refused(option: str, value: Any) -> None:
+    session = managed()
+    session.answers["/version"] = {"version": "9.2.1"}
     with pytest.raises(Unsupported) as error:
-        decide(managed(), ask(**{option: value}))
+        decide(session, ask(**{option: value}))
     assert "HA manager ignores" in error.value.message
     assert error.value.details["options"] == ["target_storage" if option == "storage_map" else option]
 
