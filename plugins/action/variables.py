@@ -27,6 +27,8 @@ from ..plugin_utils.stats import STATS
 _COMMON = frozenset(
     {STATS, "pve_hosts", "pve_notify_url", "pve_notify_fields", *(f"pve_{name}" for name in CONNECTION_SPEC)}
 )
+_MOVING = {"migrate": "guests", "move_disk": "disks", "rolling_upgrade": "nodes"}
+"""Playbooks that would move what ``exclude`` was meant to protect, and the variable that selects there."""
 _CHOICES = ("state", "fail_on")
 """Playbooks compare these themselves, before a module can correct their letter case."""
 
@@ -106,6 +108,11 @@ class ActionModule(Action):
         others = [name for name in unused(given, used) if not any(f" {name}=" in value for value in whole.values())]
         there = {*given, *(name for name in takes if _spelled(name, given))}
         refuse_misspelt(others, {*takes, *_COMMON}.union(*roles.values()), there)
+        if "exclude" in others and given["exclude"] and self.playbook.stem in _MOVING:
+            raise Invalid(
+                f"The playbook {self.playbook.stem} has no variable exclude, and would not leave anything out."
+                f" Use {_MOVING[self.playbook.stem]} to name what it should work on. Nothing was changed."
+            )
         if others:
             Display().warning(
                 f"The playbook {self.playbook.stem} does not use {joined(others)}. It takes: {', '.join(takes)}."

@@ -102,3 +102,9 @@ def test_variables_of_the_role_in_the_inventory_count_unless_others_are_typed(pl
 def test_choices_that_playbooks_and_roles_compare_are_in_lower_case():
     given = read("api_access", "state=Absent features=Audit,MIGRATE account=Bob@pve")["given"]
     assert (given["state"], given["features"], given["account"]) == ("absent", ["audit", "migrate"], "Bob@pve")
+
+
+def test_exclude_is_refused_where_the_guest_would_move_all_the_same():
+    assert "Use guests to name" in read("migrate", "guests=web* target=pve2 exclude=111")["msg"]
+    assert read("drain_storage", "storage=old exclude=111")["given"]["exclude"] == ["111"]
+    assert "does not use exclude" in read("audit", "exclude=111")["warnings"][0]
