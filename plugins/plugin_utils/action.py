@@ -162,7 +162,7 @@ class Action(ActionBase):
         result = self.module(name, arguments)
         if not path or self._task.check_mode or self._task.async_val:
             return result
-        about = {key: arguments[key] for key in ("node", "state", "storage") if key in arguments}
+        about: dict[str, Any] = {key: arguments[key] for key in ("node", "state", "storage") if key in arguments}
         away = result.get("failure", {}).get("kind") == "node_unreachable"
         found = {} if away else self.snapshot("cluster")
         cluster = {key: found.get(key) for key in ("name", "version", "collected_at")}

@@ -41,7 +41,7 @@
   ansible.builtin.assert:
     that: migration_network_bad | length == 0
     fail_msg: >-
-      {{ migration_network_bad | unique(attribute='id') | map(attribute='message') | join('; ') }}. All findings and their
+      {{ migration_network_bad[:3] | map(attribute='message') | join('; ') }}. All findings and their
       remedies are shown above. Nothing was changed.
     quiet: true
   vars:

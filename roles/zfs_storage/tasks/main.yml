@@ -118,7 +118,7 @@
   ansible.builtin.assert:
     that: zfs_storage_bad | length == 0
     fail_msg: >-
-      The cluster does not meet the standard: {{ zfs_storage_bad | unique(attribute='id') | map(attribute='message') | join('; ') }}.
+      The cluster does not meet the standard: {{ zfs_storage_bad[:3] | map(attribute='message') | join('; ') }}.
       All findings and their remedies are shown above.
     quiet: true
   vars:
