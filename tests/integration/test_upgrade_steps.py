@@ -238,6 +238,14 @@ def test_no_restart_with_a_guest_or_without_quorum(start):
     assert_finished(lab, before)
 
 
+def test_no_restart_when_another_node_fails_at_the_last_moment(start):
+    lab = start()
+    nodes = lab.cluster.nodes
+    failed = job(lab, before_step=lambda step, _node: step == "restart" and lab.cluster.leave(nodes["pve2"])).run()
+    assert "would lose its quorum" in failed.error
+    assert (nodes["pve1"].shutting_down, nodes["pve1"].daemon_starts) == (False, 1)
+
+
 def test_a_node_that_does_not_come_back(start):
     lab = start()
     before, node = operator_state(lab), lab.cluster.nodes["pve1"]

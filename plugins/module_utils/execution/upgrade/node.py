@@ -98,13 +98,11 @@ def start_restart(run: UpgradeRun, name: str) -> None:
 
 
 def _restart_is_due(run: UpgradeRun, name: str) -> bool:
-    """Judge once more, because the user's own tasks may have taken long to restart other nodes of the round."""
+    """Judge once more at the last moment, because another node may have failed since the round was judged."""
     node, seen = run.progress.nodes[name], look_at(run.task, name)
     if seen.booted_at is not None and next_step(node, seen) is NodeStep.VERIFY:
         return False
-    if len(run.progress.open) > 1:
-        checks = ["quorum", "nodes", *(["ceph"] if "restart" in run.request.hooks else [])]
-        require_dispensable(run.task, run.progress.open, checks)
+    require_dispensable(run.task, run.progress.open, ["quorum", "nodes", "ceph"])
     require_no_guests(run.session, name)
     run.say(name, f"restarts{f' with kernel {node.kernel}' if node.kernel else ''}")
     return True
