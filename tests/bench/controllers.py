@@ -14,5 +14,9 @@ MUST_BE_ZERO = tuple(f"controllers_{name}" for name in VERDICTS)
 
 def measure(tiny: bool = False) -> dict[str, float]:
     runs = len(TROUBLES) if tiny else RUNS
-    found = Counter(name for seed in range(runs) for name in Controllers(seed).run().bad)
+    found = Counter()
+    for seed in range(runs):
+        if bad := Controllers(seed).run().bad:
+            print(f"  seed {seed}: {dict(bad)}")
+            found.update(list(bad))
     return {"controllers_runs": runs} | {f"controllers_{name}": found[name] for name in VERDICTS}

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Wrong values for every option: a sentence and a kind each time, no traceback, no secret, nothing written.
 
-``python -m tests.chaos.bad_input --inputs 5000`` tries more of them than ``make test``.
+``python -m tests.chaos.bad_input --inputs 5000`` tries more of them than ``make test-all``.
 """
 
 from __future__ import annotations

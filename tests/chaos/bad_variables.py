@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Wrong values for the variables of every role and playbook, in check mode: one that fails says why, in its own words.
 
-``python -m tests.chaos.bad_variables --inputs 500`` tries more of them than ``make test``.
+``python -m tests.chaos.bad_variables --inputs 500`` tries more of them than ``make test-all``.
 """
 
 from __future__ import annotations

@@ -16,6 +16,8 @@ from ansible.playbook.task import Task
 from ansible.plugins.loader import action_loader, connection_loader, init_plugin_loader, module_loader
 from ansible.template import Templar
 
+from tools.area import BUILD
+
 _VARIABLES = {
     "inventory_hostname": "localhost",
     "ansible_python_interpreter": sys.executable,
@@ -33,6 +35,8 @@ def _place() -> dict[str, Any]:
             del sys.modules[name]
     init_plugin_loader()
     loader, context = DataLoader(), PlayContext()
+    # Local commands start there, and the current folder may be gone by the next task.
+    loader.set_basedir(str(BUILD))
     return {
         "connection": connection_loader.get("ansible.builtin.local", context),
         "play_context": context,

@@ -24,7 +24,7 @@ from ..terminal.progress import size
 from .markdown import markdown
 
 _PAGES = Path(__file__).parent / "pages"
-_FINDINGS = re.compile(r"^``(\S+)``\n~+\n\n(.+)\n\n\* Severity: .+(?:\n\* Why: (.+))?", re.MULTILINE)
+_FINDINGS = re.compile(r"^``(\S+)``\n~+\n\n((?:.+\n)+)\n\* Severity: .+(?:\n\* Why: (.+(?:\n  .+)*))?", re.MULTILINE)
 _PUBLIC = frozenset("auto fail_on goal homing node nodes pinned report rpo state storage targets".split())
 """Variables whose values are shown."""
 _UNIT = re.compile(r"(?<=\d) (?=(?:[KMGTP]?i?B|ms|s|min|h|%)(?!\w))")
@@ -91,7 +91,7 @@ def explanations() -> dict[str, str]:
     """Return what findings mean and why they matter, from their page in the documentation, by ID."""
     page = Path(__file__).parents[3] / "docs" / "docsite" / "rst" / "findings.rst"
     found = _FINDINGS.findall(page.read_text(encoding="utf-8")) if page.is_file() else ()
-    return {name: f"{meaning} {why}".replace("``", "").rstrip() for name, meaning, why in found}
+    return {name: " ".join(f"{meaning} {why}".replace("``", "").split()) for name, meaning, why in found}
 
 
 def times(rate: float, observed: bool) -> str:
