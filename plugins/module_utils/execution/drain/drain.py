@@ -13,6 +13,7 @@ from ...model.codec import plain
 from ...model.move import Mode
 from ...model.quantity import count
 from ...model.record import EMPTIED, RESTORED, RecordFlag
+from ...planning.placement.plan import Fate
 from ...work.engine import wait
 from ...work.record import Lease
 from ...work.report import SILENT, Report
@@ -132,7 +133,8 @@ class DrainRun:
         return any(guest.node in self.nodes and guest.running for guest in self.view.guests())
 
     def _has_unplanned_guests(self, prepared: PreparedDrain) -> bool:
-        known = {stay.guest for stay in prepared.plan.stays if stay.step == prepared.step.number}
+        stays = [stay for stay in prepared.plan.stays if stay.step == prepared.step.number]
+        known = {stay.guest for stay in stays if stay.fate is not Fate.STAYS} | self.request.policy.exclude
         return any(
             guest.node in self.nodes and guest.running and guest.vmid not in known for guest in self.view.guests()
         )

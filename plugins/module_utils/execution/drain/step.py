@@ -101,6 +101,9 @@ class DrainStep:
             return False
         self.view.forget()
         known = {stay.guest for stay in state.stays if state.judged or stay.fate is not Fate.STOP}
+        # A guest that was to stay because it was stopped may have been started since.
+        running = {guest.vmid for guest in self.view.guests() if guest.running}
+        known -= {stay.guest for stay in state.stays if stay.fate is Fate.STAYS} & running
         known |= {row["vmid"] for row in state.off} | policy.exclude
         known |= {entry.move.guest for entry in state.entries.values() if entry.stage in (FAILED, MAINTENANCE)}
         here = {

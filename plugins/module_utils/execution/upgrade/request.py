@@ -66,6 +66,7 @@ class UpgradeRequest:
 def from_variables(variables: Mapping[str, Any]) -> UpgradeRequest:
     """:raises Invalid: a value that cannot be right."""
     options = {**variables, "target_storage": variables["target_storage"] or None}
+    options["goal"] = options["goal"].strip()
     for name, read in {
         "bwlimit": kib,
         "max_pause": seconds,

@@ -94,6 +94,8 @@ def _start(run: UpgradeRun, steps: list[Step]) -> None:
     names, now = [step.node for step in steps], run.task.records.now()
     for step in steps:
         run.note(step.node, round=now, planned_s=step.seconds + step.work)
+    # A guest that failed to move in an earlier round may have been shut down by its user since.
+    run.progress.affected = ()
     guests.remember_running(run, names)
     _announce(run, "Upgrading", names)
     run.advance(names, NodeStep.DRAIN)
@@ -142,7 +144,8 @@ def allow_restarts(run: UpgradeRun) -> None:
             # If the plan has not foreseen this restart, the next run empties the node.
             foreseen, progress.nodes[name].empties = progress.nodes[name].empties, True
             run.session.insist(partial(require_no_guests, run.session, name))
-            if not foreseen:
+            # The operator may have ended maintenance mode after an earlier run failed.
+            if not foreseen or service.set_maintenance(run, name, True, check=True):
                 service.take_out(run, [name])
             service.handle_onboot(run, name)
     if names := progress.at(NodeStep.RESTART):
