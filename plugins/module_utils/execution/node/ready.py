@@ -110,7 +110,7 @@ def run(session: Session, wanted: ReadyRequest, host: Host | None = None) -> dic
     :raises Blocked: something is not as it should be. :raises TimedOut: it still is not when the time is up.
     """
     began = session.clock.monotonic()
-    _may(session, wanted)
+    _require_privileges(session, wanted)
     seen = ClusterStatus()
 
     def look() -> bool:
@@ -128,7 +128,7 @@ def run(session: Session, wanted: ReadyRequest, host: Host | None = None) -> dic
     return _result(seen, passed)
 
 
-def _may(session: Session, wanted: ReadyRequest) -> None:
+def _require_privileges(session: Session, wanted: ReadyRequest) -> None:
     """Check the privileges, because what the user cannot see would look fine. Skipped while no host answers.
 
     :raises PermissionDenied: names what is missing.

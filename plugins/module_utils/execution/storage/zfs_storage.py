@@ -71,7 +71,7 @@ def run(session: Session, request: ZfsStorageRequest, check: bool = False) -> di
         if not change.changed:
             return _result(host, change, _states(host.session, change, resources), ())
         refuse_without_quorum(host.session)
-        _may(host.session, request, change, resources)
+        _require_privileges(host.session, request, change, resources)
         refuse_if_keys_would_be_lost(host, STORAGE, request.accept)
         states = _states(host.session, change, resources)
         findings = _judge(host.session, request, change, states, resources, rows)
@@ -109,7 +109,9 @@ def _look(session: Session, request: ZfsStorageRequest) -> tuple[StorageChange, 
         raise _explained(request.want, fixed) from None
 
 
-def _may(session: Session, request: ZfsStorageRequest, change: StorageChange, resources: Resources) -> None:
+def _require_privileges(
+    session: Session, request: ZfsStorageRequest, change: StorageChange, resources: Resources
+) -> None:
     """:raises PermissionDenied: to write, or to see pools of added nodes or guests of nodes that lose something."""
     names = [node.name for node in resources.nodes]
     uses = ["zfs_storage"]

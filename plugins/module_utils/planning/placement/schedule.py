@@ -149,7 +149,7 @@ class _Schedule:
             started = False
             for _rank, key in heads:
                 job = self.queues[key][0][1]
-                if self._may(job):
+                if self._can_start(job):
                     self.queues[key].popleft()
                     self._start(job)
                     started = True
@@ -160,13 +160,13 @@ class _Schedule:
         """Nothing runs and no head of a queue may: look behind the heads, and give up on what cannot."""
         for queue in self.queues.values():
             for item in queue:
-                if self._may(item[1]):
+                if self._can_start(item[1]):
                     queue.remove(item)
                     self._start(item[1])
                     return
         self.waiting = 0
 
-    def _may(self, job: Job) -> bool:
+    def _can_start(self, job: Job) -> bool:
         limits = self.limits
         if limits.cluster and len(self.running) >= limits.cluster:
             return False

@@ -52,7 +52,11 @@ class Rebuild:
         departure, had, guest = self.departure, self.departure.had, self.departure.guest
         jobs, ha = self._jobs(), self._ha()
         rules = self._rules(ha, jobs) if ha is not None else ()
-        pool = had.pool if had.pool and self._may(f"pool {had.pool}", (f"/pool/{had.pool}", "Pool.Allocate")) else None
+        pool = (
+            had.pool
+            if had.pool and self._is_permitted(f"pool {had.pool}", (f"/pool/{had.pool}", "Pool.Allocate"))
+            else None
+        )
         gets = Belongings(ha, rules, had.comments, jobs=jobs, pool=pool, backups=self._backups(pool))
         if not had.pool and not self.source.may("/pool", "Pool.Audit"):
             self._omitted.append("pool: unknown without Pool.Audit on /pool")
@@ -74,7 +78,7 @@ class Rebuild:
             omitted=tuple(self._omitted),
         )
 
-    def _may(self, what: str, *grants: Grant) -> bool:
+    def _is_permitted(self, what: str, *grants: Grant) -> bool:
         if missing := few(lacking(self.target, *grants)):
             self._omitted.append(f"{what}: needs {missing}")
             message = f"{what} of {self.departure.guest.label} needs {missing} in cluster {self.target.name}"
@@ -105,7 +109,7 @@ class Rebuild:
         nodes = [node for node in nodes if self.ledger.fits(node, need)]
         allowed = allowed_nodes([rule] if rule else [], nodes)
         nodes.sort(key=lambda node: (node not in allowed, -sum(self.ledger.free[name, node] for name in sizes)))
-        if nodes and not self._may("replication", to_replicate(self.target, vmid)):
+        if nodes and not self._is_permitted("replication", to_replicate(self.target, vmid)):
             return ()
         for job in had.jobs[len(nodes) :]:
             self._omitted.append(f"replication job {job.id}: no further node has {few(list(sizes))} with enough space")
@@ -129,7 +133,7 @@ class Rebuild:
         unknown = {key for key, since in (("failback", (9, 0)), ("auto-rebalance", (9, 2))) if version < since}
         self._omitted += [f"HA setting {key}: unknown to that release" for key in sorted(unknown & had.ha.keys())]
         settings = {key: value for key, value in had.ha.items() if key not in {"group", *unknown}}
-        return settings if self._may(what, ("/", "Sys.Console")) else None
+        return settings if self._is_permitted(what, ("/", "Sys.Console")) else None
 
     def _rules(self, ha: dict[str, str], jobs: tuple[ReplicationJob, ...]) -> tuple[HaRule, ...]:
         """Return its rules. A group is also set in ``ha``."""
@@ -175,6 +179,6 @@ class Rebuild:
                 self._omitted.append(f"{what}: it is not an enabled list of guests for {self.node}; set backup_job")
             elif storage is None or "backup" not in storage.content:
                 self._omitted.append(f"{what}: the target has no backup storage {job.storage}; set backup_job")
-            elif self._may(what, ("/", "Sys.Modify"), (f"/storage/{storage.id}", "Datastore.Allocate")):
+            elif self._is_permitted(what, ("/", "Sys.Modify"), (f"/storage/{storage.id}", "Datastore.Allocate")):
                 found.append(name)
         return tuple(found)
