@@ -88,8 +88,7 @@ def lab() -> Iterator[Lab]:
 def test_the_archive_holds_what_belongs_to_a_collection(archive: Path) -> None:
     with tarfile.open(archive) as opened:
         names = opened.getnames()
-    # The first release writes the changelog.
-    assert {name.partition("/")[0] for name in names} - {"CHANGELOG.rst"} == BELONGS
+    assert {name.partition("/")[0] for name in names} == BELONGS | {"CHANGELOG.rst"}
     assert {name.split("/")[1] for name in names if name.startswith("extensions/")} == {"eda"}
 
 
