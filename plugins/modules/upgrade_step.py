@@ -33,7 +33,7 @@ options:
     description: The step. The tasks of the role show their order.
     type: str
     required: true
-    choices: [look, abandon, resume, check, plan, begin_round, allow_hook, fail_hook, start_installation,
+    choices: [look, abandon, resume, check, checklist, plan, begin_round, allow_hook, fail_hook, start_installation,
       switch_sources, finish_installation, allow_restarts, restart, wait, end_round, complete, close]
   node:
     description: The node, for steps that work on one.
@@ -46,7 +46,7 @@ options:
     description: The message of the task that has failed, for V(fail_hook).
     type: str
   needs:
-    description: What each node needs, for V(plan), as in M(pve.mobility.upgrade_plan).
+    description: What each node needs, for V(checklist) and V(plan), as in M(pve.mobility.upgrade_plan).
     type: dict
     default: {}
   began:
@@ -99,7 +99,7 @@ from ..module_utils.api.errors import Invalid
 from ..module_utils.surface import Call, main, spec
 
 _STEPS = """
-    look abandon resume check plan begin_round allow_hook fail_hook start_installation switch_sources
+    look abandon resume check checklist plan begin_round allow_hook fail_hook start_installation switch_sources
     finish_installation allow_restarts restart wait end_round complete close
 """
 SPEC = spec(

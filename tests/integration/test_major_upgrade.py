@@ -63,6 +63,19 @@ def test_nothing_is_changed_for_a_node_that_is_not_ready(tmp_path: Path) -> None
         assert suites(lab, "pve1") | suites(lab, "pve2") == {"bookworm"}
 
 
+def test_the_checklist_runs_when_the_user_says_what_nodes_need(tmp_path: Path) -> None:
+    own = tmp_path / "needs.yml"
+    own.write_text("- set_fact: {rolling_upgrade_found: {pve2: {upgrade: false, reboot: false}}}")
+    with running_lab(CLUSTER, speed=60.0) as lab:
+        lab.control("DELETE", "/requests")
+        given = upgrade(lab, tmp_path, major=True, rolling_upgrade_needs={name: {} for name in CLUSTER["nodes"]})
+        found = run(lab, tmp_path, major=True, rolling_upgrade_find_needs=str(own))
+        for refused, nodes in ((given, ["pve1", "pve2"]), (found, ["pve1"])):
+            assert refused.code != 0
+            assert [name for name in CLUSTER["nodes"] if f"pve8to9 reports for {name}" in refused] == nodes
+        assert lab.writes() == []
+
+
 def test_an_upgrade_that_was_interrupted_after_the_switch_is_resumed(tmp_path: Path) -> None:
     pinned = {**CLUSTER["nodes"]["pve1"], "pinned_kernel": profile((8, 4)).kernel}
     nodes = {**CLUSTER["nodes"], "pve1": pinned, "pve2": {"release": NEW.text}}

@@ -111,6 +111,9 @@ class Job(Report):
             self._round()
         self.step("check")
         needs = {name: self._ask(name) for name in self.looked["waiting"] if name not in self.variables["needs"]}
+        for name in self.looked["waiting"] if self.looked["major"] else ():
+            if name not in needs:
+                self.step("checklist", name, needs=self.variables["needs"])
         for _round in range(self.step("plan", needs=needs | self.variables["needs"])["rounds"]):
             self._round()
         self.step("complete")

@@ -13,6 +13,12 @@
 - name: Find out what the nodes need
   ansible.builtin.include_tasks: "{{ rolling_upgrade_find_needs }}"
 
+- name: Run pve8to9 on the nodes whose packages were not checked
+  pve.mobility.upgrade_step: {step: checklist, node: "{{ item }}", needs: "{{ rolling_upgrade_found }}"}
+  delegate_to: "{{ rolling_upgrade_hosts[item] | default(item) }}"
+  loop: "{{ rolling_upgrade_run.waiting if rolling_upgrade_run.major else [] }}"
+  when: item in rolling_upgrade_needs or rolling_upgrade_find_needs != 'find_needs.yml'
+
 - name: Plan, and ask for confirmation
   pve.mobility.upgrade_step: {step: plan, needs: "{{ rolling_upgrade_found }}", began: "{{ rolling_upgrade_run.began }}"}
   delegate_to: "{{ rolling_upgrade_shell }}"

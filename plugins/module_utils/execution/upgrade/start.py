@@ -26,6 +26,8 @@ from ...planning.upgrade.progress import NodeProgress, NodeStep, UpgradeProgress
 from ...work.stores import FileStore
 from ..controller import controller_warnings
 from ..locate import find_node
+from ..packages import major
+from ..packages.apt import Apt
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
 from . import lock_pool
 from .policy import refuse_blind
@@ -93,6 +95,18 @@ def check(task: UpgradeTask) -> None:
     """Fail unless the cluster can run without a node."""
     refuse_other_work(task)
     require_ready(task, ALL_BUT_CEPH)
+
+
+def checklist(task: UpgradeTask, name: str | None, needs: Mapping[str, Any]) -> None:
+    """Run ``pve8to9`` on a node whose packages the role does not check. :raises Blocked: it reports failures."""
+    name = find_node(task.resources(), name or "").name
+    if not any(needs.get(name, {}).get(key, True) for key in ("upgrade", "reboot")):
+        return
+    if task.session.get(f"/nodes/{name}/version")["version"].startswith("8."):
+        task.host.prove(task.session, name)
+        apt = Apt(task.host, name, task.session.clock)
+        for note in (*major.interface_notes(task.session, name), *major.checklist(apt)):
+            task.report.say(f"  {name}: {note}", "yellow")
 
 
 def _ask_ceph(task: UpgradeTask, made: Plan) -> None:

@@ -37,7 +37,7 @@ def run_step(task: UpgradeTask, operator: start.Operator, options: Mapping[str, 
             return finish.abandon(task)
         case "resume":
             return start.resume(task, operator)
-        case "check" | "plan":
+        case "check" | "checklist" | "plan":
             return _prepare(task, operator, options)
         case "close" if not task.check:
             return finish.close(task, options["began"])
@@ -59,7 +59,10 @@ def _prepare(task: UpgradeTask, operator: start.Operator, options: Mapping[str, 
     try:
         if options["step"] == "plan":
             return start.plan(task, operator, options["needs"], options["began"])
-        start.check(task)
+        if options["step"] == "checklist":
+            start.checklist(task, options["node"], options["needs"])
+        else:
+            start.check(task)
     except MobilityError as error:
         if task.owns(task.record()):
             finish.explain_stop(task.attach(), error)
