@@ -13,6 +13,7 @@ from ...api.errors import Invalid
 from ...model.codec import built, plain
 from ...model.meant import meant
 from ...model.quantity import kib, seconds
+from ...planning.placement.budgets import parse_max_down
 from ...planning.placement.policy import Policy
 from ...planning.upgrade.progress import Reboot, UpgradeChoices
 from ...work.stores import state_folder
@@ -67,6 +68,7 @@ def from_variables(variables: Mapping[str, Any]) -> UpgradeRequest:
     """:raises Invalid: a value that cannot be right."""
     options = {**variables, "target_storage": variables["target_storage"] or None}
     options["goal"] = options["goal"].strip()
+    options["max_down"] = parse_max_down(options["max_down"])
     for name, read in {
         "bwlimit": kib,
         "max_pause": seconds,

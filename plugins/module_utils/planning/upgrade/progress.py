@@ -90,6 +90,7 @@ class UpgradeChoices:
     keep_stopped: bool = False
     order: tuple[str, ...] = ()
     last: tuple[str, ...] = ()
+    max_down: dict[str, int] = field(default_factory=dict)
 
 
 @dataclass(slots=True)
@@ -157,6 +158,7 @@ def from_record(data: Any) -> UpgradeProgress:
     wrong = [name for name in names if not _NAME.fullmatch(name)]
     wrong += [flag for node in nodes for flag in node.noout if not _FLAG.fullmatch(flag)]
     wrong += [node.failure for node in nodes if not node.failure.isprintable()]
+    wrong += [f"{tag}={limit}" for tag, limit in choices.max_down.items() if limit < 0 or not tag.isprintable()]
     if wrong:
         raise Malformed(f"{wrong[0][:60]!r} is not valid")
     return progress

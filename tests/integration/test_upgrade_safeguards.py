@@ -1,0 +1,25 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What a later run of an upgrade keeps, refuses and accepts."""
+
+from __future__ import annotations
+
+from tests.integration import test_upgrade_steps as steps
+from tests.integration.test_upgrade_steps import CLUSTER, job
+from tests.integration.upgrade_job import operator_state, outdated
+
+start = steps.start
+
+
+def test_a_later_run_keeps_the_budget(start):
+    dns = {vmid: CLUSTER["guests"][vmid] | {"tags": "dns"} for vmid in (120, 110)}
+    lab = start(guests=dns)
+    assert "fan is broken" in job(lab, max_down={"DNS": "1"}, before=steps.refuse).run().error
+    lab.post("/nodes/pve2/qemu/110/status/stop")
+    lab.put("/nodes/pve1/qemu/120/config", {"tags": "other"})
+    lab.put("/nodes/pve2/qemu/110/config", {"tags": "other"})
+    lab.advance(30)
+    assert "max_down: no guest has the tag dns" in job(lab).run().error
+    assert operator_state(lab)["running"] == [120]
+    job(lab, max_down={"other": 2}, accept_checks=["guests"]).succeed()
+    assert outdated(lab) == []
