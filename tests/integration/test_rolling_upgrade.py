@@ -129,7 +129,8 @@ def test_shown_stopped_gone_on_with_and_reported(lab: Lab, tmp_path: Path) -> No
     assert "the fan of pve1 is broken. pve1 stays out of service" in messages[0]["text"]
     assert "maintenance" in node_states(lab)
 
-    last = upgrade(lab, tmp_path)
+    (tmp_path / "after.yml").write_text("[]")
+    last = upgrade(lab, tmp_path, after=str(tmp_path / "after.yml"))
     assert last.code == 0, last.text
     assert lab.api("/nodes/pve1/status")["current-kernel"]["release"] == "7.0.2-1-pve"
     assert node_states(lab) == {"online"}

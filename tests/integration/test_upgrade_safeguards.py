@@ -23,3 +23,12 @@ def test_a_later_run_keeps_the_budget(start):
     assert operator_state(lab)["running"] == [120]
     job(lab, max_down={"other": 2}, accept_checks=["guests"]).succeed()
     assert outdated(lab) == []
+
+
+def test_a_failed_check_of_the_user_cannot_be_left_out(start):
+    lab = start()
+    job(lab, after=steps.refuse).run()
+    lab.gateway.log.clear()
+    for check in (True, False):
+        assert "Run this again with -e after=FILE" in job(lab, check=check).run().error
+    assert (lab.gateway.log.writes, operator_state(lab)["maintenance"]) == (0, ["pve1"])

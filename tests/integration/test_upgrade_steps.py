@@ -472,7 +472,7 @@ def test_after_a_failure_the_round_ends_and_no_other_starts(start):
     failed = job(lab, parallel_nodes="2", after=lambda node: next(calls) == 2 and refuse(node)).run()
     assert [row["state"] for row in failed.report["nodes"]] == ["done", "failed", "done", *["waiting"] * 4]
     assert operator_state(lab)["maintenance"] == [failed.report["nodes"][1]["name"]]
-    job(lab, parallel_nodes="2").succeed()
+    job(lab, parallel_nodes="2", after=lambda _node: None).succeed()
     assert_finished(lab, before)
 
 

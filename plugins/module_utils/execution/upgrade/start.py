@@ -20,6 +20,7 @@ from ...model.version import ordered
 from ...planning.placement.plan import Plan, StepKind
 from ...planning.placement.policy import Policy
 from ...planning.preflight.verdict import check_cluster
+from ...planning.upgrade.next_step import may_be_released
 from ...planning.upgrade.onboot import with_onboot
 from ...planning.upgrade.planner import plan_upgrade
 from ...planning.upgrade.progress import NodeProgress, NodeStep, UpgradeProgress
@@ -79,6 +80,13 @@ def resume(task: UpgradeTask, operator: Operator) -> dict[str, Any]:
     if found is None:
         return {"open": []}
     progress, record = found.progress, found.record
+    unproven = [name for name in progress.open if not may_be_released(progress.nodes[name])]
+    if unproven and "after" in progress.hooks and "after" not in task.request.hooks:
+        raise Blocked(
+            f"{joined(unproven)} cannot return to service until your tasks for 'after' have passed, and this run has"
+            " none. Run this again with -e after=FILE (in the role, rolling_upgrade_after). To continue without your"
+            " check, name a file that contains only []. Nothing was changed."
+        )
     origin = f"that began at {utc(record.since)} (last run: {record.who})" if record else "of an earlier release"
     task.report.say(f"Resuming the upgrade {origin}: {describe(progress)}. {ABANDON}")
     if missing := [name for name in progress.hooks if name not in task.request.hooks]:
