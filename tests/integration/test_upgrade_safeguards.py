@@ -32,3 +32,13 @@ def test_a_failed_check_of_the_user_cannot_be_left_out(start):
     for check in (True, False):
         assert "Run this again with -e after=FILE" in job(lab, check=check).run().error
     assert (lab.gateway.log.writes, operator_state(lab)["maintenance"]) == (0, ["pve1"])
+
+
+def test_a_guest_that_cannot_start_again_can_be_accepted(start):
+    lab = start(guests={120: CLUSTER["guests"][120]})
+    before = operator_state(lab)
+    lab.cluster.faults.add({"match": {"method": "POST", "path": "/120/status/start$"}, "effect": {"status": 500}})
+    assert "accept it with accept_checks=guests" in job(lab).run().error
+    assert operator_state(lab)["flags"] == before["flags"]
+    assert "120 gpu did not start again and stays off" in job(lab, accept_checks=["guests"]).succeed().text
+    steps.assert_finished(lab, before | {"running": []})

@@ -6,14 +6,15 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from ...api.errors import PermissionDenied
+from ...api.errors import PermissionDenied, TaskFailed
 from ...model.cluster import Guest
 from ...model.quantity import are, few, joined
 from ...planning.upgrade.onboot import started_by_boot
-from ..drain.stop import start_stopped
+from ..drain.stop import guest_row, start_stopped
 from ..node import maintenance, noout
 from ..selector import Selector
 from ..snapshot.collect import SnapshotParts, collect
+from .request import GUESTS_CHECK
 from .run import UpgradeRun
 
 
@@ -45,12 +46,35 @@ def put_back(run: UpgradeRun, names: Sequence[str]) -> None:
     for name in names:
         run.progress.nodes[name].maintenance = False
     run.save()
-    for row in start_stopped(run.session, run.lease, nodes=names):
-        run.note(row["node"] if row["node"] in names else names[0], stopped=[{**row, "state": "started again"}])
+    failure = _start_guests(run, names)
     for name in names:
         restore_onboot(run, name)
         clear_noout(run, name)
     run.save()
+    if failure:
+        raise TaskFailed(f"{failure.rstrip('.')}. Fix that, or accept it with accept_checks={GUESTS_CHECK}.")
+
+
+def _start_guests(run: UpgradeRun, names: Sequence[str]) -> str:
+    """Start the guests that were shut down. Return why some do not run, unless the user accepts that."""
+    due = {item.vmid: item.node for item in run.lease.record.stopped if item.node in names}
+    failure, failed = "", ()
+    try:
+        start_stopped(run.session, run.lease, nodes=names)
+    except TaskFailed as error:
+        failure, failed = error.message, error.details["guests"]
+    accepted = GUESTS_CHECK in run.request.accept_checks
+    for guest in filter(None, map(run.task.resources().guest, due)) if due else ():
+        name = due[guest.vmid]
+        if guest.vmid not in failed:
+            run.note(name, stopped=[guest_row(guest, "started again")])
+        elif accepted:
+            text = f"{guest.label} did not start again and stays off (accept_checks={GUESTS_CHECK})."
+            run.note(name, stopped=[guest_row(guest, "stopped")], notes=[text])
+            run.say(name, text, "yellow")
+    if failed and accepted:
+        run.save(stopped=tuple(item for item in run.lease.record.stopped if item.vmid not in failed))
+    return "" if accepted else failure
 
 
 def _switch_together(run: UpgradeRun, names: Sequence[str], active: bool) -> None:
