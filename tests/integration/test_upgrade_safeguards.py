@@ -42,3 +42,9 @@ def test_a_guest_that_cannot_start_again_can_be_accepted(start):
     assert operator_state(lab)["flags"] == before["flags"]
     assert "120 gpu did not start again and stays off" in job(lab, accept_checks=["guests"]).succeed().text
     steps.assert_finished(lab, before | {"running": []})
+
+
+def test_a_check_says_that_its_window_starts_now(start):
+    lab = start()
+    assert "counts from now until 05:30" in job(lab, check=True, start_until="05:30").succeed().text
+    assert "counts from now" not in job(lab, check=True, start_until="7h").succeed().text

@@ -145,6 +145,11 @@ def plan(task: UpgradeTask, operator: Operator, needs: Mapping[str, Any], began:
         now = f"Started now, this run upgrades {', '.join(names)} in about {duration(seconds)}"
         rest = [name for name in made.nodes if name not in names]
         task.report.say(f"{now if names else 'No node is started'}: {why}. Left for a later run: {few(rest, 10)}.")
+    if task.check and made.nodes and ":" in task.request.start_until:
+        task.report.say(
+            f"This check counts from now until {task.request.start_until.strip()}. To see how far tonight's window"
+            " reaches, give its length instead, such as start_until=7h."
+        )
     result = {"reach": [step.node for step in reached], "rounds": 0}
     # An upgrade without waiting nodes may still have guests to bring home.
     if task.check or not (reached or (found is not None and not made.nodes)):
