@@ -58,7 +58,8 @@ def put_back(run: UpgradeRun, names: Sequence[str]) -> None:
 def _start_guests(run: UpgradeRun, names: Sequence[str]) -> str:
     """Start the guests that were shut down. Return why some do not run, unless the user accepts that."""
     due = {item.vmid: item.node for item in run.lease.record.stopped if item.node in names}
-    failure, failed = "", ()
+    failure = ""
+    failed: Sequence[int] = ()
     try:
         start_stopped(run.session, run.lease, nodes=names)
     except TaskFailed as error:
