@@ -123,8 +123,11 @@ class Placing:
             return "it is stopped and locked (migrate), like the kept source of a move to another cluster"
         return f"it is {'a template' if guest.template else guest.condition.value}, so it does not have to move"
 
-    def place(self) -> None:
-        """Place the guests that have to leave; what HA takes along comes by itself."""
+    def place(self, give_up: bool = False) -> None:
+        """Place the guests that have to leave; what HA takes along comes by itself.
+
+        :param give_up: stop as soon as it is clear that the node is :attr:`better_later`.
+        """
         units: dict[int, tuple[Guest, ...]] = {}
         for guest in filter(self.has_to_leave, chain.from_iterable(map(self.state.guests_on, self.sources))):
             unit = tuple(filter(None, map(self.state.guest, self.affinity.unit(guest.vmid))))
@@ -137,7 +140,14 @@ class Placing:
                 for guest in unit:
                     if guest.node in self.sources:
                         self.held[guest.vmid] = Held(guest, hindrance)
+                if give_up and self.better_later:
+                    break
         self.held = dict(sorted(self.held.items()))
+
+    @property
+    def better_later(self) -> bool:
+        """Whether a running guest has no target now, but may have one when other nodes are done."""
+        return any(item.why.later and is_running(item.guest) for item in self.held.values())
 
     def stays(self, step: int, node: str = "") -> list[Stay]:
         """Return the guests that may stay, because they do not run and nobody takes them along."""

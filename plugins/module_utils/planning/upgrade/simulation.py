@@ -123,18 +123,17 @@ class UpgradeSimulation:
 
     def _next(self, pending: dict[str, int], first: Iterable[str]) -> Placing:
         """Return the first node that can be emptied; otherwise the first node, with what is possible."""
-        tried: list[Placing] = []
-        for node in dict.fromkeys([*first, *pending]):
-            if tried and pending[node] > RETRIES:
+        nodes = list(dict.fromkeys([*first, *pending]))
+        for node in nodes:
+            if node != nodes[0] and pending[node] > RETRIES:
                 continue
-            placing = self._emptied(node)
+            placing = self._emptied(node, give_up=True)
             pending[node] += 1
-            if not any(item.why.later and is_running(item.guest) for item in placing.held.values()):
+            if not placing.better_later:
                 return placing
-            tried.append(placing)
-        return tried[0]
+        return self._emptied(nodes[0])
 
-    def _emptied(self, node: str, *beside: str) -> Placing:
+    def _emptied(self, node: str, *beside: str, give_up: bool = False) -> Placing:
         worse = {item.name for item in self.state.nodes} - self.safe
         placing = Placing(
             self.state,
@@ -146,7 +145,7 @@ class UpgradeSimulation:
             beside=beside,
             reserved=self._reserved(worse - {node, *beside}),
         )
-        placing.place()
+        placing.place(give_up)
         return placing
 
     def _reserved(self, later: Collection[str]) -> dict[str, int]:
