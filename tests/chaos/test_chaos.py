@@ -51,7 +51,8 @@ def test_nothing_is_lost_and_the_work_is_finished_in_the_end() -> None:
 
 
 def test_controllers_without_common_files_leave_no_guest_off_or_away() -> None:
-    assert {seed: bad for seed in range(36) if (bad := Controllers(seed).run().bad)} == {}
+    # 638: the second drain finds a container that has arrived and is not started yet.
+    assert {seed: bad for seed in (*range(36), 638) if (bad := Controllers(seed).run().bad)} == {}
 
 
 def test_a_return_that_was_killed_is_planned_again_after_the_next_drain() -> None:

@@ -13,7 +13,7 @@ import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from ...api import read
+from ...api import read, tasks
 from ...api.errors import (
     ApiError,
     Blocked,
@@ -26,6 +26,7 @@ from ...api.errors import (
     Unsupported,
 )
 from ...api.session import Session
+from ...api.upid import Upid
 from ...checks.condition import stranded
 from ...checks.finding import Finding
 from ...checks.judge import RISKS, judge_move
@@ -135,6 +136,18 @@ def note_untouched(error: MobilityError, guest: Guest) -> None:
     error.details = facts | error.details | {"node": guest.node}
 
 
+def _require_landed(session: Session, guest: Guest, seen: Resources) -> None:
+    """A container that has just arrived is unlocked before it is started. Moved on then, it would stay off."""
+    others = {node.name for node in seen.nodes if node.online} - {guest.node}
+    for row in session.get("/cluster/tasks") or ():
+        moving = row.get("type") == "vzmigrate" and str(row.get("id")) == str(guest.vmid) and not row.get("endtime")
+        if moving and row.get("node") in others and tasks.status(session, Upid.parse(row["upid"])).running:
+            raise Locked(
+                f"{guest.label} is still arriving on {guest.node}: wait until its move from {row['node']} has ended."
+                " Nothing was changed."
+            )
+
+
 def _decide(session: Session, request: MoveRequest, around: Around, guest: Guest) -> MoveDecision:
     seen = around.seen
     if guest.condition is Condition.STRANDED:
@@ -161,6 +174,8 @@ def _decide(session: Session, request: MoveRequest, around: Around, guest: Guest
     if moving is not None:
         return _adopt(session, request, guest, moving)
     decision = _judge(session, request, around, guest, ha)
+    if guest.type == "lxc" and decision.mode == Mode.OFFLINE.value:
+        _require_landed(session, guest, seen)
     decision.known = known
     return decision
 
