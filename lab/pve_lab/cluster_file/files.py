@@ -119,6 +119,9 @@ def _invisible(text: str) -> str:
 
 def _check_size(name: str, text: str) -> None:
     """Count values and levels as if all aliases were written out, before anything is built."""
+    # Counting them one by one takes seconds.
+    if max(text.count(","), text.count("\n")) > MAX_YAML_VALUES:
+        fail(name, f"has more than the limit of {MAX_YAML_VALUES:,} values")
     values = 0
     anchors: dict[str | None, tuple[int, int]] = {}
     # For each collection that is open: its anchor, and the values before it. Beside it, the deepest level within.
