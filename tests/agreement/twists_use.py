@@ -51,7 +51,7 @@ def named_cloudinit(world: World) -> str | None:
 
 
 def only_in_snapshot(world: World) -> str | None:
-    """The guest is written anew: a disk that no snapshot has, and a snapshot with something that the guest has not."""
+    """The guest is replaced: a disk that no snapshot has, and a snapshot with something that the guest has not."""
     if world.drawn:
         return None
     key = "scsi0" if world.is_vm else "rootfs"

@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The VMs that imports have made or begun, known by their notes. One request for each VM of the cluster."""
+"""The VMs that imports have made or started, known by their notes. One request for each VM of the cluster."""
 
 from __future__ import annotations
 

@@ -54,7 +54,7 @@ class InstallJob:
         self.status: int | None = None
 
     def packages_before(self) -> InstalledPackages | None:
-        """Return the packages from before this upgrade, or None if it has not begun on this host."""
+        """Return the packages from before this upgrade, or None if it has not started on this host."""
         packages = InstalledPackages.parse(self._host.run(("cat", self._before))[0].text)
         return packages if packages.version else None
 

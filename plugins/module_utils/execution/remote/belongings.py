@@ -118,7 +118,7 @@ def _add_job(side: Side, guest: Guest, job: ReplicationJob) -> None:
         side.write(write, side.session, JobChange(None, job))
     elif present.removing:
         side.write(write, side.session, JobChange(present, replace(present, removing=None)))
-        # A removal that has started ends all the same, so look again.
+        # A removal that has started ends anyway, so look again.
         raise Raced(f"Replication job {present.id} is still being removed.")
     elif any(item.running for item in read.replication_jobs(side.session, guest) if item.id == present.id):
         # This run may be such a removal.
