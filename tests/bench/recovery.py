@@ -44,6 +44,10 @@ def start_time(size: int) -> dict[str, float]:
 
 def measure(tiny: bool = False) -> dict[str, float]:
     runs = 2 if tiny else 1000
-    found = Counter(kind for seed in range(runs) for kind in Night(seed).play())
+    found = Counter()
+    for seed in range(runs):
+        if bad := Night(seed).play():
+            print(f"  seed {seed}: {bad}")
+            found.update(list(bad))
     chaos = {f"recovery_chaos_{kind}": found[kind] for kind in KINDS}
     return {**start_time(4 if tiny else 50), "recovery_chaos_runs": runs, **chaos}

@@ -10,7 +10,8 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.recovery im
 from tests.chaos.recovery import Night
 
 
-@pytest.mark.parametrize("seed", range(15))
+# In the last two, the node returns and starts a guest by onboot that is being taken without a start.
+@pytest.mark.parametrize("seed", [*range(15), 521, 583])
 def test_nothing_runs_twice_and_nothing_is_lost(seed):
     assert Night(seed).play() == {}
 

@@ -161,7 +161,7 @@ def _start_in_rounds(run: Recovery, planned: Sequence[Rescue], owed: Sequence[Ca
             starter.start(_take(run, [rescue]))
         if number < len(rounds):
             starter.end_round(items)
-    _take(run, [rescue for rescue in planned if not rescue.item.start])
+    starter.give_back_running(_take(run, [rescue for rescue in planned if not rescue.item.start]))
     starter.finish()
 
 

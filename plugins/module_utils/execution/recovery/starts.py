@@ -71,13 +71,19 @@ class Starter:
                 row.target, row.start, row.start_order = item.guest.node, True, row.start_order or 1
                 run.result.changed = True
             return
-        taken = [item.guest.vmid for item in items if item.guest.node != run.node]
-        # A node that joins after this look finds their configurations gone, and cannot start them any more.
-        twins = run.shell.running_on(run.node, taken) if taken and run.is_back() else set()
-        back = {item.guest.vmid for item in items if item.guest.vmid in twins and self._give_back(item.guest)}
+        twins = self.give_back_running(items)
+        back = {vmid for vmid, returned in twins.items() if returned}
         queue = [(item.guest, self._start(item)) for item in items if item.guest.vmid not in twins]
         self._drive(queue, run.request.parallel, "starting on")
         run.save(stopped=[debt for debt in run.record.stopped if debt.vmid not in {*self.started, *back}])
+
+    def give_back_running(self, items: Sequence[Casualty]) -> dict[int, bool]:
+        """Return the guests that the old node has started meanwhile, each with whether it is that node's again."""
+        run = self.run
+        taken = [item.guest.vmid for item in items if item.guest.node != run.node]
+        # A node that joins after this look finds their configurations gone, and cannot start them any more.
+        twins = run.shell.running_on(run.node, taken) if taken and not run.check and run.is_back() else set()
+        return {item.guest.vmid: self._give_back(item.guest) for item in items if item.guest.vmid in twins}
 
     def end_round(self, items: Iterable[Casualty]) -> None:
         """Wait for the guests that can prove their boot, and for the delay in their startup option."""
