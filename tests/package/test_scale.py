@@ -105,7 +105,7 @@ def test_a_broken_cluster_does_not_hold_up_the_others(outside: Outside, labs: La
     assert done.returncode == 2, done.stdout + done.stderr
     recap = dict(re.findall(r"^(cluster\d\d) .*failed=(\d)", done.stdout, re.MULTILINE))
     assert recap == {name: str(int(name == BROKEN)) for name in labs.clusters}
-    assert done.stdout.count("2 copies: 2 ok") == len(labs.clusters) - 1
+    assert done.stdout.count("2 copies: 2 ok") == len(labs.clusters) - 1, done.stdout
     for info in labs.clusters.values():
         assert info["token_secret"] not in done.stdout + done.stderr
 
