@@ -45,9 +45,9 @@ def current_rows(rows: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def guests_away(state: Mapping[str, Any]) -> tuple[RecordedGuest, ...]:
-    """Return the guests that the steps begun so far were to move, each with the node that it left first."""
-    begun = {step["number"] for step in state["plan"]["steps"] if step["node"] in state["nodes"]}
-    homes = {move["guest"]: move["source"] for move in reversed(state["plan"]["moves"]) if move["step"] in begun}
+    """Return the guests that the steps started so far were to move, each with the node that it left first."""
+    started = {step["number"] for step in state["plan"]["steps"] if step["node"] in state["nodes"]}
+    homes = {move["guest"]: move["source"] for move in reversed(state["plan"]["moves"]) if move["step"] in started}
     return tuple(RecordedGuest(vmid, node) for vmid, node in sorted(homes.items()))
 
 
