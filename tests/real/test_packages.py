@@ -164,6 +164,7 @@ def test_what_would_fail_is_known_beforehand(lab, root):
         (f"{KERNEL}.preinst", "kill -9 0", "it was killed"),
         ("pve-cluster.postinst", "exit 1", "error processing package pve-cluster .* post-installation script"),
         ("pve-cluster.preinst", "cat /dev/zero >/hooks/filler || true", "/ is full"),
+        ("pve-cluster.preinst", "cat /dev/zero >/hooks/filler; truncate -s -4M /hooks/filler; exit 1", "/ is full"),
     ],
 )
 def test_a_broken_installation_is_reported_and_then_repaired(lab, root, hook, script, message):

@@ -22,6 +22,8 @@ from .space import DF, free_bytes
 FOLDER = "/var/log/pve-mobility"
 POLL = 10.0
 PROGRESS_EVERY = 60.0
+_FULL_BYTES = 32 * 2**20
+"""Less free space counts as none: dpkg and apt remove their temporary files when they fail."""
 _PID_FILE = "/run/pve-mobility-install.pid"
 _DAEMON = ("start-stop-daemon", "--pidfile", _PID_FILE)
 _KEEP = ("--force-confdef", "--force-confold")
@@ -107,8 +109,8 @@ class InstallJob:
         tail, space = self._host.run(("tail", "-n", "5000", self.log), (*DF, FOLDER))
         text = tail.text.rpartition(_ATTEMPT)[2]
         why = "it was killed, or the node restarted" if self.status is None else cause(Output(self.status, text))
-        # Then the cause has not reached the log.
-        why += "".join(f"; {mount} is full" for mount, free in free_bytes(space.text) if free < 2**20)
+        # Then the cause may not have reached the log.
+        why += "".join(f"; {mount} is full" for mount, free in free_bytes(space.text) if free < _FULL_BYTES)
         raise TaskFailed(
             f"The installation failed on {node}: {why}. See {self.log} there, and fix the cause.",
             log=self.log,
