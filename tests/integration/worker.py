@@ -7,6 +7,7 @@ from __future__ import annotations
 import functools
 import sys
 from collections.abc import Mapping
+from importlib import import_module
 from typing import Any
 
 from ansible.errors import AnsibleActionFail
@@ -29,11 +30,16 @@ _VARIABLES = {
 @functools.cache
 def _place() -> dict[str, Any]:
     """What all tasks on this machine share."""
-    for name, module in list(sys.modules.items()):
-        if name.startswith("ansible_collections") and getattr(module, "__file__", None) is None:
+    imported = {name: module for name, module in sys.modules.items() if name.startswith("ansible_collections")}
+    for name, module in imported.items():
+        if getattr(module, "__file__", None) is None:
             # Python itself has imported this package, so that it lacks what Ansible knows of a collection.
             del sys.modules[name]
     init_plugin_loader()
+    # Later tests of this process may look for a module as an attribute of one of the replaced packages.
+    for name in imported.keys() & sys.modules.keys() - {"ansible_collections"}:
+        package, _dot, child = name.rpartition(".")
+        setattr(import_module(package), child, sys.modules[name])
     loader, context = DataLoader(), PlayContext()
     # Local commands start there, and the current folder may be gone by the next task.
     loader.set_basedir(str(BUILD))
