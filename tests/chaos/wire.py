@@ -6,18 +6,14 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Iterator
-from concurrent.futures import TimeoutError as OutOfTime
 from contextlib import ExitStack, chdir, contextmanager
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 from unittest import mock
 
-import proxmoxer.core
-import requests
-
 from ansible_collections.pve.mobility.plugins.module_utils.api.clock import Clock
-from ansible_collections.pve.mobility.plugins.module_utils.api.session import Session
+from ansible_collections.pve.mobility.plugins.module_utils.api.transport import Answer, Silent, Transport
 from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot import reader
 from tests.agreement.session import AtOnce
 from tests.conformance.client import Cut, Fate, Lab
@@ -43,27 +39,24 @@ def connected(lab: Lab, step: Callable[[], None] = lambda: None) -> Iterator[Non
     """
     clock = LabClock(lab)
 
-    def send(session: Session, host: str, method: str, path: str, params: dict[str, Any]) -> Any:
+    def send(transport: Transport, method: str, path: str, params: dict[str, Any]) -> Any:
         step()
         began, given = lab.now, {name: plain(value) for name, value in params.items()}
         try:
-            answer = lab.request(method, path, given, node=host.partition(":")[0])
+            answer = lab.request(method, path, given, node=transport.host.partition(":")[0])
         except Cut as cut:
             if cut.fate in (Fate.HANG, Fate.DRIP):
-                clock.sleep(session.connection.timeout)
-                raise OutOfTime from None
-            why = "Connection refused" if cut.fate is Fate.REFUSED else "Connection aborted."
-            raise requests.ConnectionError(why) from None
-        if lab.now - began > session.connection.timeout:
-            raise OutOfTime
+                clock.sleep(transport.connection.timeout)
+                raise Silent("no complete answer in time", sent=True) from None
+            sent = cut.fate is not Fate.REFUSED
+            raise Silent("connection lost" if sent else "connection refused", sent) from None
+        if lab.now - began > transport.connection.timeout:
+            raise Silent("no complete answer in time", sent=True)
         step()
-        if answer.status >= 400:
-            errors = answer.body.get("errors") if answer.body else {"errors": b""}
-            raise proxmoxer.core.ResourceException(answer.status, "", answer.reason, errors)
-        return {"errors": answer.body.encode()} if isinstance(answer.body, str) else answer.data
+        return Answer(answer.status, answer.reason, answer.body if isinstance(answer.body, dict) else {})
 
     with ExitStack() as stack:
-        stack.enter_context(mock.patch.object(Session, "_in_time", send))
+        stack.enter_context(mock.patch.object(Transport, "request", send))
         stack.enter_context(mock.patch.object(Clock, "monotonic", lambda _clock: lab.now))
         stack.enter_context(mock.patch.object(Clock, "sleep", lambda _clock, seconds: clock.sleep(seconds)))
         stack.enter_context(mock.patch.object(reader, "ThreadPoolExecutor", AtOnce))

@@ -40,7 +40,7 @@ LOADED = (
     *PROGRAMS.values(),
     "ansible.executor.playbook_executor",
     "ansible.plugins.strategy.linear",
-    "proxmoxer.backends.https",
+    "requests",
     "pve_lab.__main__",
     "tests.integration.preloaded",
     __name__,

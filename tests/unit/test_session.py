@@ -4,15 +4,14 @@
 
 from __future__ import annotations
 
+import json
 import socket
 from typing import Any
 
-import proxmoxer.core
 import pytest
-import requests
-from requests import exceptions as network
+from urllib3 import HTTPResponse, HTTPSConnectionPool
+from urllib3 import exceptions as network
 
-from ansible_collections.pve.mobility.plugins.module_utils.api import session as sessions
 from ansible_collections.pve.mobility.plugins.module_utils.api.clock import Clock
 from ansible_collections.pve.mobility.plugins.module_utils.api.connection import Connection, from_options
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
@@ -27,51 +26,36 @@ HOSTS = ("pve1:8006", "pve2:8006", "pve3:8006")
 
 
 class Wire:
-    """Stands for proxmoxer: each host has the answers that it gives, in order; the last one for ever."""
+    """Stands for the network: each host has the answers that it gives, in order; the last one for ever."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch, **answers: list[Any]) -> None:
         self.answers = answers
-        self.asked: list[tuple[str, str, str]] = []
-        self.connections = 0
-        monkeypatch.setattr(sessions.proxmoxer, "ProxmoxAPI", self._connect)
+        self.hosts: list[str] = []
+        self.connections: set[Any] = set()
+        monkeypatch.setattr(HTTPSConnectionPool, "urlopen", lambda pool, *_request, **_options: self._answer(pool))
 
-    def _connect(self, host: str, **_options: Any) -> Any:
-        name = host.partition(":")[0]
-        self.connections += 1
-
-        answer = self._answer
-
-        def resource(path: str) -> Any:
-            class Resource:
-                def __getattr__(self, method: str) -> Any:
-                    return lambda **_params: answer(name, method.upper(), path)
-
-            return Resource()
-
-        resource._store = {"session": requests.Session()}
-        return resource
-
-    def _answer(self, host: str, method: str, path: str) -> Any:
-        self.asked.append((host, method, path))
-        queue = self.answers[host]
+    def _answer(self, pool: Any) -> Any:
+        self.hosts.append(pool.host)
+        self.connections.add(pool)
+        queue = self.answers[pool.host]
         answer = queue.pop(0) if len(queue) > 1 else queue[0]
         if isinstance(answer, Exception):
             raise answer
-        return answer
-
-    @property
-    def hosts(self) -> list[str]:
-        return [host for host, _method, _path in self.asked]
+        if isinstance(answer, tuple):
+            return HTTPResponse(b" ", status=answer[0], reason=answer[1])
+        return HTTPResponse(answer if isinstance(answer, bytes) else json.dumps({"data": answer}).encode(), status=200)
 
 
-def refusal(status: int, reason: str) -> Exception:
-    return proxmoxer.core.ResourceException(status, reason, reason, errors=None)
+def refusal(status: int, reason: str) -> tuple[int, str]:
+    return status, reason
 
 
-REFUSED = network.ConnectionError("NewConnectionError: [Errno 111] Connection refused")
-RESET = network.ConnectionError("('Connection aborted.', ConnectionResetError(104, 'Connection reset by peer'))")
-NO_CONNECTION = network.ConnectTimeout("timed out")
-NO_ANSWER = network.ReadTimeout("read timed out")
+REFUSED = network.NewConnectionError(None, "[Errno 111] Connection refused")
+RESET = network.ProtocolError("Connection aborted.", ConnectionResetError(104, "Connection reset by peer"))
+NO_CONNECTION = network.ConnectTimeoutError("timed out")
+NO_ANSWER = network.ReadTimeoutError(None, "/", "read timed out")
+TICKET = {"ticket": "PVE:root@pam:1::x", "CSRFPreventionToken": "1:y"}
+WITH_PASSWORD = Connection(HOSTS, "root@pam", password="lab")
 
 
 def session(**more: Any) -> Session:
@@ -119,7 +103,7 @@ def test_a_write_uses_no_connection_that_is_about_to_be_closed(monkeypatch: pyte
     for now, connections in ((100.0, 1), (102.0, 1), (107.0, 2)):
         monkeypatch.setattr(clock, "monotonic", lambda now=now: now)
         api.get("/version") if now == 100.0 else api.post("/nodes/pve1/qemu/100/migrate")
-        assert wire.connections == connections
+        assert len(wire.connections) == connections
 
 
 def test_a_write_that_the_node_never_got_is_told_as_such(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -150,41 +134,39 @@ def test_nobody_answers(monkeypatch: pytest.MonkeyPatch) -> None:
         session().get("/version")
 
 
-@pytest.mark.parametrize("answer", [{"errors": b"<html>hello</html>"}, KeyError("data"), TypeError("list")], ids=str)
+@pytest.mark.parametrize("answer", [b"<html>hello</html>", b"{}", b"[]"], ids=str)
 def test_another_web_server_is_told_in_a_sentence(monkeypatch: pytest.MonkeyPatch, answer: Any) -> None:
     Wire(monkeypatch, pve1=[answer], pve2=[{}], pve3=[{}])
     with pytest.raises(Invalid, match="pve1:8006 answers, but its answer is not from the Proxmox VE API"):
         session().get("/version")
 
 
-def test_a_login_that_cannot_be_checked_is_tried_elsewhere(monkeypatch: pytest.MonkeyPatch) -> None:
-    down = proxmoxer.core.AuthenticationError("Couldn't authenticate user: root@pam to https://pve1 code: 595")
-    wire = Wire(monkeypatch, pve1=[down], pve2=[{"a": 1}], pve3=[{}])
-    assert session().get("/version") == {"a": 1}
-    assert wire.hosts == ["pve1", "pve2"]
+@pytest.mark.parametrize("failure", [refusal(595, "Connection refused"), RESET], ids=str)
+def test_a_login_that_cannot_be_checked_is_tried_elsewhere(monkeypatch: pytest.MonkeyPatch, failure: Any) -> None:
+    wire = Wire(monkeypatch, pve1=[failure], pve2=[TICKET, "UPID"])
+    assert Session(WITH_PASSWORD).post("/nodes/pve1/qemu/100/migrate") == "UPID"
+    assert wire.hosts == ["pve1", "pve2", "pve2"]
 
 
 def test_a_wrong_password_is_not_tried_elsewhere(monkeypatch: pytest.MonkeyPatch) -> None:
-    wrong = proxmoxer.core.AuthenticationError("Couldn't authenticate user: root@pam to https://pve1 code: 401")
-    wire = Wire(monkeypatch, pve1=[wrong], pve2=[{}], pve3=[{}])
+    wire = Wire(monkeypatch, pve1=[refusal(401, "authentication failure")])
     with pytest.raises(PermissionDenied, match="refused the password of root@pam"):
-        session().get("/version")
+        Session(WITH_PASSWORD).get("/version")
     assert wire.hosts == ["pve1"]
 
 
 def test_a_second_factor_is_told_from_a_wrong_password(monkeypatch: pytest.MonkeyPatch) -> None:
-    missing = proxmoxer.core.AuthenticationError("Couldn't authenticate user: missing Two Factor Authentication (TFA)")
-    Wire(monkeypatch, pve1=[missing], pve2=[{}], pve3=[{}])
+    wire = Wire(monkeypatch, pve1=[{**TICKET, "NeedTFA": 1}])
     with pytest.raises(PermissionDenied, match="root@pam has two-factor authentication"):
-        session().get("/version")
+        Session(WITH_PASSWORD).get("/version")
+    assert wire.hosts == ["pve1"], "a wrong code would count towards locking the account"
 
 
 def test_an_expired_ticket_is_renewed_once_even_for_a_write(monkeypatch: pytest.MonkeyPatch) -> None:
     # 401 comes before anything is carried out.
-    wire = Wire(monkeypatch, pve1=[refusal(401, "permission denied - invalid ticket"), "UPID"], pve2=[{}], pve3=[{}])
-    api = Session(Connection(HOSTS, "root@pam", password="lab"))
-    assert api.post("/nodes/pve1/qemu/100/migrate") == "UPID"
-    assert wire.hosts == ["pve1", "pve1"]
+    wire = Wire(monkeypatch, pve1=[TICKET, refusal(401, "permission denied - invalid ticket"), TICKET, "UPID"])
+    assert Session(WITH_PASSWORD).post("/nodes/pve1/qemu/100/migrate") == "UPID"
+    assert wire.hosts == ["pve1"] * 4
 
 
 def test_a_token_that_was_good_is_tried_again(monkeypatch: pytest.MonkeyPatch) -> None:
