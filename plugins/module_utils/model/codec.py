@@ -9,23 +9,34 @@ import types
 from collections.abc import Callable, Mapping
 from collections.abc import Set as AbstractSet
 from dataclasses import MISSING, fields, is_dataclass
-from functools import cache
-from typing import Annotated, Any, TypeVar, Union, get_args, get_origin, get_type_hints
+from functools import cache, partial
+from typing import Annotated, Any, TypeVar, Union, cast, get_args, get_origin, get_type_hints
 
 from .propstring import truth, words
 
 T = TypeVar("T")
 Visitor = Callable[[str, str], str]
 """Takes the kind of a name (see :mod:`names`) and the name."""
+_Builder = Callable[[Any, Visitor], Any]
 
 
 class Malformed(ValueError):
     """A value does not have the shape that it should. The place is such as ``guest_configs[12].memory``."""
 
+    place = ""
 
-def _malformed(place: str, value: Any, wanted: str) -> Malformed:
+    def __str__(self) -> str:
+        return f"{self.place} {self.args[0]}".lstrip(". ")
+
+    def within(self, step: str) -> Malformed:
+        """Put a step in front of the place. Only a failure pays for naming its place."""
+        self.place = step + self.place
+        return self
+
+
+def _malformed(value: Any, wanted: str) -> Malformed:
     shown = repr(value)
-    return Malformed(f"{place or 'the whole'} is {shown[:60]}{'…' if len(shown) > 60 else ''}, not {wanted}")
+    return Malformed(f"is {shown[:60]}{'…' if len(shown) > 60 else ''}, not {wanted}")
 
 
 @cache
@@ -104,70 +115,88 @@ def built(kind: type[T], value: Any, visit: Visitor = lambda _kind, name: name) 
 
     :param visit: replaces names, also those that are keys. :raises Malformed: what does not fit, and where.
     """
-    result: T = _built(kind, value, "", visit)
+    try:
+        result: T = _builder(cast(Any, kind))(value, visit)
+    except Malformed as problem:
+        raise problem.within("" if problem.place else "the whole") from None
     return result
 
 
 @cache
-def _parts(hint: Any) -> tuple[Any, tuple[Any, ...]]:
-    return get_origin(hint), get_args(hint)
-
-
-def _built(hint: Any, value: Any, place: str, visit: Visitor) -> Any:
-    if value.__class__ is hint and hint in _SCALARS:
-        return value
-    origin, arguments = _parts(hint)
+def _builder(hint: Any) -> _Builder:
+    origin, arguments = get_origin(hint), get_args(hint)
     if origin is Annotated:
-        return visit(hint.__metadata__[0], _built(arguments[0], value, place, visit))
+        inner, kind = _builder(arguments[0]), arguments[1]
+        return lambda value, visit: visit(kind, inner(value, visit))
     if origin in (Union, types.UnionType):
-        if value is None:
-            return None
-        return _built(next(item for item in arguments if item is not types.NoneType), value, place, visit)
+        inner = _builder(next(item for item in arguments if item is not types.NoneType))
+        return lambda value, visit: None if value is None else inner(value, visit)
     if origin in (tuple, frozenset):
-        if not isinstance(value, list | tuple | AbstractSet):
-            raise _malformed(place, value, "a list")
-        items = (_built(arguments[0], item, f"{place}[{number}]", visit) for number, item in enumerate(value))
-        return tuple(items) if origin is tuple else frozenset(items)
+        return partial(_items, origin, _builder(arguments[0]))
     if origin is not None:
-        if not isinstance(value, Mapping):
-            raise _malformed(place, value, "a mapping")
-        return {
-            _built(arguments[0], str(key), place, visit): _built(arguments[1], item, f"{place}.{key}", visit)
-            for key, item in value.items()
-        }
+        return partial(_mapping, _builder(arguments[0]), _builder(arguments[1]))
     if is_dataclass(hint):
-        return _object(hint, value, place, visit)
-    return _simple(hint, value, place)
+        return partial(_object, hint)
+    return lambda value, _visit: value if value.__class__ is hint else _simple(hint, value)
 
 
-def _object(kind: Any, value: Any, place: str, visit: Visitor) -> Any:
+@cache
+def _field_builders(kind: Any) -> dict[str, _Builder]:
+    return {name: _builder(hint) for name, hint in hints(kind).items()}
+
+
+def _items(kind: Any, build: _Builder, value: Any, visit: Visitor) -> Any:
+    if not isinstance(value, (list, tuple, AbstractSet)):
+        raise _malformed(value, "a list")
+    found = []
+    for number, item in enumerate(value):
+        try:
+            found.append(build(item, visit))
+        except Malformed as problem:
+            raise problem.within(f"[{number}]") from None
+    return kind(found)
+
+
+def _mapping(build_key: _Builder, build: _Builder, value: Any, visit: Visitor) -> Any:
     if not isinstance(value, Mapping):
-        raise _malformed(place, value, "a mapping")
-    known = hints(kind)
-    for item in fields(kind) if known.keys() - value.keys() else ():
-        required = item.default is MISSING and item.default_factory is MISSING
-        if required and item.name not in value:
-            raise Malformed(f"{place}.{item.name} is missing".lstrip("."))
-    return kind(
-        **{
-            name: _built(hint, value[name], f"{place}.{name}".lstrip("."), visit)
-            for name, hint in known.items()
-            if name in value
-        }
-    )
+        raise _malformed(value, "a mapping")
+    found = {}
+    for key, item in value.items():
+        name = build_key(str(key), visit)
+        try:
+            found[name] = build(item, visit)
+        except Malformed as problem:
+            raise problem.within(f".{key}") from None
+    return found
+
+
+def _object(kind: Any, value: Any, visit: Visitor) -> Any:
+    if not isinstance(value, Mapping):
+        raise _malformed(value, "a mapping")
+    builders, found = _field_builders(kind), {}
+    for item in () if builders.keys() <= value.keys() else fields(kind):
+        if item.default is MISSING and item.default_factory is MISSING and item.name not in value:
+            raise Malformed("is missing").within(f".{item.name}")
+    for name, build in builders.items():
+        try:
+            if name in value:
+                found[name] = build(value[name], visit)
+        except Malformed as problem:
+            raise problem.within(f".{name}") from None
+    return kind(**found)
 
 
 _NAMED: dict[type, str] = {int: "a whole number", float: "a number", str: "text", bool: "true or false"}
 
 
-def _simple(hint: Any, value: Any, place: str) -> Any:
+def _simple(hint: Any, value: Any) -> Any:
     if isinstance(hint, type) and issubclass(hint, enum.Enum):
         try:
             return hint(value)
         except ValueError:
-            raise _malformed(place, value, f"one of {', '.join(str(item.value) for item in hint)}") from None
+            raise _malformed(value, f"one of {', '.join(str(item.value) for item in hint)}") from None
     if hint is float and isinstance(value, int) and not isinstance(value, bool):
         return float(value)
     if not isinstance(value, hint) or (hint is int and isinstance(value, bool)):
-        raise _malformed(place, value, _NAMED.get(hint, str(hint)))
+        raise _malformed(value, _NAMED.get(hint, str(hint)))
     return value
