@@ -9,11 +9,11 @@ import shlex
 from ansible.errors import AnsibleConnectionFailure, AnsibleError
 
 from ..module_utils.api.errors import MobilityError, NodeUnreachable
-from ..module_utils.execution.node.host import Host, Output, ScriptHost
+from ..module_utils.execution.node.host import Output, ScriptHost
 from .action import Action
 
 
-def host_of(action: Action) -> Host:
+def host_of(action: Action) -> ScriptHost:
     """Return the host. It connects when it is first used, and runs commands in check mode too."""
     name = str(action._task.delegate_to or action._vars.get("inventory_hostname"))
 

@@ -362,5 +362,11 @@ def test_the_shell_gives_the_same_as_the_module(root, old):
     for name in ("zfs", "zpool"):
         (root / name).write_text(script + "esac\n")
         (root / name).chmod(0o755)
-    host = ScriptHost("pve1", lambda line: Output(*subprocess.getstatusoutput(f"PATH={root}:$PATH; {line}")))
-    assert read_over_shell(host, str(root)) == {"available": True, **expected}
+    sent = []
+
+    def send(line):
+        sent.append(line)
+        return Output(*subprocess.getstatusoutput(f"PATH={root}:$PATH; {line}"))
+
+    assert read_over_shell(ScriptHost("pve1", send), str(root)) == {"available": True, **expected}
+    assert old or sum("zfs holds" not in line for line in sent) == 1

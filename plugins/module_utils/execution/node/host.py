@@ -58,7 +58,7 @@ class Host(ABC):
 
     def query(self, command: Argv) -> Output:
         """Run a command whose output is parsed: standard error is included only if it fails."""
-        return self.run_line(f'{{ why=$({shlex.join(command)} 2>&1 >&3); }} 3>&1 || {{ echo "$why"; false; }}')
+        return self.run_line(query_line(command))
 
     def prove(self, session: Session, node: str | None) -> str:
         """Return the node that the host is. :raises MobilityError: it is not ``node``, or not of this cluster."""
@@ -83,12 +83,12 @@ class ScriptHost(Host):
 
     def run(self, *commands: Argv) -> list[Output]:
         # Without a terminal a command cannot ask questions, and a lost connection sends it no SIGHUP.
-        return self._run_lines([shlex.join(("setsid", "-w", *command)) for command in commands])
+        return self.run_lines([shlex.join(("setsid", "-w", *command)) for command in commands])
 
     def run_line(self, line: str) -> Output:
-        return self._run_lines([line])[0]
+        return self.run_lines([line])[0]
 
-    def _run_lines(self, lines: Sequence[str]) -> list[Output]:
+    def run_lines(self, lines: Sequence[str]) -> list[Output]:
         mark = f"pve-mobility-{secrets.token_hex(8)}:"
         script = f'export LC_ALL=C PATH="$PATH:/usr/sbin:/sbin"; echo {mark}0'
         for line in lines:
@@ -104,6 +104,11 @@ class ScriptHost(Host):
         if len(outputs) < len(lines):
             raise NodeUnreachable(f"The connection to {self.name} ended during a command: check its network and SSH.")
         return outputs
+
+
+def query_line(command: Argv) -> str:
+    """Return the line of the shell for :meth:`Host.query`."""
+    return f'{{ why=$({shlex.join(command)} 2>&1 >&3); }} 3>&1 || {{ echo "$why"; false; }}'
 
 
 def usable(host: Host | None, session: Session) -> Host | None:

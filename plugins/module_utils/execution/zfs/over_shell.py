@@ -9,20 +9,26 @@ from collections.abc import Sequence
 from typing import Any
 
 from ...model.grouped import grouped
-from ..node.host import Host
-from .read import NO_ZFS, read_zfs
+from ..node.host import ScriptHost, query_line
+from .read import NO_ZFS, USUAL_COMMANDS, USUAL_FILES, read_zfs
 
 
-def read_over_shell(host: Host, root: str = "/") -> dict[str, Any]:
+def read_over_shell(host: ScriptHost, root: str = "/") -> dict[str, Any]:
     """Return what ``zfs_info`` returns without options. :raises MobilityError: a command or the connection fails."""
 
+    def grep(patterns: Sequence[str], start: str) -> str:
+        return f"cd {shlex.quote(root)} && grep -sH {shlex.quote(f'^[{start}]' if start else '')} {' '.join(patterns)}"
+
+    # One call of SSH for all that is usually needed.
+    usual = ["command -v zfs", *map(query_line, USUAL_COMMANDS), *(grep(*files) for files in USUAL_FILES)]
+    outputs = dict(zip(usual, host.run_lines(usual), strict=True))
+
     def run(command: Sequence[str]) -> tuple[int, str, str]:
-        output = host.query(command)
+        output = outputs.get(query_line(command)) or host.query(command)
         return (1, "", output.reason) if output.rc else (0, output.text, "")
 
     def files(patterns: Sequence[str], start: str) -> dict[str, str]:
-        wanted = shlex.quote(f"^[{start}]" if start else "")
-        lines = host.run_line(f"cd {shlex.quote(root)} && grep -sH {wanted} {' '.join(patterns)}").text.splitlines()
+        lines = outputs[grep(patterns, start)].text.splitlines()
         return {path: "\n".join(text) for path, text in grouped(line.partition(":")[::2] for line in lines).items()}
 
-    return dict(NO_ZFS) if host.run_line("command -v zfs").rc else {"available": True, **read_zfs(run, files)}
+    return dict(NO_ZFS) if outputs[usual[0]].rc else {"available": True, **read_zfs(run, files)}

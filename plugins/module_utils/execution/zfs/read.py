@@ -35,6 +35,20 @@ Files = Callable[[Sequence[str], str], dict[str, str]]
 """Takes patterns below the root, and the first character of the lines that matter, if any. Returns texts by path."""
 NO_ZFS = {"available": False, **dict.fromkeys(("pools", "datasets", "snapshots", "tools", "pve_zsync_jobs"), ())}
 
+_LIST = ("zfs", "list", "-H", "-p", "-r", "-t")
+_ALL_COLUMNS = (*zfs_output.DATASET_COLUMNS, *zfs_output.MORE_COLUMNS)
+_POOLS = ("zpool", "list", "-H", "-p", "-o", ",".join(zfs_output.POOL_COLUMNS))
+_STATUS = ("zpool", "status")
+_PROPERTIES = ("zfs", "get", "-H", "-r", "-s", "local,received", "-o", "name,property,value", ",".join(PROPERTIES))
+_BOOKMARKS = ("zfs", "list", "-H", "-r", "-t", "bookmark", "-o", "name")
+_SNAPSHOTS = (*_LIST, "snapshot", "-s", "creation", "-o", ",".join(zfs_output.SNAPSHOT_COLUMNS))
+_DATASETS = (*_LIST, "filesystem,volume", "-o", ",".join(_ALL_COLUMNS))
+USUAL_COMMANDS = (_POOLS, _STATUS, _PROPERTIES, _BOOKMARKS, _SNAPSHOTS, _DATASETS)
+_TOOL_FILES = ((*FILES, ZSYNC_CRON, ZSYNC_STATE), "")
+# Those of all nodes, because replicas belong to guests that are elsewhere.
+_GUEST_FILES = (("etc/pve/nodes/*/qemu-server/*.conf", "etc/pve/nodes/*/lxc/*.conf"), "[")
+USUAL_FILES = (_TOOL_FILES, _GUEST_FILES)
+
 _AT_A_TIME = 200
 """Maximum number of snapshots in one command."""
 _NODE = re.compile(r"[A-Za-z0-9][A-Za-z0-9-]*")
@@ -51,21 +65,19 @@ def read_zfs(run: Run, root: Path | Files, pools: Sequence[str] = (), listed: st
     :param listed: snapshots to list: ``foreign``, ``all`` or ``none``.
     :raises Invalid: a command of ZFS fails, or a pool does not exist.
     """
-    listing = _ask(run, ["zpool", "list", "-H", "-o", ",".join(zfs_output.POOL_COLUMNS)], pools)
+    listing = _ask(run, _POOLS, pools)
     files = partial(_local_files, root) if isinstance(root, Path) else root
-    texts = files([*FILES, ZSYNC_CRON, ZSYNC_STATE], "")
+    texts = files(*_TOOL_FILES)
     markers = set(_markers(texts))
     result = {
-        "pools": zfs_output.pools(listing, run(["zpool", "status", *pools])[1]),
+        "pools": zfs_output.pools(listing, run([*_STATUS, *pools])[1]),
         "datasets": [],
         "snapshots": [],
         "pve_zsync_jobs": zsync_jobs(texts.get(ZSYNC_CRON, ""), texts.get(ZSYNC_STATE, "")),
     }
     if result["pools"]:
-        names = ",".join(PROPERTIES)
-        show = ["zfs", "get", "-H", "-r", "-s", "local,received", "-o", "name,property,value", names, *pools]
-        markers |= {*property_markers(run(show)[1])}
-        markers |= {*bookmark_markers(run(["zfs", "list", "-H", "-r", "-t", "bookmark", "-o", "name", *pools])[1])}
+        markers |= {*property_markers(run([*_PROPERTIES, *pools])[1])}
+        markers |= {*bookmark_markers(run([*_BOOKMARKS, *pools])[1])}
         snapshots = _snapshots(run, files, pools)
         counts: dict[str, Counter[str]] = {}
         for item in snapshots:
@@ -82,11 +94,11 @@ def _stands_out(snapshot: Mapping[str, Any]) -> bool:
     return owner.foreign or snapshot["held"] or owner is Owner.MIGRATION
 
 
-def _ask(run: Run, command: list[str], names: Sequence[str]) -> str:
+def _ask(run: Run, command: Sequence[str], names: Sequence[str]) -> str:
     """Exact numbers where the release can give them."""
-    code, output, _errors = run([*command[:3], "-p", *command[3:], *names])
+    code, output, _errors = run([*command, *names])
     if code != 0:
-        code, output, errors = run([*command, *names])
+        code, output, errors = run([*(word for word in command if word != "-p"), *names])
         if code != 0:
             raise Invalid(
                 f"{command[0]} {command[1]} failed on this node: {' '.join(errors.split()) or f'exit {code}'}."
@@ -95,19 +107,14 @@ def _ask(run: Run, command: list[str], names: Sequence[str]) -> str:
 
 
 def _datasets(run: Run, pools: Sequence[str]) -> list[zfs_output.Row]:
-    command = ["zfs", "list", "-H", "-r", "-t", "filesystem,volume", "-o"]
-    columns = (*zfs_output.DATASET_COLUMNS, *zfs_output.MORE_COLUMNS)
-    code, output, _errors = run([*command[:3], "-p", *command[3:], ",".join(columns), *pools])
+    code, output, _errors = run([*_DATASETS, *pools])
     if code == 0:
-        return zfs_output.datasets(output, columns)
-    return zfs_output.datasets(_ask(run, [*command, ",".join(zfs_output.DATASET_COLUMNS)], pools))
+        return zfs_output.datasets(output, _ALL_COLUMNS)
+    return zfs_output.datasets(_ask(run, [*_DATASETS[:-1], ",".join(zfs_output.DATASET_COLUMNS)], pools))
 
 
 def _snapshots(run: Run, files: Files, pools: Sequence[str]) -> list[zfs_output.Row]:
-    columns = ",".join(zfs_output.SNAPSHOT_COLUMNS)
-    listing = _ask(run, ["zfs", "list", "-H", "-r", "-t", "snapshot", "-s", "creation", "-o", columns], pools)
-    # Those of all nodes, because replicas belong to guests that are elsewhere.
-    configs = files([f"etc/pve/nodes/*/{folder}/*.conf" for folder in ("qemu-server", "lxc")], "[")
+    listing, configs = _ask(run, _SNAPSHOTS, pools), files(*_GUEST_FILES)
     in_configs = {
         int(stem): config_snapshots(text) for path, text in configs.items() if (stem := Path(path).stem).isdecimal()
     }
