@@ -84,7 +84,14 @@ def _is_offsite(scope: Scope, guest: Guest, node: str, snapshot: ForeignSnapshot
 
 def _guest(scope: Scope, guest: Guest, node: str, snapshots: list[ForeignSnapshot]) -> Iterator[Finding]:
     replica = any(job.target == node and job.removing is None for job in scope.state.jobs_of(guest.vmid))
-    foreign = [item for item in snapshots if item.owner in _FOREIGN and not _is_offsite(scope, guest, node, item)]
+    config = scope.state.config(guest.vmid)
+    # A host that could not read the guest's configuration takes its own snapshots for those of an unknown tool.
+    own = {name for disk in (config.snapshot_disks or () if config else ()) for name in disk.snapshots}
+    foreign = [
+        item
+        for item in snapshots
+        if item.owner in _FOREIGN and item.name not in own and not _is_offsite(scope, guest, node, item)
+    ]
     if foreign and (replica or node == guest.node):
         kind = REPLICA_SNAPSHOTS if replica else SOURCE_SNAPSHOTS
         owners = sorted({item.owner for item in foreign})

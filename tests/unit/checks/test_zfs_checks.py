@@ -9,6 +9,7 @@ from typing import Any
 
 from ansible_collections.pve.mobility.plugins.module_utils.checks.judge import judge_scope
 from ansible_collections.pve.mobility.plugins.module_utils.checks.scope import Scope
+from ansible_collections.pve.mobility.plugins.module_utils.model.guest_config import snapshot_disks
 from ansible_collections.pve.mobility.plugins.module_utils.model.zfs_facts import ForeignSnapshot, ZfsFacts, zfs_facts
 
 from .fixtures import Fixture, ids
@@ -34,7 +35,15 @@ def copied(node: str, source: str) -> Scope:
     return replace(told(node, **REPLICATED), zfs={node: facts})
 
 
+def with_own_snapshot(name: str) -> Scope:
+    known = told("pve1", replace(DAILY, name="before", owner="unknown"))
+    config = known.state.config(104)
+    config = replace(config, snapshot_disks=snapshot_disks({name: config}))
+    return replace(known, state=replace(known.state, guest_configs=(config,)))
+
+
 FIXTURES = [
+    Fixture("zfs-foreign-snapshots", lambda: with_own_snapshot("other"), lambda: with_own_snapshot("before")),
     Fixture("zfs-foreign-snapshots", lambda: copied("pve1", "105"), lambda: copied("pve1", "104")),
     Fixture("zfs-replica-snapshots", lambda: copied("pve2", DATASET), lambda: told("pve2", OFFSITE, **REPLICATED)),
     Fixture("zfs-foreign-snapshots", lambda: told("pve1", DAILY), lambda: told("pve1")),
