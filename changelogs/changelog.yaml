@@ -67,6 +67,8 @@ releases:
         before any guest moves. The installation runs detached on the node, and survives
         a lost connection.
       minor_changes:
+      - The Python package proxmoxer is no longer needed, only requests. An ``api_host``
+        that redirects is refused.
       - All playbooks and modules take guests in one syntax, such as ``100-105``,
         ``web*`` and ``tags=web``, and forgive letter case.
       - Planning, and audits of large clusters, take less processor time.
