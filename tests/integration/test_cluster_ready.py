@@ -81,6 +81,18 @@ def test_no_node_may_be_taken_away_from_what_has_just_quorum() -> None:
     assert ready(lab, accept=["quorum", "nodes", "replication"])["ready"] is True
 
 
+def test_pve2_is_named_before_pve10():
+    lab = Lab.from_dict({"nodes": ["pve1", "pve2", "pve3", "pve4", "pve10"]})
+    for name in ("pve10", "pve2"):
+        lab.cluster.power_off(lab.cluster.nodes[name])
+    lab.advance(30.0)
+    with pytest.raises(Blocked) as error:
+        ready(lab)
+    rows = error.value.details["problems"]
+    assert [row["message"] for row in rows if row["check"] == "nodes"] == ["pve2 is offline", "pve10 is offline"]
+    assert "bring back pve2 and pve10" in str(rows)
+
+
 def test_a_failing_replication_a_backup_and_a_sick_ceph_are_found() -> None:
     lab = start(ceph={"health": "HEALTH_WARN"})
     node = lab.cluster.nodes["pve2"]

@@ -59,7 +59,7 @@ def _local(scope: Scope, guest: Guest, config: GuestConfig, others: frozenset[st
     if not keys or not scope.state.knows("replication"):
         return
     replicas = {job.target for job in scope.state.jobs_of(guest.vmid) if job.removing is None}
-    without = sorted(others - replicas)
+    without = sorted(others - replicas, key=natural)
     if not replicas:
         yield LOCAL_DISK.found(
             f"{guest.label} is managed by HA, but {', '.join(keys)} {are(keys)} on local storage of {guest.node}"
@@ -74,7 +74,7 @@ def _local(scope: Scope, guest: Guest, config: GuestConfig, others: frozenset[st
             f" {are(without, 'has', 'have')} no replica (replicas are on {', '.join(sorted(replicas, key=natural))})",
             guest=guest.vmid,
             without=without,
-            replicas=sorted(replicas),
+            replicas=sorted(replicas, key=natural),
         )
 
 

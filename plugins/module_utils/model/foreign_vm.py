@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from .names import Address, BridgeName, GuestName, StorageName, VolumeId
-from .propstring import natural, properties, whole
+from .propstring import by_name, natural, properties, whole
 
 ANY_ESXI = "*"
 """In place of the storage of a source: the ESXi host that has a VM of that name."""
@@ -76,7 +76,7 @@ def foreign_vm(source: str, row: Mapping[str, Any], archive: int = 0) -> Foreign
         disks=tuple(sorted(disks, key=lambda disk: (_place(disk.key, order), natural(disk.key)))),
         cards=tuple(
             ForeignCard(key, str(card.get("model") or ""), card.get("macaddr") or None)
-            for key, card in sorted((row.get("net") or {}).items(), key=lambda item: natural(item[0]))
+            for key, card in sorted((row.get("net") or {}).items(), key=by_name)
         ),
         cdrom=bool(media),
         running=any(item.get("type") == "guest-is-running" for item in row.get("warnings") or ()),

@@ -49,6 +49,11 @@ def natural(name: str) -> list[tuple[int, str]]:
     return [(int(part), "") if part.isdecimal() else (-1, part) for part in re.findall(r"\d+|\D+", name)]
 
 
+def by_name(pair: tuple[str, Any]) -> list[tuple[int, str]]:
+    """Return the :func:`natural` key of a name with a value."""
+    return natural(pair[0])
+
+
 def whole(row: Mapping[str, Any], key: str, default: int = 0) -> int:
     """Read an integer that may be text."""
     value = row.get(key)

@@ -12,7 +12,7 @@ from ...module_utils.checks.finding import Severity
 from ...module_utils.checks.judge import kinds
 from ...module_utils.checks.ties import CONTROLLER
 from ...module_utils.model.grouped import grouped
-from ...module_utils.model.propstring import natural
+from ...module_utils.model.propstring import by_name, natural
 from ...module_utils.model.quantity import are, count, duration, few, joined
 from ...module_utils.planning.upgrade.onboot import ONBOOT
 from .progress import size
@@ -221,7 +221,7 @@ def move_lines(moves: Sequence[Mapping[str, Any]]) -> Iterator[tuple[str, str | 
         yield f"  {_label(move)}  {move['source']} → {move['target']}  {_how(move)}", None
     if len(moves) > ROWS:
         targets = Counter(move["target"] for move in moves)
-        more = ", ".join(f"{number} to {name}" for name, number in sorted(targets.items()))
+        more = ", ".join(f"{number} to {name}" for name, number in sorted(targets.items(), key=by_name))
         yield f"  … and {len(moves) - ROWS} more; in total {more}", None
 
 

@@ -101,7 +101,7 @@ def refuse_if_keys_would_be_lost(
     """
     known = _node_versions(writer.session)
     versions = {name: version for name, version in known.items() if version}
-    newer = sorted(name for name, version in versions.items() if file.loses(writer.version, version))
+    newer = sorted((name for name, version in versions.items() if file.loses(writer.version, version)), key=natural)
     runs = text(writer.version)
     if newer:
         raise Unsupported(

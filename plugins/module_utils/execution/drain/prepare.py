@@ -15,6 +15,7 @@ from ...checks.ties import stops_controller
 from ...inputs.guests import select_guests
 from ...model.cluster import Guest
 from ...model.grouped import grouped
+from ...model.propstring import natural
 from ...model.quantity import and_more, few
 from ...model.record import cordons, with_cordons
 from ...model.recovery import dead_node_remedy
@@ -186,7 +187,7 @@ def _warnings(plan: Plan, step: Step, state: ClusterState) -> list[str]:
         for work in state.work
         if work.emptied and work.subject in targets
     ]
-    if newer := sorted(targets & one_way(state, step.node)):
+    if newer := sorted(targets & one_way(state, step.node), key=natural):
         warnings.append(f"Guests cannot return from {', '.join(newer)} before {step.node} is upgraded.")
     return warnings
 

@@ -7,6 +7,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
+from ...model.propstring import natural
 from ...planning.drain import plan_drain
 from ...planning.placement.plan import Fate, Move
 from ...work.engine import drive
@@ -116,7 +117,7 @@ class DrainStep:
         self.view.start_with(snapshot)
         moves: list[Move] = []
         stays = []
-        for node in sorted(nodes):
+        for node in sorted(nodes, key=natural):
             plan = plan_drain(snapshot, node, policy)
             first = max([0, *state.entries, *(move.id for move in moves)])
             moves += [_renumbered(move, first, state.step) for move in plan.moves if move.guest in here]

@@ -11,6 +11,7 @@ from typing import Any
 
 from ...api.errors import ApiError, MobilityError
 from ...api.session import Session
+from ...model.propstring import natural
 from ...model.quantity import joined
 from ...model.votes import QUORUMTOOL, Votes, spare_by_corosync, votes
 from .host import Host, usable
@@ -54,7 +55,7 @@ def quorum_losses(
         return []
     tally = counted.tally(absent) if counted.spare(absent) < 0 else "corosync expects more votes: see pvecm status"
     equal = len(set(counted.nodes.values())) == 1
-    who = joined(sorted(without)) if without else "one more node" if equal else heaviest
+    who = joined(sorted(without, key=natural)) if without else "one more node" if equal else heaviest
     remedy = _remedy(counted, offline.difference(without), without)
     found = [QuorumLoss("quorum", f"without {who} the cluster would lose its quorum ({tally})", remedy)]
     if without and _has_watchdogs(session, nodes.keys() - offline - set(without)):
@@ -93,7 +94,7 @@ def _remedy(counted: Votes, offline: Collection[str], without: Collection[str]) 
     if not counted.known:
         return f"the votes could not be read: check that the API answers {QDEVICE}"
     if offline:
-        return f"bring back {joined(sorted(offline))}"
+        return f"bring back {joined(sorted(offline, key=natural))}"
     if counted.qdevice is not None and not counted.qdevice.connected:
         return "check corosync-qnetd on the QDevice, and corosync-qdevice on each node (pvecm status)"
     if len(without) > 1:

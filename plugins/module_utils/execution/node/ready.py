@@ -18,7 +18,7 @@ from ...api.read import cluster_time, replication_on
 from ...api.session import Session
 from ...model.maintenance import maintenance
 from ...model.meant import meant
-from ...model.propstring import truth
+from ...model.propstring import natural, truth
 from ...model.quantity import and_more, are
 from ...model.replication import ReplicationJob
 from ...model.version import older
@@ -181,7 +181,7 @@ def _look(session: Session, wanted: ReadyRequest, host: Host | None) -> ClusterS
     nodes = {str(row["name"]): bool(row.get("online")) for row in rows if row.get("type") == "node"}
     cluster: Mapping[str, Any] = next((row for row in rows if row.get("type") == "cluster"), {})
     for name in {wanted.node, *wanted.without} - {None, *nodes}:
-        raise Invalid(f"The cluster has no node {name}; its nodes are: {', '.join(sorted(nodes))}.")
+        raise Invalid(f"The cluster has no node {name}; its nodes are: {', '.join(sorted(nodes, key=natural))}.")
     online = [name for name, up in nodes.items() if up]
     if "quorum" in wanted.checks or "fencing" in wanted.checks:
         seen.problems += _quorum(session, wanted, bool(cluster.get("quorate", 1)), nodes, host)
@@ -221,7 +221,7 @@ def _nodes(session: Session, wanted: ReadyRequest, nodes: Iterable[str], online:
     must -= set() if wanted.node in wanted.without else wanted.without
     if wanted.node is not None:
         must.add(wanted.node)
-    for name in sorted(must - online):
+    for name in sorted(must - online, key=natural):
         yield Problem("nodes", f"{name} is offline", f"bring {name} back", node=name)
     try:
         answer = session.get("/cluster/ha/status/manager_status")
@@ -229,7 +229,7 @@ def _nodes(session: Session, wanted: ReadyRequest, nodes: Iterable[str], online:
         if must:
             yield _unknown("nodes", "the state of the HA manager", error)
         return
-    for name in sorted(must & online):
+    for name in sorted(must & online, key=natural):
         state = maintenance(answer, name)
         if not state.managed:
             return

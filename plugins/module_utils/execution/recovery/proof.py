@@ -7,6 +7,7 @@ from __future__ import annotations
 from functools import partial
 
 from ...api.errors import Blocked, NoQuorum
+from ...model.propstring import natural
 from ...model.quantity import are, joined
 from ...work.engine import wait
 from ..node.life import sign_of_life, still_alive
@@ -71,7 +72,7 @@ def require_quorum(run: Recovery) -> None:
 
 def _obstacle(run: Recovery) -> str:
     offline = run.state.offline
-    if others := sorted(offline - {run.node, *run.request.powered_off}):
+    if others := sorted(offline - {run.node, *run.request.powered_off}, key=natural):
         return (
             f"{joined(others)} {are(others)} missing too, and may have a quorum with {run.node}. Bring a node back, or"
             f" cut their power and set powered_off={','.join(sorted(offline))} and lower_expected_votes=true."

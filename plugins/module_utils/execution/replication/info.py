@@ -19,7 +19,7 @@ from ...api.read import cluster_time, replication_jobs
 from ...api.session import Session
 from ...model.cluster import Guest, Resources
 from ...model.grouped import grouped
-from ...model.propstring import size
+from ...model.propstring import by_name, natural, size
 from ...model.replication import ReplicationJob
 from ...model.state import ClusterState
 from ...planning.failover.copies import PARTS, Contents, Start, Starts
@@ -148,7 +148,9 @@ def _best(start: Start) -> JobState:
 def unread(reader: Reader, look: Look, offsite: Mapping[str, Any]) -> list[str]:
     """Return a sentence for everything that could not be read."""
     found = {f"{item.node or item.part}: {item.why}" for item in (*reader.unknown, *look.state.unknown)}
-    return sorted(found | {f"{host}: its offsite copies could not be read" for host in unread_servers(offsite)})
+    return sorted(
+        found | {f"{host}: its offsite copies could not be read" for host in unread_servers(offsite)}, key=natural
+    )
 
 
 def read(
@@ -264,7 +266,7 @@ def _nodes(found: Iterable[Freshness]) -> list[dict[str, Any]]:
             "busy_s": round(sum(item.job.duration for item in items if not item.job.disabled), 1),
             "worst": worst(item.state for item in items).value,
         }
-        for node, items in sorted(by_node.items())
+        for node, items in sorted(by_node.items(), key=by_name)
     ]
 
 

@@ -19,6 +19,7 @@ from ...model.cluster import Guest
 from ...model.disk_move import StoragePlace, StoredVolume, places
 from ...model.guest_config import GuestConfig
 from ...model.meant import meant
+from ...model.propstring import natural
 from ...model.state import ClusterState
 from ...model.storage import DISKS
 from ...model.storage import storage as storage_of
@@ -89,7 +90,7 @@ def _contents(
     """Return the volumes by node; of shared storage from the first node that answers."""
     volumes: dict[str, tuple[StoredVolume, ...]] = {}
     silent: dict[str, str] = {}
-    for node in sorted(known):
+    for node in sorted(known, key=natural):
         place = known[node].get(storage)
         if place is None or not place.enabled or (shared and volumes):
             continue
@@ -106,7 +107,7 @@ def _contents(
         return volumes
     unseen |= silent
     if not volumes and unseen:
-        why = "; ".join(f"{unseen[node]}" for node in sorted(unseen))
+        why = "; ".join(f"{unseen[node]}" for node in sorted(unseen, key=natural))
         raise NodeUnreachable(f"No node can list the volumes on {storage}: {why}.")
     return volumes
 

@@ -103,7 +103,7 @@ def read_configs(reader: Reader, guests: Iterable[Guest]) -> Iterator[tuple[Gues
 def refuse_unknown(option: str, names: Iterable[str], resources: Resources, hint: str = "") -> None:
     """:raises Invalid: the cluster has no node of one of these names."""
     known = {node.name for node in resources.nodes}
-    unknown = sorted(set(names) - known)
+    unknown = sorted(set(names) - known, key=natural)
     if unknown:
         listed = ", ".join(sorted(known, key=natural))
         raise Invalid(f"{option}: the cluster has no node {', '.join(unknown)} (it has {listed}).{hint}")

@@ -123,7 +123,7 @@ def _unread(reader: Reader, hidden: bool) -> list[Finding]:
             node=node or None,
             why=why,
         )
-        for node, why in sorted(found)
+        for node, why in sorted(found, key=lambda row: (natural(row[0]), row[1]))
     ]
 
 

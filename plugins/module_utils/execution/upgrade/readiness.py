@@ -10,6 +10,7 @@ from typing import Any
 from zoneinfo import ZoneInfo
 
 from ...api.errors import ApiError, Blocked, Conflict, TimedOut
+from ...model.propstring import natural
 from ...model.quantity import duration, few
 from ...planning.upgrade.next_step import NodeSeen
 from ...planning.upgrade.window import Window, read_window
@@ -57,7 +58,9 @@ def backing_up(task: UpgradeTask) -> list[str]:
     if "backups" in task.request.accept_checks:
         return []
     rows = task.session.insist(lambda: task.session.get("/cluster/tasks")) or ()
-    return sorted({str(row["node"]) for row in rows if row.get("type") == "vzdump" and not row.get("endtime")})
+    return sorted(
+        {str(row["node"]) for row in rows if row.get("type") == "vzdump" and not row.get("endtime")}, key=natural
+    )
 
 
 def wait_for_backups(task: UpgradeTask, nodes: Collection[str] | None = None, until: int | None = None) -> bool:

@@ -11,7 +11,7 @@ from ...checks.replication import ZFS
 from ...model.cluster import Guest, Node
 from ...model.disk import Disk, DiskKind
 from ...model.guest_config import GuestConfig, guest_config
-from ...model.propstring import properties, whole
+from ...model.propstring import natural, properties, whole
 from ...model.quantity import gib, joined, several
 from ...model.recovery import KIND
 from ...model.state import ClusterState
@@ -194,7 +194,11 @@ class RescuePlanner:
             elif offer := self._offer(item, node.name, data, copied=node.name in holders):
                 offers.append(offer)
         if not offers:
-            absent = f"the copy on {joined(sorted(holders))} is not complete" if holders else "it has no replica"
+            absent = (
+                f"the copy on {joined(sorted(holders, key=natural))} is not complete"
+                if holders
+                else "it has no replica"
+            )
             return Rescue(item=item, state="blocked" if reasons else "no_copy", problem=several(reasons) or absent)
         offers.sort(
             key=lambda offer: (
@@ -208,7 +212,7 @@ class RescuePlanner:
         for offer in offers:
             problems.append("; ".join(self._obstacles(offer, data, starts, ledger)))
             if not problems[-1]:
-                others = sorted(holders - {offer.target})
+                others = sorted(holders - {offer.target}, key=natural)
                 return replace(offer, newer_on=tuple(name for name in others if self._has_newer(name, offer)))
         return replace(offers[0], state="blocked", problem=several([problems[0], *reasons]))
 

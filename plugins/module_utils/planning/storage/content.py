@@ -100,7 +100,7 @@ def classify(state: ClusterState, inventory: Inventory) -> list[Found]:
     unread = sorted({guest.node for guest in state.guests if state.config(guest.vmid) is None}, key=natural)
     found = [
         _one(state, inventory, node, volume, users, held, unread)
-        for node in sorted(inventory.volumes)
+        for node in sorted(inventory.volumes, key=natural)
         for volume in sorted(inventory.volumes[node], key=lambda item: item.volid)
     ]
     return [*found, *_missing(inventory, users)]

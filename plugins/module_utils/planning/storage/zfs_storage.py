@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from ...checks.finding import Finding, Severity, block, finding, warn
 from ...model.cluster import Guest
 from ...model.disk_move import StoredVolume
-from ...model.propstring import natural
+from ...model.propstring import by_name, natural
 from ...model.storage import Storage, takes_disks
 from ...model.zfs_storage import StorageChange
 
@@ -96,7 +96,7 @@ def judge(
             f"bring {node} back, or leave the storage as it is there; accept storage-unproven if {node} has none",
             node=node,
         )
-        for node, why in sorted((unseen or {}).items())
+        for node, why in sorted((unseen or {}).items(), key=by_name)
     ]
     gained = nodes_of(change.after, names) - nodes_of(change.before, names)
     for item in nodes:
@@ -135,7 +135,7 @@ def _in_use(
             volumes=sorted(volids),
             running=guest.running,
         )
-    for node, volids in sorted(elsewhere.items()):
+    for node, volids in sorted(elsewhere.items(), key=by_name):
         yield warn(
             "storage-holds-copies",
             f"{change.id} on {node} holds {len(volids)} volumes of guests that are not there, such as {min(volids)}:"

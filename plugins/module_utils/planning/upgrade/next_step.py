@@ -8,6 +8,7 @@ from collections.abc import Collection, Iterable
 from dataclasses import dataclass, fields, replace
 
 from ...model.errors import Invalid
+from ...model.propstring import natural
 from ..placement.plan import Step
 from .progress import NodeProgress, NodeStep, UpgradeChoices
 
@@ -64,7 +65,7 @@ def resumed_choices(started: UpgradeChoices, given: UpgradeChoices) -> UpgradeCh
     }
     if fixed := [typed for name, typed in _FIXED.items() if name in new]:
         raise Invalid(
-            f"The unfinished upgrade of {', '.join(sorted(started.nodes)) or 'all nodes'} was started with other values"
-            f" of {', '.join(fixed)}. To finish it, run this again without them."
+            f"The unfinished upgrade of {', '.join(sorted(started.nodes, key=natural)) or 'all nodes'}"
+            f" was started with other values of {', '.join(fixed)}. To finish it, run this again without them."
         )
     return replace(started, **new)
