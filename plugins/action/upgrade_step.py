@@ -12,6 +12,7 @@ from typing import Any
 
 from ansible.errors import AnsibleError
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
+from ansible.utils.vars import load_extra_vars
 
 from ..module_utils.execution.upgrade.request import from_variables
 from ..module_utils.execution.upgrade.run import UpgradeTask
@@ -55,7 +56,7 @@ class ActionModule(Action):
             terminal.require_somebody_to_ask()
         task = UpgradeTask(
             session=call.session,
-            request=from_variables(variables),
+            request=from_variables(variables, self._explicit()),
             owner=playbook_owner(),
             host=host_of(self),
             report=call.report,
@@ -77,6 +78,12 @@ class ActionModule(Action):
         found = {name.removeprefix(PREFIX): value for name, value in settle(checked.validated_parameters, spec).items()}
         nodes = [node["name"] for node in self._vars.get(f"{PREFIX}cluster", {}).get("nodes", ())]
         return found | {name: [spelled(node.strip(), nodes) for node in found[name] if node] for name in _NODE_LISTS}
+
+    def _explicit(self) -> set[str]:
+        """Return the extra variables that are set. Only the collection's playbook takes them without the prefix."""
+        ours = self.playbook == ROLES.with_name("playbooks") / "rolling_upgrade.yml"
+        given = (name for name, value in load_extra_vars(self._loader).items() if value not in (None, ""))
+        return {name.removeprefix(PREFIX) for name in given if ours or name.startswith(PREFIX)}
 
     def _require_files(self, variables: dict[str, Any]) -> None:
         for path in filter(None, (variables[name] for name in _TASK_FILES)):

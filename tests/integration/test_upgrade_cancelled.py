@@ -56,6 +56,15 @@ def test_a_cancelled_upgrade_is_finished_by_a_new_job(tmp_path):
         assert [row["poolid"] for row in lab.api("/pools")] == ["pve-mobility"]
 
 
+def test_a_later_job_can_forbid_to_shut_guests_down(tmp_path):
+    with running_lab(CLUSTER, speed=60.0) as lab:
+        first = job(lab, tmp_path / "first", auto=True, pinned="stop", max_nodes=1, rolling_upgrade_last=["pve1"])
+        assert first.status == "successful"
+        (refusal,) = events(job(lab, tmp_path / "second", auto=True, pinned="fail"), "runner_on_failed")
+        assert "120" in refusal["res"]["msg"]
+        assert guests(lab)[120]["status"] == "running"
+
+
 @pytest.mark.parametrize(("answer", "outcome"), [("no", "the answer was not yes"), ("yes", "Upgrading pve2")])
 def test_the_plan_is_confirmed_at_a_terminal(tmp_path, answer, outcome):
     with running_lab(CLUSTER, speed=60.0) as lab:

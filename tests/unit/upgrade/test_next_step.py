@@ -81,6 +81,12 @@ def test_the_next_round(waiting, most, expected):
     assert [step.node for step in next_round(STEPS, list(waiting), most)] == list(expected)
 
 
+def test_a_later_run_can_go_back_to_a_default():
+    started = UpgradeChoices(goal="9.2", pinned=Pinned.STOP, keep_stopped=True)
+    resumed = resumed_choices(started, UpgradeChoices(), {"goal", "pinned"})
+    assert resumed == UpgradeChoices(goal="9.2", pinned=Pinned.FAIL, keep_stopped=True)
+
+
 def test_a_later_run_keeps_the_choices():
     started = UpgradeChoices(major=True, goal="9.2")
     assert resumed_choices(started, UpgradeChoices()) == started

@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -31,11 +31,13 @@ class UpgradeRequest:
     """Names and meanings as in the role, without its prefix. Timeouts are in seconds.
 
     :ivar options: all of them, for plans and drains. :ivar hooks: which files of tasks are the user's own.
+    :ivar explicit: names of those that are extra variables of this run.
     """
 
     options: Mapping[str, Any]
     choices: UpgradeChoices
     hooks: tuple[str, ...]
+    explicit: Collection[str]
     abandon: bool
     take_over: bool
     record: str | None
@@ -64,7 +66,7 @@ class UpgradeRequest:
         return choices.reboot if self.needs.get(node, {}).get("reboot", True) else Reboot.NEVER
 
 
-def from_variables(variables: Mapping[str, Any]) -> UpgradeRequest:
+def from_variables(variables: Mapping[str, Any], explicit: Collection[str] = ()) -> UpgradeRequest:
     """:raises Invalid: a value that cannot be right."""
     options = {**variables, "target_storage": variables["target_storage"] or None}
     options["goal"] = options["goal"].strip()
@@ -93,6 +95,7 @@ def from_variables(variables: Mapping[str, Any]) -> UpgradeRequest:
         options=options | {"bwlimit": options["bwlimit"] or None},
         choices=built(UpgradeChoices, options),
         hooks=tuple(name for name, usual in _BUILT_IN_TASKS.items() if options[name] not in ("", usual)),
+        explicit=explicit,
         abandon=options["state"] == "abandoned",
         record=options["record"] or (None if options["mark"] else "file"),
         folder=Path(options["folder"] or state_folder()),

@@ -57,7 +57,7 @@ def find_unfinished(task: UpgradeTask) -> UnfinishedUpgrade | None:
 
 def _apply_choices(task: UpgradeTask, progress: UpgradeProgress) -> None:
     try:
-        progress.choices = resumed_choices(progress.choices, task.request.choices)
+        progress.choices = resumed_choices(progress.choices, task.request.choices, task.request.explicit)
     except Invalid as problem:
         raise Invalid(f"{problem.message} {ABANDON} Nothing was changed.") from None
     for name in progress.open:

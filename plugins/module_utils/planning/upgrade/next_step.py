@@ -52,9 +52,10 @@ def may_be_released(node: NodeProgress) -> bool:
     return not node.modified or node.step in (NodeStep.RELEASE, NodeStep.SETTLE)
 
 
-def resumed_choices(started: UpgradeChoices, given: UpgradeChoices) -> UpgradeChoices:
+def resumed_choices(started: UpgradeChoices, given: UpgradeChoices, explicit: Collection[str] = ()) -> UpgradeChoices:
     """Return the choices of a later run: those it was started with, except what is given now.
 
+    :param explicit: names that count even with their default value, if they can be changed.
     :raises Invalid: it would be another upgrade.
     """
     usual = UpgradeChoices()
@@ -62,6 +63,7 @@ def resumed_choices(started: UpgradeChoices, given: UpgradeChoices) -> UpgradeCh
         item.name: getattr(given, item.name)
         for item in fields(given)
         if getattr(given, item.name) not in (getattr(usual, item.name), getattr(started, item.name))
+        or (item.name in explicit and item.name not in _FIXED)
     }
     if fixed := [typed for name, typed in _FIXED.items() if name in new]:
         raise Invalid(
