@@ -102,7 +102,7 @@ class Transport:
                     f"{user} has two-factor authentication, so a password is not enough: use an API token"
                     " (api_token_id and api_token_secret), or another user."
                 )
-            case {"ticket": str(ticket), "CSRFPreventionToken": str(csrf)}:
+            case {"ticket": str() as ticket, "CSRFPreventionToken": str() as csrf}:
                 return {"Cookie": f"PVEAuthCookie={ticket}", "CSRFPreventionToken": csrf}
         raise stranger(self.host)
 
@@ -114,7 +114,9 @@ class Transport:
             body, headers["Content-Type"] = form.encode(), "application/x-www-form-urlencoded"
         elif form:
             url += f"?{form}"
-        send = partial(self._pool.urlopen, method, url, body, _HEADERS | headers, retries=False, redirect=False)
+        send = partial(
+            self._pool.request, method, url, body=body, headers=_HEADERS | headers, retries=False, redirect=False
+        )
         # One that is still busy with a request, after a timeout or an interrupt, is never used again.
         sender = self._idle.pop() if self._idle else _Sender()
         # Where urllib3 notices it too, it knows better what has happened.
