@@ -66,7 +66,8 @@ async def _serve(options: argparse.Namespace, scratch: Path) -> None:
 
 def _inventory(infos: dict[str, dict[str, Any]]) -> str:
     hosts = {name: variables(info) for name, info in infos.items()}
-    return yaml.safe_dump({"clusters": {"hosts": hosts}}, sort_keys=False)
+    local = {"ansible_connection": "local", "ansible_python_interpreter": "{{ ansible_playbook_python }}"}
+    return yaml.safe_dump({"clusters": {"hosts": hosts, "vars": local}}, sort_keys=False)
 
 
 if __name__ == "__main__":

@@ -124,6 +124,13 @@ def test_a_part_of_the_clusters(outside: Outside, labs: Labs, beginning: str, cl
     assert done.stdout.count("2 copies: 2 ok") == clusters
 
 
+def test_the_inventory_of_the_labs_works_by_itself(outside, labs):
+    line = "ansible-playbook -i labs.yml -e pve_hosts=cluster01 pve.mobility.replication_audit"
+    secret = {"PROXMOX_TOKEN_SECRET": labs.clusters["cluster01"]["token_secret"]}
+    done = outside.run(*line.split(), environment=secret)
+    assert "2 copies: 2 ok" in done.stdout, done.stdout + done.stderr
+
+
 def test_an_execution_environment_brings_what_the_modules_need(outside: Outside, archive: Path) -> None:
     place = outside.in_field()
     told = place.run(*command("ansible-builder introspect"))
