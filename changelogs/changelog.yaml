@@ -38,7 +38,8 @@ releases:
         longer block. Findings that are not certain to cause a failure are warnings,
         such as ``space-unsure``, and ``cpu-vendor`` for generic CPU types; use ``fail_on=warn``
         to stop for them.
-      - replication_audit - fail if the offsite server is dead.
+      - replication_audit - fail if the offsite server is dead. A run that starts
+        during the audit no longer makes a copy unknown.
       - rolling_upgrade - a node that failed stays out of service. An unreachable
         mirror is an error. The upgrade from 8.4 restarts nodes with a pinned kernel,
         removes backports, and does not enable the enterprise repository.

@@ -124,6 +124,20 @@ def test_the_pause_of_a_weekend_is_asked_of_the_api() -> None:
     assert "mon..fri 22:00" in asked
 
 
+def test_a_run_that_starts_during_the_audit_makes_no_copy_unknown():
+    class Overtaken(LabSession):
+        def _on_any_host(self, method, path, params):
+            if path.endswith("/log") and not asked:
+                asked.append(path)
+                while "pid" not in self.get(path.replace("/log", "/status")):
+                    lab.advance(0.1)
+            return super()._on_any_host(method, path, params)
+
+    lab, asked = start(guests={100: GUESTS[100]}), []
+    row = by_guest(look(lab, Overtaken(lab)))[100]
+    assert asked and (row["state"], row["problems"]) == ("ok", [])
+
+
 def test_own_limits_count() -> None:
     rows = by_guest(look(start(), warn_after=60, crit_after=100))
     assert rows[100]["state"] == "crit"

@@ -20,7 +20,7 @@ from ...api.session import Session
 from ...model.cluster import Guest, Resources
 from ...model.grouped import grouped
 from ...model.propstring import by_name, natural, size
-from ...model.replication import ReplicationJob
+from ...model.replication import ReplicationJob, replication_job
 from ...model.state import ClusterState
 from ...planning.failover.copies import PARTS, Contents, Start, Starts
 from ...planning.offsite.copies import offsite_copies, offsite_guests, unread_servers
@@ -185,16 +185,29 @@ def read(
     look = Look(resources, guests=chosen, state=state, now=now or cluster_time(session, None), offset=offset)
     copies = [job for job in jobs if job.seen and job.last_sync]
     reader.each([partial(_read_log, reader, look, job) for job in copies])
-    _wait_for_runs(reader, session, look, [job for job in copies if job.running])
+    _wait_for_runs(reader, session, look, copies)
     return look
 
 
-def _wait_for_runs(reader: Reader, session: Session, look: Look, running: list[ReplicationJob]) -> None:
+def _wait_for_runs(reader: Reader, session: Session, look: Look, copies: list[ReplicationJob]) -> None:
     """Read the logs of runs in progress again until they list each volume, which takes some seconds."""
     starts = Starts(look.state)
 
+    def is_unsure(job: ReplicationJob) -> bool:
+        found = look.start(starts, job)
+        return bool(found.unsure and not found.hindrances)
+
+    copies = list(filter(is_unsure, copies))
+    # A run that has started since the jobs were listed has emptied its log too.
+    nodes = sorted({job.source for job in copies if not job.running})
+    rows = (row for node in nodes for row in reader.get("replication", f"/nodes/{node}/replication") or ())
+    again = {job.id: job for job in map(replication_job, rows)}
+    running = [
+        job for job in copies if job.running or (now := again.get(job.id, job)).running or now.last_try != job.last_try
+    ]
+
     def known() -> bool:
-        unsure = [job for job in running if (found := look.start(starts, job)).unsure and not found.hindrances]
+        unsure = list(filter(is_unsure, running))
         reader.each([partial(_read_log, reader, look, job) for job in unsure])
         return not unsure
 
