@@ -5,7 +5,7 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -15,7 +15,7 @@ from ...model.cluster import Guest, Resources
 from ...model.guest_config import GuestConfig, SnapshotDisk, guest_config, pending_disks, snapshot_disks
 from ..controller import is_controller
 from ..locate import read_resources
-from .reader import Reader
+from .reader import WORKERS, Reader
 
 
 class GuestReading:
@@ -33,14 +33,17 @@ class GuestReading:
         """Return the guests as read: moved ones on their new node, vanished ones left out."""
         return tuple(self._guests[vmid] for vmid in sorted(self._guests))
 
-    def steps(self, guests: Iterable[Guest]) -> list[Callable[[], None]]:
-        return [partial(self._read_or_look_again, guest) for guest in guests]
+    def steps(self, guests: Sequence[Guest]) -> list[Callable[[], None]]:
+        """Return the first guest alone, which shows whether the node answers, then a share for each thread."""
+        shares = (guests[:1], *(guests[1 + number :: WORKERS] for number in range(WORKERS)))
+        return [partial(self._read_or_look_again, share) for share in shares if share]
 
-    def _read_or_look_again(self, guest: Guest) -> None:
-        try:
-            self._read(guest)
-        except NotFound:
-            self._look_again(guest)
+    def _read_or_look_again(self, guests: Iterable[Guest]) -> None:
+        for guest in guests:
+            try:
+                self._read(guest)
+            except NotFound:
+                self._look_again(guest)
 
     def _read(self, guest: Guest) -> None:
         answer, rows = self._ask(guest)
