@@ -15,8 +15,9 @@ from ...api.session import Session
 from ...inputs.guests import select_guests
 from ...model.cluster import Guest
 from ...model.codec import plain
+from ...model.quantity import few
 from ...model.record import RecordedGuest, RecordFlag, WorkRecord
-from ...model.recovery import HELD, KIND
+from ...model.recovery import HELD, KIND, held_jobs
 from ...model.state import ClusterState
 from ...planning.recovery.plan import Casualty, casualty
 from ...work.record import Lease, Records
@@ -104,6 +105,12 @@ class Recovery(Report):
         first = "starting its guests" if record.stopped else f"waiting for {self.node} to return or to be retired"
         later = {"returned": f"moving guests back to {self.node}", "retired": f"retiring {self.node}"}
         return later.get(self.request.state, first)
+
+    def say_what_is_held(self) -> None:
+        if (held := sorted(held_jobs(self.record))) and not self.result.failures:
+            self.result.notes.append(
+                f"Replication stays held ({few(held)}). Run this again when all nodes of those jobs are online."
+            )
 
     def is_back(self) -> bool:
         """Whether the node is a member of the cluster at this moment."""

@@ -24,9 +24,10 @@ from ..replication.read import check_rights
 from ..replication.writes import write
 from ..rights import read_rights, require
 from .context import Recovery, read_state
-from .endings import retired, returned
 from .recover import recover
 from .request import RecoveryRequest
+from .retired import retired
+from .returned import returned
 from .shell import ClusterShell
 
 

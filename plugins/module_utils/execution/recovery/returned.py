@@ -1,35 +1,27 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""How a recovery ends: the node has returned, or it is retired."""
+"""``state=returned``: the node is back, and gets its replicas and its guests again."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
-from functools import partial
 
-from ...api import read
-from ...api.errors import ApiError, Blocked
+from ...api.errors import Blocked
 from ...checks.media import CLOUDINIT_NAME
 from ...checks.nodes import CORDONED
 from ...checks.replication import HELD
 from ...model.cluster import Guest
-from ...model.quantity import are, count, few
-from ...model.recovery import held_jobs, holder, unsaved_copies
-from ...planning.recovery.leftovers import leftovers
-from ...work.engine import wait
+from ...model.quantity import are, few
+from ...model.recovery import held_jobs, holder
 from ...work.report import SILENT
 from ..move.outcome import without_unchanged
 from ..move.request import MoveRequest
 from ..move.several import migrate_all
-from ..node.ceph import read_ceph_of
 from . import holds
 from .context import Recovery
-from .redundancy import restore_redundancy
 from .starts import Starter, owed_starts
 
-REMOVAL_S = 300.0
-"""Time for the nodes to remove jobs, which they do at a full minute."""
 _ENDED_BY_RELEASE = frozenset(kind.id for kind in (CORDONED, HELD, CLOUDINIT_NAME))
 """Findings that only check mode sees, because it leaves the holds and the old disks in place."""
 
@@ -81,7 +73,7 @@ def returned(run: Recovery) -> None:
             "Kept datasets stay until you remove them (zfs destroy -r), and their disks are replicated in full."
             + (" With discard=all, only changes are sent, and that data is lost." if run.check else "")
         )
-    _say_what_is_held(run)
+    run.say_what_is_held()
 
 
 def _move_home(run: Recovery, guests: Sequence[Guest]) -> None:
@@ -102,52 +94,3 @@ def _move_home(run: Recovery, guests: Sequence[Guest]) -> None:
         row.state, row.target, row.problem = "returning" if run.check else "home", run.node, None
         if run.check and guest.type == "lxc" and guest.running:
             row.notes.append("a container restarts when it moves")
-
-
-def retired(run: Recovery) -> None:
-    """Move replica sets to other nodes, and list what still names the node. Its disks are not touched."""
-    node, session, result = run.node, run.session, run.result
-    if run.state.node(node) is not None and node not in run.state.offline and run.state.guests_on(node):
-        raise Blocked(f"{node} is online and has guests. Move them with pve.mobility.evacuate_node first.")
-    starter = Starter(run)
-    starter.start(owed_starts(run, run.chosen()))
-    starter.finish()
-    removed = restore_redundancy(run)
-    for job in removed:
-        holds.change_job(run, job, None)
-    if not run.check:
-
-        def gone() -> bool:
-            run.show(())
-            run.state = replace(run.state, replication_jobs=read.replication_jobs(session))
-            return not any(job.removing and job.target == node for job in run.state.replication_jobs)
-
-        wait(gone, session.clock, session.clock.monotonic() + REMOVAL_S, 5.0, f"the removal of the jobs to {node}")
-    jobs = [job for guest in run.state.guests if guest.node != node for job in holds.jobs_of(run, guest)]
-    copies = {(job.guest, job.target) for job in jobs}
-    run.save(
-        held=held_jobs(run.record) & {job.id for job in run.state.replication_jobs if job.removing is None},
-        unsaved=[copy for copy in unsaved_copies(run.record) if (copy.vmid, copy.node) in copies],
-        away=(),
-        stopped=[debt for debt in run.record.stopped if (one := run.state.guest(debt.vmid)) and one.node != node],
-    )
-    done = f"{'Would remove' if run.check else 'Removed'} {count(len(removed), 'replication job')} to {node}."
-    result.headline = done if removed else f"No replication job to {node} was removed."
-    _say_what_is_held(run)
-    kinds = sorted({mapping.kind for mapping in run.state.mappings})
-    mappings = {kind: session.insist(partial(session.get, f"/cluster/mapping/{kind}")) for kind in kinds}
-    try:
-        ceph = read_ceph_of(session, [item.name for item in run.state.nodes if item.online])
-    except ApiError as error:
-        ceph = None
-        result.warnings.append(f"It is unknown whether {node} has Ceph daemons: {error.message}")
-    result.leftovers += leftovers(run.state, node, run.shell.api("/access/acl") or (), mappings, ceph)
-    if removed:
-        result.notes.append(f"If the rules of the role replication name {node}, change them too.")
-
-
-def _say_what_is_held(run: Recovery) -> None:
-    if (held := sorted(held_jobs(run.record))) and not run.result.failures:
-        run.result.notes.append(
-            f"Replication stays held ({few(held)}). Run this again when all nodes of those jobs are online."
-        )

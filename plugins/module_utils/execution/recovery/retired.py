@@ -1,0 +1,65 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""``state=retired``: the node is lost for good, and the cluster goes on without it."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import partial
+
+from ...api import read
+from ...api.errors import ApiError, Blocked
+from ...model.quantity import count
+from ...model.recovery import held_jobs, unsaved_copies
+from ...planning.recovery.leftovers import leftovers
+from ...work.engine import wait
+from ..node.ceph import read_ceph_of
+from . import holds
+from .context import Recovery
+from .redundancy import restore_redundancy
+from .starts import Starter, owed_starts
+
+REMOVAL_S = 300.0
+"""Time for the nodes to remove jobs, which they do at a full minute."""
+
+
+def retired(run: Recovery) -> None:
+    """Move replica sets to other nodes, and list what still names the node. Its disks are not touched."""
+    node, session, result = run.node, run.session, run.result
+    if run.state.node(node) is not None and node not in run.state.offline and run.state.guests_on(node):
+        raise Blocked(f"{node} is online and has guests. Move them with pve.mobility.evacuate_node first.")
+    starter = Starter(run)
+    starter.start(owed_starts(run, run.chosen()))
+    starter.finish()
+    removed = restore_redundancy(run)
+    for job in removed:
+        holds.change_job(run, job, None)
+    if not run.check:
+
+        def gone() -> bool:
+            run.show(())
+            run.state = replace(run.state, replication_jobs=read.replication_jobs(session))
+            return not any(job.removing and job.target == node for job in run.state.replication_jobs)
+
+        wait(gone, session.clock, session.clock.monotonic() + REMOVAL_S, 5.0, f"the removal of the jobs to {node}")
+    jobs = [job for guest in run.state.guests if guest.node != node for job in holds.jobs_of(run, guest)]
+    copies = {(job.guest, job.target) for job in jobs}
+    run.save(
+        held=held_jobs(run.record) & {job.id for job in run.state.replication_jobs if job.removing is None},
+        unsaved=[copy for copy in unsaved_copies(run.record) if (copy.vmid, copy.node) in copies],
+        away=(),
+        stopped=[debt for debt in run.record.stopped if (one := run.state.guest(debt.vmid)) and one.node != node],
+    )
+    done = f"{'Would remove' if run.check else 'Removed'} {count(len(removed), 'replication job')} to {node}."
+    result.headline = done if removed else f"No replication job to {node} was removed."
+    run.say_what_is_held()
+    kinds = sorted({mapping.kind for mapping in run.state.mappings})
+    mappings = {kind: session.insist(partial(session.get, f"/cluster/mapping/{kind}")) for kind in kinds}
+    try:
+        ceph = read_ceph_of(session, [item.name for item in run.state.nodes if item.online])
+    except ApiError as error:
+        ceph = None
+        result.warnings.append(f"It is unknown whether {node} has Ceph daemons: {error.message}")
+    result.leftovers += leftovers(run.state, node, run.shell.api("/access/acl") or (), mappings, ceph)
+    if removed:
+        result.notes.append(f"If the rules of the role replication name {node}, change them too.")
