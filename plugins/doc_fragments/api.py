@@ -76,5 +76,6 @@ notes:
   - Relative paths start in the folder where you run Ansible or, on a remote host, in the module's working directory.
   - To rehearse against a simulated cluster that runs faster than real time, set E(PVE_MOBILITY_SPEED) to its speed.
 requirements:
+  - proxmoxer >= 2.2
   - requests
 """

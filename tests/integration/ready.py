@@ -40,7 +40,7 @@ LOADED = (
     *PROGRAMS.values(),
     "ansible.executor.playbook_executor",
     "ansible.plugins.strategy.linear",
-    "requests",
+    "proxmoxer.backends.https",
     "pve_lab.__main__",
     "tests.integration.preloaded",
     __name__,

@@ -2,9 +2,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """What goes over the network. proxmoxer is the reference, because genuine clusters accept what it sends."""
 
-import gc
 import gzip
 import json
+import logging
+import os
 import socket
 import ssl
 import threading
@@ -17,9 +18,8 @@ import pytest
 import trustme
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.connection import Connection
-from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Invalid, MaybeSent
+from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Invalid, MaybeSent, PermissionDenied
 from ansible_collections.pve.mobility.plugins.module_utils.api.session import Session
-from tests.integration.harness import HUNG
 
 DATA = {"ticket": "PVE:a@pve:6B013360::ab+/c==", "CSRFPreventionToken": "6B013360:d+/e"}
 PASSWORD = "pä ss&=+%"
@@ -30,15 +30,22 @@ class Recorder(BaseHTTPRequestHandler):
 
     def do_GET(self):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        free = ("Accept", "Accept-Encoding", "Connection", "User-Agent")
+        # proxmoxer's login does not use its session, and it sends the CSRF token with writes only.
+        free = ("Accept", "Csrfpreventiontoken") if self.command == "GET" else ("Accept",)
         headers = {name: value for name, value in self.headers.items() if name.title() not in free}
         self.server.seen.append((self.requestline, headers, body))
         if self.path.endswith("/cut"):
             self.close_connection = True
             return
+        if self.path.endswith("/garbage"):
+            os.write(self.connection.fileno(), b"HTTP/1.1 502 Bad Gateway\r\n\r\n")
+            self.close_connection = True
+            return
+        status, _mark, scheme = self.path.partition("/redirect-")[2].partition("-")
+        location = f"{scheme}://{self.server.host}/api2/json/elsewhere"
         answer = gzip.compress(json.dumps({"data": DATA}).encode())
-        self.send_response(307 if self.path.endswith("/redirect") else 200)
-        for header in {"Content-Encoding": "gzip", "Content-Length": len(answer), "Location": "/login"}.items():
+        self.send_response(int(status or 200))
+        for header in {"Content-Encoding": "gzip", "Content-Length": len(answer), "Location": location}.items():
             self.send_header(*header)
         self.end_headers()
         self.wfile.write(answer)
@@ -96,11 +103,51 @@ def test_requests_are_those_of_proxmoxer(server, token, method, params):
     assert server.seen == expected
 
 
-@pytest.mark.parametrize(("path", "error"), [("/cut", MaybeSent), ("/redirect", Invalid)])
+@pytest.mark.parametrize(
+    ("path", "error"),
+    [
+        ("/cut", MaybeSent),
+        ("/garbage", MaybeSent),
+        ("/redirect-303-https", MaybeSent),
+        ("/redirect-302-https", Invalid),
+        ("/redirect-307-http", Invalid),
+    ],
+)
 def test_a_write_is_sent_once(server, path, error):
     with pytest.raises(error, match=server.host):
-        Session(server.connection).put(path)
+        Session(replace(server.connection, hosts=(server.host, server.host))).put(path)
     assert len(server.seen) == 1
+
+
+def test_a_write_goes_to_the_next_host_if_the_first_does_not_speak_tls(server):
+    with recording() as plain:
+        assert Session(replace(server.connection, hosts=(plain.host, server.host))).put("/options") == DATA
+    assert len(server.seen) == 1
+
+
+@pytest.mark.parametrize("token", [True, False])
+@pytest.mark.parametrize(("method", "status"), [("get", 301), ("get", 307), ("post", 307), ("put", 308)])
+def test_redirects_are_followed_with_the_credentials(server, token, method, status):
+    connection = server.connection if token else replace(server.connection, token_name=None, password=PASSWORD)
+    assert getattr(Session(connection), method)(f"/redirect-{status}-https") == DATA
+    (_first, before, _body), (line, after, _body) = server.seen[-2:]
+    assert line.startswith(f"{method.upper()} /api2/json/elsewhere ")
+    credential = "Authorization" if token else "Cookie"
+    assert after[credential] == before[credential]
+
+
+def test_a_password_goes_to_no_host_that_is_not_trusted(server):
+    with pytest.raises(PermissionDenied, match="is not trusted"):
+        Session(replace(server.connection, token_name=None, password=PASSWORD, verify=True)).get("/version")
+    assert server.seen == []
+
+
+def test_no_secret_reaches_the_log_of_proxmoxer(server, caplog):
+    for name in ("", "proxmoxer.core", "proxmoxer.backends.https"):
+        caplog.set_level(logging.DEBUG, name)
+    Session(replace(server.connection, token_name=None, password="hunter2")).post("/tokens", {"secret": "hunter3"})
+    assert "/api2/json/tokens" in caplog.text, "urllib3 logs the request"
+    assert "hunter" not in caplog.text and DATA["ticket"] not in caplog.text
 
 
 @pytest.mark.parametrize("scheme", ["http://", ""])
@@ -127,14 +174,3 @@ def test_a_proxy_that_is_no_address(server, monkeypatch, proxy):
 def test_a_token_that_was_damaged_by_copying(server, secret):
     with pytest.raises(Invalid, match="a character that no token has"):
         Session(replace(server.connection, token_secret=secret)).get("/version")
-
-
-def test_one_thread_serves_a_session_and_ends_with_it(server):
-    before, session = set(threading.enumerate()), Session(server.connection)
-    session.get("/version")
-    session.get("/version")
-    (sender,) = (thread for thread in set(threading.enumerate()) - before if thread.name == "send")
-    del session
-    gc.collect()
-    sender.join(HUNG)
-    assert not sender.is_alive()

@@ -38,7 +38,7 @@ LAYERS = (
     Layer("plugins/module_utils/checks", allowed=(f"{UTILS}.model",)),
     Layer("plugins/module_utils/planning", allowed=(f"{UTILS}.model", f"{UTILS}.checks")),
     # The session decides nothing; it may put answers into the types of the model.
-    Layer("plugins/module_utils/api", allowed=(f"{UTILS}.model", "requests", "urllib3")),
+    Layer("plugins/module_utils/api", allowed=(f"{UTILS}.model", "proxmoxer", "requests", "urllib3")),
     Layer("plugins/module_utils/inputs", allowed=(f"{UTILS}.model", "openpyxl")),
     # Translations of old names and formats into whatever has replaced them.
     Layer("plugins/module_utils/compat", allowed=(UTILS,)),
@@ -53,7 +53,7 @@ LAYERS = (
             "jmespath",
         ),
     ),
-    Layer("plugins/modules", allowed=("ansible.module_utils", UTILS), forbidden=("requests", "urllib3")),
+    Layer("plugins/modules", allowed=("ansible.module_utils", UTILS), forbidden=("proxmoxer", "requests")),
     Layer("plugins/action", allowed=("ansible", UTILS, PLUGIN_UTILS)),
     Layer("plugins/plugin_utils", allowed=("ansible", UTILS, "jinja2", "jmespath", "yaml")),
     Layer("plugins/doc_fragments", allowed=()),
@@ -136,7 +136,7 @@ def test_every_folder_of_module_utils_is_a_known_layer() -> None:
         ("plugins/module_utils/planning", f"from {UTILS}.api.session import Session"),
         ("plugins/module_utils/api", "from ..execution import move"),
         ("plugins/module_utils/execution", "from ansible.module_utils.basic import AnsibleModule"),
-        ("plugins/modules", "import urllib3"),
+        ("plugins/modules", "import proxmoxer"),
         ("plugins/modules", f"from {COLLECTION}.plugins import plugin_utils"),
         ("lab/pve_lab", f"from {UTILS}.model import guest"),
         ("lab/pve_lab", "import ansible"),

@@ -135,7 +135,7 @@ def test_an_execution_environment_brings_what_the_modules_need(outside: Outside,
     place = outside.in_field()
     told = place.run(*command("ansible-builder introspect"))
     assert told.returncode == 0, told.stdout + told.stderr
-    for wanted in ("requests", "jmespath", "openssh-clients"):
+    for wanted in ("proxmoxer", "requests", "jmespath", "openssh-clients"):
         assert re.search(rf"{wanted}\b.*from collection pve\.mobility", told.stdout), told.stdout
     shutil.copy(archive, place.folder)
     shutil.copy(EXAMPLES / "execution-environment.yml", place.folder)

@@ -16,7 +16,7 @@ import sys
 import traceback
 from importlib import import_module
 
-for needed in ("ansible.module_utils.basic", "requests"):
+for needed in ("ansible.module_utils.basic", "proxmoxer.backends.https"):
     import_module(needed)
 
 

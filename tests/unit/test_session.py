@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import io
 import json
 import socket
 from typing import Any
@@ -39,11 +40,19 @@ class Wire:
         self.connections.add(pool)
         queue = self.answers[pool.host]
         answer = queue.pop(0) if len(queue) > 1 else queue[0]
+        if answer in (REFUSED, NO_CONNECTION):
+            connect(answer)
         if isinstance(answer, Exception):
-            raise answer
+            raise answer.with_traceback(None)
         if isinstance(answer, tuple):
-            return HTTPResponse(b" ", status=answer[0], reason=answer[1])
-        return HTTPResponse(answer if isinstance(answer, bytes) else json.dumps({"data": answer}).encode(), status=200)
+            return HTTPResponse(io.BytesIO(b" "), status=answer[0], reason=answer[1], preload_content=False)
+        body = answer if isinstance(answer, bytes) else json.dumps({"data": answer}).encode()
+        return HTTPResponse(io.BytesIO(body), status=200, preload_content=False)
+
+
+def connect(failure: Exception) -> None:
+    """Fail where urllib3 fails to connect."""
+    raise network.MaxRetryError(None, "/", failure)
 
 
 def refusal(status: int, reason: str) -> tuple[int, str]:
@@ -87,6 +96,12 @@ def test_a_write_that_never_left_goes_to_the_next_host(monkeypatch: pytest.Monke
         refusal(597, "Connection reset by peer"),
         refusal(599, "Too many redirections"),
         refusal(504, ""),
+        refusal(502, "Bad Gateway"),
+        refusal(503, "upstream reset"),
+        refusal(524, "A timeout occurred"),
+        refusal(408, "Request Timeout"),
+        refusal(500, "Internal Server Error"),
+        b"<html>Please wait</html>",
     ],
     ids=str,
 )

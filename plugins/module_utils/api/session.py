@@ -17,7 +17,7 @@ from typing import Any, TypeVar
 from .clock import Clock
 from .connection import Connection
 from .errors import ApiError, MaybeSent, NodeUnreachable, TransientError, from_answer
-from .transport import Answer, Silent, Transport, proxy_advice, stranger
+from .transport import Answer, Silent, Transport, not_proxmox_error, proxy_advice
 
 RESTART = 20.0
 """Seconds for which hosts that have answered may be silent, as when pveproxy restarts."""
@@ -171,10 +171,17 @@ class Session:
                 self.clock.sleep(KNOWS_NOBODY)
             self._transports[host] = Transport(self.connection, host)
             return self._once(method, path, params, renew=False)
+        if method != "GET" and _fate_is_unknown(answer):
+            raise MaybeSent(
+                f"{host} answered {method} {path} with HTTP {answer.status}, but not as Proxmox VE does, so the request"
+                " may or may not have been carried out. Check the proxy in front of it, and run this again.",
+                status=answer.status,
+                reason=answer.reason,
+            )
         if answer.status >= 400:
             raise _refusal(answer, method, path, host)
         if "data" not in answer.body:
-            raise stranger(host)
+            raise not_proxmox_error(host)
         self._answered_at = self.clock.monotonic()
         return answer.body["data"]
 
@@ -182,6 +189,16 @@ class Session:
 def _plain(value: Any) -> Any:
     """Form values as Proxmox VE takes them: booleans are 0 and 1 only."""
     return int(value) if isinstance(value, bool) else value
+
+
+def _fate_is_unknown(answer: Answer) -> bool:
+    """Whether the answer to a write may be that of a gateway which has passed the write on.
+
+    Proxmox VE reports success and failure (500) with ``data`` in the body. Its 501 and 595 to 599 are told apart later.
+    """
+    if answer.status < 400 or answer.status == 500:
+        return "data" not in answer.body
+    return answer.status in (408, 499) or 502 < answer.status < 595
 
 
 def _refusal(answer: Answer, method: str, path: str, host: str) -> ApiError:

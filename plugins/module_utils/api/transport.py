@@ -1,44 +1,39 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""HTTPS to one API host: TLS, proxy, login and the time limit. Nothing is ever sent twice here.
-
-requests decides on proxies and CAs, once for each host. Its urllib3 does the sending, in a quarter of the processor
-time: a snapshot takes a request for each guest.
-"""
+"""HTTPS to one API host, through proxmoxer: TLS, login and the time limit. Nothing is ever sent twice here."""
 
 from __future__ import annotations
 
-import json
+import contextlib
+import logging
 import os
 import re
 import ssl
 import subprocess
 import threading
-import weakref
+import traceback
 from collections.abc import Callable, Mapping
 from functools import cached_property, partial
 from queue import Empty, SimpleQueue
 from typing import Any, NamedTuple
-from urllib.parse import quote, urlencode
+from urllib.parse import quote, urljoin
 
 from .connection import CONNECT_TIMEOUT, Connection
-from .errors import Invalid, PermissionDenied
+from .errors import Invalid, MobilityError, PermissionDenied
 
 try:
+    import proxmoxer
     import requests
     import urllib3
-    from urllib3 import exceptions as network
+    from proxmoxer.backends.https import ProxmoxHTTPAuthBase
 
-    HAS_REQUESTS = True
-except ImportError:
-    HAS_REQUESTS = False
+    HAS_PROXMOXER = True
+except (ImportError, SystemExit):
+    # proxmoxer ends the program if requests is missing.
+    HAS_PROXMOXER = False
 
-_HEADERS = {"Accept": "application/json", "Accept-Encoding": "gzip, deflate", "User-Agent": "pve.mobility"}
-_NOT_SENT = re.compile(
-    "NewConnectionError|NameResolutionError|ConnectTimeoutError|Connection refused|Tunnel"
-    "|SSLEOFError|SSLZeroReturnError|WRONG_VERSION_NUMBER|HANDSHAKE"
-)
-"""Failures before a request is complete. An end of file after that is a ProtocolError."""
+# If a program turns this log on, it gets whole requests and answers, with passwords and new tokens.
+logging.getLogger("proxmoxer.core").addFilter(lambda _record: False)
 
 
 class Answer(NamedTuple):
@@ -58,35 +53,67 @@ class Silent(Exception):
         self.sent = sent
 
 
+class _Unusual(Exception):
+    """Takes an answer past proxmoxer, which drops the message of an error and trips over foreign bodies."""
+
+    def __init__(self, answer: Answer) -> None:
+        super().__init__(answer.status)
+        self.answer = answer
+
+
 class Transport:
     """Connects and logs in with its first request."""
 
     def __init__(self, connection: Connection, host: str) -> None:
-        if not HAS_REQUESTS:
-            raise Invalid("The Python package requests is required where the module runs: pip install requests.")
-        self.connection, self.host = connection, host
-        self._credentials: dict[str, str] = {}
-        self._idle: list[_Sender] = []
+        if not HAS_PROXMOXER:
+            raise Invalid(
+                "The Python packages proxmoxer and requests are required where the module runs: pip install"
+                " proxmoxer requests."
+            )
+        self.connection = connection
+        self.host = host
+        self._logged_in = connection.uses_token
 
     def request(self, method: str, path: str, params: Mapping[str, Any]) -> Answer:
         """:raises Silent: no answer. :raises MobilityError: the login, the certificate or an option is wrong."""
-        self._credentials = self._credentials or self._log_in()
-        headers = dict(self._credentials)
-        if method == "GET":
-            headers.pop("CSRFPreventionToken", None)
-        return self._exchange(method, path, params, headers)
+        if not self._logged_in:
+            self._log_in()
+        return self._exchange(method, path, params)
 
-    def _log_in(self) -> dict[str, str]:
-        """Return the headers that prove who we are."""
-        connection, user = self.connection, self.connection.user
-        if connection.uses_token:
-            token = f"{user}!{connection.token_name}={connection.token_secret}"
-            if not re.fullmatch("[ -\xff]+", token):
-                raise Invalid("api_token_id or api_token_secret has a character that no token has. Copy it again.")
-            return {"Authorization": f"PVEAPIToken={token}"}
-        form = {"username": user, "password": connection.password or _ticket_of_root()}
+    @cached_property
+    def _api(self) -> Any:
+        connection = self.connection
+        if not re.fullmatch("[ -\xff]+", f"{connection.token_name}{connection.token_secret}"):
+            raise Invalid("api_token_id or api_token_secret has a character that no token has. Copy it again.")
+        verify = requests.Session().merge_environment_settings("", {}, None, connection.verify, None)["verify"]
+        if isinstance(verify, str) and not os.path.exists(verify):
+            raise Invalid(f"The CA file {verify} does not exist: check ca_path, or else REQUESTS_CA_BUNDLE.")
+        options = {"verify_ssl": verify, "timeout": (min(CONNECT_TIMEOUT, connection.timeout), connection.timeout)}
+        # proxmoxer's own login bypasses the session and its TLS settings, and answers a request for a second factor
+        # with a wrong code, which counts towards locking the account. So it never gets the password.
+        api = proxmoxer.ProxmoxAPI(
+            self.host,
+            user=connection.user,
+            token_name=connection.token_name or "",
+            token_value=connection.token_secret,
+            **options,
+        )
+        session = _session_of(api)
+        if not connection.uses_token:
+            session.auth = ProxmoxHTTPAuthBase(**options)
+        # Otherwise requests searches the environment again for each request, and a snapshot takes one for each guest.
+        session.trust_env = False
+        if proxy := _proxy(self.host):
+            session.proxies["https"] = proxy if "://" in proxy else f"http://{proxy}"
+        session.mount("https://", _adapter(verify=bool(verify)))
+        session.hooks["response"].append(partial(_inspect, self.host))
+        return api
+
+    def _log_in(self) -> None:
+        user = self.connection.user
+        form = {"username": user, "password": self.connection.password or _ticket_of_root()}
         try:
-            status, _reason, body = self._exchange("POST", "/access/ticket", form, {})
+            status, _reason, body = self._exchange("POST", "/access/ticket", form)
         except Silent as silence:
             raise Silent(silence.why, sent=False) from None
         if status >= 500:
@@ -103,109 +130,122 @@ class Transport:
                     " (api_token_id and api_token_secret), or another user."
                 )
             case {"ticket": str() as ticket, "CSRFPreventionToken": str() as csrf}:
-                return {"Cookie": f"PVEAuthCookie={ticket}", "CSRFPreventionToken": csrf}
-        raise stranger(self.host)
+                session = _session_of(self._api)
+                session.cookies.set("PVEAuthCookie", ticket)
+                session.headers["CSRFPreventionToken"] = csrf
+                self._logged_in = True
+            case _:
+                raise not_proxmox_error(self.host)
 
-    def _exchange(self, method: str, path: str, params: Mapping[str, Any], headers: dict[str, str]) -> Answer:
+    def _exchange(self, method: str, path: str, params: Mapping[str, Any]) -> Answer:
         # Volumes on ESXi hosts have names such as "SQL #2".
-        url = f"/api2/json/{quote(path.strip('/'), safe='/:@!+,;=')}"
-        form, body = urlencode(params, doseq=True), None if method == "GET" else b""
-        if form and method in ("POST", "PUT"):
-            body, headers["Content-Type"] = form.encode(), "application/x-www-form-urlencoded"
-        elif form:
-            url += f"?{form}"
-        send = partial(
-            self._pool.request, method, url, body=body, headers=_HEADERS | headers, retries=False, redirect=False
-        )
-        # One that is still busy with a request, after a timeout or an interrupt, is never used again.
-        sender = self._idle.pop() if self._idle else _Sender()
-        # Where urllib3 notices it too, it knows better what has happened.
-        outcome = sender.run(send, self.connection.timeout + 1)
-        self._idle.append(sender)
-        if isinstance(outcome, Exception):
+        resource = self._api(quote(path.strip("/"), safe="/:@!+,;="))
+        send = partial(getattr(resource, method.lower()), **params)
+        # Where requests notices a timeout too, it knows better what has happened.
+        outcome = _in_time(send, self.connection.timeout + 1)
+        if isinstance(outcome, _Unusual):
+            return outcome.answer
+        if isinstance(outcome, MobilityError | Silent):
+            raise outcome
+        if isinstance(outcome, OSError | urllib3.exceptions.HTTPError):
             raise self._explained(outcome)
-        if outcome.get_redirect_location():
-            raise Invalid(
-                f"{self.host} redirects requests (HTTP {outcome.status}), which Proxmox VE does not do: set api_host"
-                " to a node, or to a proxy that passes /api2 on without a login of its own."
-            )
-        try:
-            parsed = json.loads(outcome.data)
-        except (ValueError, RecursionError):
-            parsed = None
-        return Answer(outcome.status, outcome.reason or "", parsed if isinstance(parsed, dict) else {})
-
-    @cached_property
-    def _pool(self) -> Any:
-        url, timeout = f"https://{self.host}", self.connection.timeout
-        verify = requests.Session().merge_environment_settings(url, {}, None, self.connection.verify, None)["verify"]
-        mode = ssl.CERT_REQUIRED if verify else ssl.CERT_NONE
-        context = urllib3.util.ssl_.create_urllib3_context(cert_reqs=mode)
-        # Since 3.13, Python refuses CAs that do not say what they are for, as those of clusters from before April 2026
-        # (pve-cluster 9.1.2).
-        context.verify_flags &= ~ssl.VERIFY_X509_STRICT
-        limits = urllib3.Timeout(connect=min(CONNECT_TIMEOUT, timeout), read=timeout)
-        options: dict[str, Any] = {"ssl_context": context, "cert_reqs": mode, "timeout": limits}
-        if verify:
-            path = verify if isinstance(verify, str) else requests.utils.DEFAULT_CA_BUNDLE_PATH
-            if not os.path.exists(path):
-                raise Invalid(f"The CA file {path} does not exist: check ca_path, or else REQUESTS_CA_BUNDLE.")
-            options["ca_cert_dir" if os.path.isdir(path) else "ca_certs"] = path
-        else:
-            # It was asked for, and a warning for each request would break Ansible's output.
-            urllib3.disable_warnings(network.InsecureRequestWarning)
-        adapter, proxy = requests.adapters.HTTPAdapter(), _proxy(self.host)
-        try:
-            manager = adapter.poolmanager
-            if proxy:
-                proxy = proxy if "://" in proxy else f"http://{proxy}"
-                if not urllib3.util.parse_url(proxy).host:
-                    raise self._unusable()
-                manager = adapter.proxy_manager_for(proxy)
-            return manager.connection_from_url(url, options)
-        except ValueError:
-            raise self._unusable() from None
-
-    def _unusable(self) -> Invalid:
-        return Invalid(f"No request can be sent to {self.host}. {proxy_advice(self.host) or 'Check api_host.'}")
+        if isinstance(outcome, Exception) or (isinstance(outcome, dict) and isinstance(outcome.get("errors"), bytes)):
+            # That is how proxmoxer reacts to an answer that is not JSON, or has no data.
+            return Answer(200, "OK", {})
+        return Answer(200, "OK", {"data": outcome})
 
     def _explained(self, problem: Exception) -> Exception:
         """Return the error for a request without an answer. What is not known to have stayed here counts as sent."""
-        text = repr(problem)
-        if isinstance(problem, network.LocationValueError):
-            return self._unusable()
-        if isinstance(problem, network.SSLError):
+        text, errors = repr(problem), requests.exceptions
+        if isinstance(problem, errors.InvalidURL | errors.InvalidSchema | urllib3.exceptions.LocationValueError):
+            return Invalid(f"No request can be sent to {self.host}. {proxy_advice(self.host) or 'Check api_host.'}")
+        if isinstance(problem, errors.TooManyRedirects):
+            return Invalid(
+                f"{self.host} redirects requests in a circle: check the proxy there, or set api_host to a node."
+            )
+        if isinstance(problem, errors.SSLError):
             if "CERTIFICATE_VERIFY_FAILED" in text or "doesn't match" in text:
                 return _untrusted(self.host, text)
             if re.search(r"\[X509|PermissionError", text):
                 return Invalid(f"No certificate can be read from ca_path ({self.connection.verify}).")
-        return Silent(_why(problem), sent=not _NOT_SENT.search(text))
+        return Silent(_why(problem), sent=not _while_connecting(problem))
 
 
-class _Sender:
-    """A thread that can be left behind. A socket's time limit is for each read: a host could send a byte a second."""
+def _session_of(api: Any) -> Any:
+    """Return proxmoxer's requests session, to which it has no public way."""
+    return api._store["session"]
 
-    def __init__(self) -> None:
-        self._jobs: SimpleQueue[Callable[[], Any] | None] = SimpleQueue()
-        self._outcomes: SimpleQueue[Any] = SimpleQueue()
-        threading.Thread(target=self._serve, args=(self._jobs, self._outcomes), name="send", daemon=True).start()
-        weakref.finalize(self, self._jobs.put, None)
 
-    def run(self, job: Callable[[], Any], seconds: float) -> Any:
-        """Return what the job returns or raises. :raises Silent: it takes longer."""
-        self._jobs.put(job)
+def _adapter(*, verify: bool) -> Any:
+    """Return the adapter of requests that accepts the CAs of all clusters.
+
+    Since 3.13, Python refuses CAs that do not say what they are for, as those of clusters from before April 2026
+    (pve-cluster 9.1.2).
+    """
+    context = urllib3.util.ssl_.create_urllib3_context(cert_reqs=ssl.CERT_REQUIRED if verify else ssl.CERT_NONE)
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+    if not verify:
+        # It was asked for, and a warning for each request would break Ansible's output.
+        urllib3.disable_warnings(urllib3.exceptions.InsecureRequestWarning)
+    adapter = requests.adapters.HTTPAdapter()
+    adapter.init_poolmanager(connections=1, maxsize=1, ssl_context=context)
+    adapter.proxy_manager_for = partial(adapter.proxy_manager_for, ssl_context=context)  # type: ignore[method-assign]
+    return adapter
+
+
+def _inspect(host: str, response: Any, **_options: Any) -> None:
+    """Look at an answer before requests follows it or proxmoxer reads it.
+
+    :raises Invalid: following the redirect would expose a secret, or drop a write. :raises _Unusual: it is no success.
+    """
+    status = response.status_code
+    if response.is_redirect:
+        encrypted = urljoin(response.url, response.headers["Location"]).lower().startswith("https://")
+        if encrypted and (response.request.method == "GET" or status in (307, 308)):
+            return
+        if status == 303:
+            raise Silent("HTTP 303", sent=True)
+        harm = f"with HTTP {status}, which turns a write into a read" if encrypted else "to an address without TLS"
+        raise Invalid(f"{host} redirects requests {harm}: set api_host to a node, or to a proxy that passes /api2 on.")
+    if status >= 300:
+        body = None
+        with contextlib.suppress(ValueError, RecursionError):
+            body = response.json()
+        raise _Unusual(Answer(status, response.reason or "", body if isinstance(body, dict) else {}))
+
+
+def _in_time(send: Callable[[], Any], seconds: float) -> Any:
+    """Return what ``send`` returns or raises. Sockets only limit each read: a host could send a byte a second.
+
+    :raises Silent: it takes longer. Its thread is left behind.
+    """
+    outcome: SimpleQueue[Any] = SimpleQueue()
+
+    def run() -> None:
         try:
-            return self._outcomes.get(timeout=seconds)
-        except Empty:
-            raise Silent("no complete answer in time", sent=True) from None
+            outcome.put(send())
+        except (_Unusual, MobilityError, Silent, OSError, urllib3.exceptions.HTTPError) as problem:
+            outcome.put(problem)
+        except (LookupError, RecursionError, TypeError, ValueError) as unreadable:
+            outcome.put(unreadable)
 
-    @staticmethod
-    def _serve(jobs: SimpleQueue[Callable[[], Any] | None], outcomes: SimpleQueue[Any]) -> None:
-        while job := jobs.get():
-            try:
-                outcomes.put(job())
-            except (network.HTTPError, OSError, ValueError) as problem:
-                outcomes.put(problem)
+    threading.Thread(target=run, name="send", daemon=True).start()
+    try:
+        return outcome.get(timeout=seconds)
+    except Empty:
+        raise Silent("no complete answer in time", sent=True) from None
+
+
+def _while_connecting(problem: BaseException | None) -> bool:
+    """Whether it happened before the request was written: in the TCP or TLS handshake, or in that with a proxy.
+
+    Types and texts do not show that: an answer that is not TLS raises the same error before and after the request.
+    """
+    while problem is not None:
+        if any(frame.f_code.co_name == "connect" for frame, _line in traceback.walk_tb(problem.__traceback__)):
+            return True
+        problem = problem.__context__
+    return False
 
 
 def _proxy(host: str) -> str:
@@ -247,7 +287,7 @@ def _ticket_of_root() -> str:
 def _why(problem: Exception) -> str:
     """Return a network problem in a few words."""
     text = repr(problem)
-    if isinstance(problem, network.ProxyError):
+    if isinstance(problem, requests.exceptions.ProxyError):
         refusal = re.search(r"Tunnel connection failed: (\d+[\w ]*)", text)
         return f"the proxy answers {refusal[1]}" if refusal else "no connection to the proxy"
     for words, plain in (
@@ -265,7 +305,7 @@ def _why(problem: Exception) -> str:
     return "connection lost"
 
 
-def stranger(host: str) -> Invalid:
+def not_proxmox_error(host: str) -> Invalid:
     return Invalid(f"{host} answers, but its answer is not from the Proxmox VE API: check api_host and api_port.")
 
 
