@@ -33,9 +33,9 @@ def job(**more: Any) -> dict[str, Any]:
 def test_a_node_is_down_when_two_looks_say_so_and_is_told_once() -> None:
     seen = watch()
     assert seen.nodes(status(pve1=1, pve2=0)) == [], "a node that reboots quickly is no news"
-    (event,) = seen.nodes(status(pve1=1, pve2=0))
+    (event,) = seen.nodes(status(pve1=1, pve2=0), quorate=False)
     assert event == {
-        "type": "node_down", "cluster": "prod", "node": "pve2", "online": ["pve1"], "quorate": True,
+        "type": "node_down", "cluster": "prod", "node": "pve2", "online": ["pve1"], "quorate": False,
     }  # fmt: skip
     assert seen.nodes(status(pve1=1, pve2=0)) == []
     (event,) = seen.nodes(status(pve1=1, pve2=1))

@@ -63,7 +63,7 @@ def status(call: Call) -> list[dict[str, Any]]:
     if len(cluster.nodes) > 1:
         rows.append({
             "type": "cluster", "id": "cluster", "name": cluster.name, "version": len(cluster.nodes),
-            "nodes": len(cluster.nodes), "quorate": int(cluster.quorate(call.node)), **known,
+            "nodes": len(cluster.nodes), "quorate": int(cluster.cached_quorum[call.node.name]), **known,
         })  # fmt: skip
     for node in cluster.nodes.values():
         rows.append({

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from pve_lab.control import BadOrder, Control, order, shell_command
-from pve_lab.errors import Exit
+from pve_lab.errors import Die, Exit
 from pve_lab.http.router import Call, check, route
 from pve_lab.pve import votes
 from pve_lab.pve.cluster import Cluster
@@ -39,8 +39,15 @@ def _switch(control: Control, fields: Mapping[str, Any]) -> None:
     device["connected"] = fields["connected"]
 
 
+def _require_corosync(node: Node) -> None:
+    """A node of the lab that can be reached and is no member has stopped its corosync."""
+    if node.up and not node.member:
+        raise Exit(1, "Cannot initialize CMAP service\n")
+
+
 @shell_command("pvecm expected")
 def set_expected(cluster: Cluster, node: Node, words: list[str]) -> None:
+    _require_corosync(node)
     if int(words[0]) < max(1, votes.total(cluster, node)):
         raise Exit(1, "Unable to set expected votes: CS_ERR_INVALID_PARAM\n")
     lowered = cluster.file.setdefault("votes", {}).setdefault("expected", {})
@@ -52,6 +59,7 @@ def quorumtool(cluster: Cluster, node: Node, _words: list[str]) -> str:
     """``corosync-quorumtool -s``, without the lines about the ring."""
     if len(cluster.nodes) == 1:
         raise Exit(1, "Cannot initialize CMAP service\n")
+    _require_corosync(node)
     device, expected, quorate = votes.qdevice(cluster), votes.expected(cluster, node), cluster.quorate(node)
     lines = [
         f"Quorate:          {'Yes' if quorate else 'No'}",
@@ -72,3 +80,17 @@ def quorumtool(cluster: Cluster, node: Node, _words: list[str]) -> str:
     if not quorate:
         raise Exit(2, text)
     return text
+
+
+@shell_command("pvecm delnode")
+def delete_node(cluster: Cluster, node: Node, words: list[str]) -> None:
+    """Its folder, its guests and whatever else names it stay (pve-cluster API2/ClusterConfig.pm:delnode)."""
+    cluster.check_quorum(node)
+    if words[0] == node.name:
+        raise Die("Cannot delete myself from cluster!")
+    if words[0] not in cluster.nodes:
+        raise Die(f"Node/IP: {words[0]} is not a known host of the cluster.")
+    if cluster.nodes[words[0]].powered:
+        raise Die("The lab only removes nodes that are off")
+    del cluster.nodes[words[0]]
+    cluster.cache_quorum()

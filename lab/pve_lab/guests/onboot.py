@@ -21,14 +21,14 @@ from pve_lab.sim.engine import Sim
 
 
 def watch_boots(cluster: Cluster) -> None:
-    """Run ``startall`` once after each boot, when the node serves its API and so has quorum."""
+    """Run ``startall`` once after each boot, when the node serves its API."""
     boots = {name: node.boot_time for name, node in cluster.nodes.items()}
 
     def changed(node: Node) -> None:
         if node.up and node.proxy_up and boots.setdefault(node.name, node.boot_time) != node.boot_time:
             boots[node.name] = node.boot_time
-            if guests := _to_start(cluster, node):
-                cluster.tasks.fork_worker(node, "startall", "", "root@pam", partial(_start, cluster, node, guests))
+            if _to_start(cluster, node):
+                cluster.tasks.fork_worker(node, "startall", "", "root@pam", partial(_start, cluster, node))
 
     cluster.on_change.append(changed)
 
@@ -44,8 +44,13 @@ def _to_start(cluster: Cluster, node: Node) -> list[VmEntry]:
     return [found[key] for key in sorted(found)]
 
 
-def _start(cluster: Cluster, node: Node, guests: list[VmEntry], task: Task) -> Sim:
-    for entry in guests:
+def _start(cluster: Cluster, node: Node, task: Task) -> Sim:
+    if not cluster.quorate(node):
+        task.log("waiting for quorum ...")
+        while not cluster.quorate(node):
+            yield cluster.engine.sleep(1.0)
+        task.log("got quorum")
+    for entry in _to_start(cluster, node):
         if entry.vmid in node.running:
             continue
         word, kind = ("VM", "qmstart") if entry.type == "qemu" else ("CT", "vzstart")

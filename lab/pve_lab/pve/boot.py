@@ -30,6 +30,7 @@ def start_daemons(cluster: Cluster, states: Mapping[str, str] | None = None) -> 
         last_seen.note(cluster, node)
         if not node.powered:
             node.running.clear()
+    cluster.cache_quorum()
     cluster.on_change.append(lambda node: last_seen.note(cluster, node))
     cluster.ha = HaStack(cluster)
     cluster.statd.start()

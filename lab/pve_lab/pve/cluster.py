@@ -33,6 +33,8 @@ CORO_DEAD_AFTER = 7.0
 """Seconds until corosync drops a dead node (timelines 09)."""
 API_AFTER = 1.5
 """Seconds from joining the cluster until pveproxy listens (timeline 12d)."""
+QUORUM_WAIT = 80.0
+"""Seconds for which pveproxy waits for a quorum before it listens without one (pve-cluster pvecm.pm:updatecerts)."""
 
 
 class Cluster:
@@ -55,6 +57,8 @@ class Cluster:
         self.name = name
         self.on_membership: list[Callable[[Node], None]] = []
         """Called after a node joined or left the membership."""
+        self.cached_quorum: dict[str, bool] = {}
+        """What pvedaemon on each node last read. It only reads again when the members change (pmxcfs status.c)."""
         self.fs = Pmxcfs()
         self.nodes: dict[str, Node] = {}
         self.others: dict[str, Node] = {}
@@ -94,6 +98,9 @@ class Cluster:
     def quorate(self, node: Node) -> bool:
         """Whether ``node`` counts a majority of the votes."""
         return len(self.nodes) == 1 or votes.quorate(self, node)
+
+    def cache_quorum(self) -> None:
+        self.cached_quorum = {name: self.quorate(node) for name, node in self.nodes.items()}
 
     def sees_online(self, viewer: Node, node: Node) -> bool:
         """Whether corosync on ``viewer`` counts ``node`` as online."""
@@ -139,7 +146,7 @@ class Cluster:
     def power_on(self, node: Node, boot_seconds: float | None = None) -> None:
         """Boot a node; it joins after ``boot_seconds`` (those of the node unless given).
 
-        pveproxy waits for quorum before it listens (timeline 12g).
+        pveproxy waits for quorum before it listens (timeline 12g), but not for ever.
         """
 
         def boot() -> Sim:
@@ -153,7 +160,7 @@ class Cluster:
             boot = node.boot_time = self.engine.now
             self._set_member(node, True)
             yield self.engine.sleep(API_AFTER)
-            while node.boot_time == boot and not self.quorate(node):
+            while node.boot_time == boot and not self.quorate(node) and self.engine.now < boot + QUORUM_WAIT:
                 yield self.engine.sleep(API_AFTER)
             if node.powered and node.boot_time == boot:
                 node.proxy_up = True
@@ -180,6 +187,7 @@ class Cluster:
         node.member = member
         if member:
             votes.joined(self)
+        self.cache_quorum()
         for hook in self.on_membership:
             hook(node)
 

@@ -39,7 +39,8 @@ def daemon_stop(cluster: Cluster, node: Node) -> None:
             cluster.tasks.signal(task, Signal.TERM)
 
 
-def daemon_start(_cluster: Cluster, node: Node) -> None:
+def daemon_start(cluster: Cluster, node: Node) -> None:
+    cluster.cached_quorum[node.name] = cluster.quorate(node)
     node.daemon_up = True
     node.daemon_starts += 1
 

@@ -59,6 +59,11 @@ class HaStatus:
         return self.nodes.get(name, "unknown")
 
 
+def sees_quorum(answer: Mapping[str, Any]) -> bool:
+    """Whether the node that has answered ``manager_status`` can write to /etc/pve at this moment."""
+    return str((answer.get("quorum") or {}).get("quorate", "1")) == "1"
+
+
 def ha_status(answer: Mapping[str, Any]) -> HaStatus:
     """Read the data of ``GET /cluster/ha/status/manager_status``."""
     manager = answer.get("manager_status") or {}
@@ -77,7 +82,7 @@ def ha_status(answer: Mapping[str, Any]) -> HaStatus:
     return HaStatus(
         master=manager.get("master_node"),
         timestamp=whole(manager, "timestamp"),
-        quorate=str((answer.get("quorum") or {}).get("quorate", "1")) == "1",
+        quorate=sees_quorum(answer),
         services=services,
         nodes=dict(manager.get("node_status") or {}),
         results=tuple(results),

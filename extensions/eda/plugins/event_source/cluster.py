@@ -26,7 +26,7 @@ short_description: Report offline nodes and outdated replicas in a Proxmox VE cl
 description:
   - Checks a cluster at regular intervals and sends an event when something changes. It changes nothing in the cluster.
   - C(type) is V(node_down), V(node_up), V(replica_stale), V(replica_fresh), V(unreachable) or V(reachable).
-  - Events about nodes have C(node), C(online) (the online nodes) and C(quorate).
+  - Events about nodes have C(node), C(online) (the online nodes) and C(quorate) (V(null) if unknown).
   - Events about replicas have C(guest), C(job), C(source), C(target), C(age_s) (null before the first copy),
     C(fail_count) and C(error).
   - V(unreachable) means that no API host responds, and has C(hosts). All events have C(cluster), the name of the
@@ -104,13 +104,13 @@ class Watch:
     reachable: bool = True
     _missed: dict[str, int] = field(default_factory=dict)
 
-    def nodes(self, status: Iterable[Mapping[str, Any]]) -> list[Event]:
-        """:param status: the answer of ``/cluster/status``."""
+    def nodes(self, status: Iterable[Mapping[str, Any]], quorate: bool | None = None) -> list[Event]:
+        """:param status: the answer of ``/cluster/status``, whose own ``quorate`` may be outdated."""
         rows = list(status)
         whole = next((row for row in rows if row["type"] == "cluster"), {})
         self.cluster = str(whole.get("name", self.cluster))
         online = {str(row["name"]): bool(row.get("online")) for row in rows if row["type"] == "node"}
-        shared = {"online": sorted(name for name in online if online[name]), "quorate": bool(whole.get("quorate", 1))}
+        shared = {"online": sorted(name for name in online if online[name]), "quorate": quorate}
         events = []
         for name, here in online.items():
             self._missed[name] = 0 if here else self._missed.get(name, 0) + 1
@@ -202,13 +202,22 @@ def possible(data: Any) -> bool:
     return all(_NAME.fullmatch(name) for name in found)
 
 
+async def has_quorum(cluster: Cluster) -> bool | None:
+    """None if unknown."""
+    try:
+        answer = await cluster.get("/cluster/ha/status/manager_status")
+    except NoAnswer:
+        return None
+    return str(answer["quorum"]["quorate"]) == "1"
+
+
 async def look(cluster: Cluster, watch: Watch) -> list[Event]:
     """One look at everything; what is new."""
     try:
         status = await cluster.get("/cluster/status")
     except NoAnswer:
         return watch.answered(False, cluster.hosts)
-    events = watch.answered(True, cluster.hosts) + watch.nodes(status)
+    events = watch.answered(True, cluster.hosts) + watch.nodes(status, await has_quorum(cluster))
     for row in status:
         if row["type"] != "node" or not row.get("online"):
             continue

@@ -15,9 +15,10 @@ from dataclasses import dataclass, replace
 from ...api.errors import Blocked, Invalid, NodeUnreachable, NoQuorum, PermissionDenied, Unsupported
 from ...api.session import Session
 from ...checks.finding import Finding, Severity
-from ...model.propstring import natural, truth
+from ...model.propstring import natural
 from ...model.quantity import few
 from ...model.release import DATACENTER, NEWEST_KNOWN, STORAGE, USERS, CommonFile, Release, Version, parse_version, text
+from ..node.quorum import has_quorum
 
 UNPROVEN = "release-unproven"
 
@@ -132,12 +133,11 @@ def refuse_without_quorum(session: Session) -> None:
     :raises NoQuorum: nothing can be written. Who may not see it learns it from the write.
     """
     with contextlib.suppress(PermissionDenied):
-        for row in session.get("/cluster/status") or ():
-            if row.get("type") == "cluster" and not truth(row.get("quorate", 1)):
-                raise NoQuorum(
-                    f"The cluster has no quorum as seen from {session.host}: bring back a majority of the nodes."
-                    " Nothing was changed."
-                )
+        if not has_quorum(session):
+            raise NoQuorum(
+                f"The cluster has no quorum as seen from {session.host}: bring back a majority of the nodes."
+                " Nothing was changed."
+            )
 
 
 def _listed(names: list[str], versions: dict[str, Version]) -> str:

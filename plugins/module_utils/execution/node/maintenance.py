@@ -13,7 +13,7 @@ from typing import Any
 
 from ...api.errors import Conflict, MaybeSent, NodeUnreachable, NoQuorum, NotFound, NotImplementedByRelease, TimedOut
 from ...api.session import Session
-from ...model.ha import Service
+from ...model.ha import Service, sees_quorum
 from ...model.maintenance import Maintenance, maintenance
 from ...model.release import MAINTENANCE_API, parse_version
 from ...work.engine import wait
@@ -222,6 +222,6 @@ def _rows(services: Iterable[Service]) -> list[dict[str, str | None]]:
 def _look(session: Session, node: str) -> Maintenance:
     """Read the state with two requests. :raises NoQuorum: the API host sees no quorum."""
     answer = session.get("/cluster/ha/status/manager_status")
-    if str((answer.get("quorum") or {}).get("quorate", "1")) != "1":
+    if not sees_quorum(answer):
         raise NoQuorum(f"The cluster has no quorum as seen from {session.host}: bring back a majority of the nodes.")
     return maintenance(answer, node, session.get("/cluster/ha/status/current"))

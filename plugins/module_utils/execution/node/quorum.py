@@ -11,6 +11,7 @@ from typing import Any
 
 from ...api.errors import ApiError, MobilityError
 from ...api.session import Session
+from ...model.ha import sees_quorum
 from ...model.propstring import natural
 from ...model.quantity import joined
 from ...model.votes import QUORUMTOOL, Votes, spare_by_corosync, votes
@@ -26,6 +27,11 @@ class QuorumLoss:
     check: str
     message: str
     remedy: str
+
+
+def has_quorum(session: Session) -> bool:
+    """Whether the API host has a quorum now. ``/cluster/status`` keeps an old answer (docs/proxmox-ve.md §10)."""
+    return sees_quorum(session.get("/cluster/ha/status/manager_status"))
 
 
 def read_votes(session: Session, nodes: Collection[str]) -> Votes:

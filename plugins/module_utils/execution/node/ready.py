@@ -27,7 +27,7 @@ from ..accepting import names, requested
 from ..rights import read_rights, require
 from .ceph import Objection, read_ceph
 from .host import Host
-from .quorum import quorum_losses
+from .quorum import has_quorum, quorum_losses
 
 POLL = 5.0
 CHECKS = ("quorum", "fencing", "nodes", "replication", "backups", "ceph", "groups")
@@ -179,12 +179,11 @@ def _look(session: Session, wanted: ReadyRequest, host: Host | None) -> ClusterS
         seen.problems.append(Problem("quorum", silence.message.rstrip("."), "bring back one of the nodes in api_host"))
         return seen
     nodes = {str(row["name"]): bool(row.get("online")) for row in rows if row.get("type") == "node"}
-    cluster: Mapping[str, Any] = next((row for row in rows if row.get("type") == "cluster"), {})
     for name in {wanted.node, *wanted.without} - {None, *nodes}:
         raise Invalid(f"The cluster has no node {name}; its nodes are: {', '.join(sorted(nodes, key=natural))}.")
     online = [name for name, up in nodes.items() if up]
     if "quorum" in wanted.checks or "fencing" in wanted.checks:
-        seen.problems += _quorum(session, wanted, bool(cluster.get("quorate", 1)), nodes, host)
+        seen.problems += _quorum(session, wanted, nodes, host)
     if "nodes" in wanted.checks or wanted.node is not None:
         seen.problems += _nodes(session, wanted, nodes, set(online))
     local = next((str(row["name"]) for row in rows if row.get("local")), next(iter(nodes), ""))
@@ -205,10 +204,13 @@ def _unknown(check: str, what: str, error: ApiError) -> Problem:
     return Problem(check, f"{what} is unknown: {error.message.rstrip('.')}", "check again when the API answers")
 
 
-def _quorum(
-    session: Session, wanted: ReadyRequest, quorate: bool, nodes: Mapping[str, bool], host: Host | None
-) -> Iterator[Problem]:
-    if not quorate and "quorum" in wanted.checks:
+def _quorum(session: Session, wanted: ReadyRequest, nodes: Mapping[str, bool], host: Host | None) -> Iterator[Problem]:
+    try:
+        quorate = "quorum" not in wanted.checks or has_quorum(session)
+    except ApiError as error:
+        yield _unknown("quorum", "the quorum", error)
+        return
+    if not quorate:
         yield Problem("quorum", "the cluster has no quorum", "bring back a majority of the votes")
     elif wanted.node is None:
         losses = [loss for loss in quorum_losses(session, nodes, wanted.without, host) if loss.check in wanted.checks]

@@ -11,6 +11,7 @@ from ...model.propstring import natural
 from ...model.quantity import are, joined
 from ...work.engine import wait
 from ..node.life import sign_of_life, still_alive
+from ..node.quorum import has_quorum
 from .context import Recovery
 
 WITNESSES = 2
@@ -55,10 +56,7 @@ def require_quorum(run: Recovery) -> None:
     left = votes.left(state.offline)
     if not run.check:
         (output,) = run.shell.run(run.shell.here, ("pvecm", "expected", str(left)))
-
-        def quorate() -> bool:
-            return any(row.get("quorate") for row in session.get("/cluster/status"))
-
+        quorate = partial(has_quorum, session)
         if output.rc or not wait(quorate, session.clock, session.clock.monotonic() + 30, 1.0, "the quorum"):
             raise NoQuorum(
                 f"pvecm expected {left} gave {run.shell.here} no quorum ({output.reason}). See pvecm status."

@@ -12,7 +12,7 @@ from typing import Any
 from ...api.read import cluster_time
 from ...model.backup import backup_job
 from ...model.cluster import Guest
-from ...model.ha import HaStatus, ha_status
+from ...model.ha import HaStatus, ha_status, sees_quorum
 from ...model.ha_config import HaResource, HaRule, group_rules, ha_resource, ha_rule
 from ...model.mapping import resource_mapping
 from ...model.network import vnet, zone
@@ -45,6 +45,7 @@ class ClusterReading:
         self.ha: HaStatus | None = None
         self._resources: tuple[HaResource, ...] = ()
         self._rights: Rights | None = None
+        self._quorate: bool | None = None
         self._fields: dict[str, Any] = {}
 
     def steps(self) -> list[Callable[[], None]]:
@@ -67,10 +68,12 @@ class ClusterReading:
             ),
         }
         # Addresses of the nodes, their clocks, and corosync's links.
-        steps["node_facts"] = (
-            *(() if "cluster" in self.parts else (self._status, self._corosync)),
-            *(() if "ha" in self.parts else (self._ha_status,)),
-        )
+        if "cluster" not in self.parts:
+            steps["node_facts"] = (self._status, self._corosync)
+        # The status of HA also has the quorum, of which /cluster/status keeps an old answer.
+        if "ha" not in self.parts:
+            part = "cluster" if "cluster" in self.parts else "node_facts"
+            steps[part] += (self._ha_status,)
         return [self._permissions, *(step for part, found in steps.items() if part in self.parts for step in found)]
 
     def note_what_is_hidden(self) -> None:
@@ -120,6 +123,7 @@ class ClusterReading:
         counted = votes(self.addresses, self._fields.get("corosync"), self._fields.get("qdevice"))
         return {
             **self._fields,
+            "quorate": self._quorate if "name" in self._fields else None,
             "votes": counted if counted.nodes else None,
             "work": summaries(self.records),
             "ha": self.ha,
@@ -159,8 +163,7 @@ class ClusterReading:
         local = None
         for row in self.reader.get("cluster", "/cluster/status") or ():
             if row.get("type") == "cluster":
-                name = checked("cluster", str(row.get("name")))
-                self._fields |= {"name": name, "quorate": bool(int(row.get("quorate", 0) or 0))}
+                self._fields["name"] = checked("cluster", str(row.get("name")))
             elif row.get("type") == "node":
                 self.addresses[str(row["name"])] = str(row.get("ip") or "")
                 local = str(row["name"]) if row.get("local") else local
@@ -194,9 +197,13 @@ class ClusterReading:
         self.jobs = tuple(sorted((replication_job(row) for row in rows), key=lambda job: (job.guest, job.id)))
 
     def _ha_status(self) -> None:
-        part = "ha" if "ha" in self.parts else "node_facts.clock_offset"
-        answer = self.reader.get(part, "/cluster/ha/status/manager_status")
-        self.ha = ha_status(answer) if answer is not None else None
+        part = "node_facts.clock_offset" if "node_facts" in self.parts else "cluster.quorate"
+        answer = self.reader.get("ha" if "ha" in self.parts else part, "/cluster/ha/status/manager_status")
+        if answer is None:
+            return
+        self._quorate = sees_quorum(answer)
+        if self.parts & {"ha", "node_facts"}:
+            self.ha = ha_status(answer)
 
     def _ha_config(self) -> None:
         rows = self.reader.get("ha", "/cluster/ha/resources")
