@@ -11,8 +11,7 @@ from typing import Any
 
 from ...api.errors import ApiError, MobilityError
 from ...api.session import Session
-from ...model.ha import sees_quorum
-from ...model.propstring import natural
+from ...model.propstring import natural, truth
 from ...model.quantity import joined
 from ...model.votes import QUORUMTOOL, Votes, spare_by_corosync, votes
 from .host import Host, usable
@@ -31,7 +30,7 @@ class QuorumLoss:
 
 def has_quorum(session: Session) -> bool:
     """Whether the API host has a quorum now. ``/cluster/status`` keeps an old answer (docs/proxmox-ve.md §10)."""
-    return sees_quorum(session.get("/cluster/ha/status/manager_status"))
+    return any(truth(row.get("quorate")) for row in session.get("/cluster/ha/status/current"))
 
 
 def read_votes(session: Session, nodes: Collection[str]) -> Votes:
