@@ -28,9 +28,9 @@ from typing import IO
 from xml.etree import ElementTree
 
 from tools.area import AREA, CACHE, CHECKOUT, COLLECTIONS, HOME, QUICK, TREE, locked
+from tools.openzfs.build import why_not as zfs_why_not
 from tools.rulebook import why_not as rulebooks_why_not
 from tools.tree import sync
-from tools.zfs import why_not as zfs_why_not
 
 PACKAGE = "ansible_collections.pve.mobility"
 LANES = 3
@@ -238,7 +238,9 @@ def _pytest(title: str, name: str) -> Step:
 
 
 def _zfs() -> Iterator[Step]:
-    yield replace(_pytest("genuine ZFS: pytest tests/zfs", "zfs"), nothing=zfs_why_not(), beside=30)
+    step = _pytest("real OpenZFS: pytest tests/zfs", "zfs")
+    chosen = ("-m", "not long") if "CI" in os.environ else ()
+    yield replace(step, command=(*step.command, "--durations", "10", *chosen), nothing=zfs_why_not(), beside=900)
 
 
 def _sanity() -> Iterator[Step]:
