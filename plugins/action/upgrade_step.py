@@ -92,6 +92,6 @@ class ActionModule(Action):
             except AnsibleError:
                 exists = os.path.isfile(ROLES / "rolling_upgrade/tasks" / path)
             if not exists:
-                raise Invalid(f"The file of tasks {path} does not exist. Correct its path. Nothing was changed.")
+                raise Invalid(f"The file of tasks {path} does not exist. Correct its path.")
         for path in filter(None, (variables["plan_report"], *variables["reports"])):
             page.ready(path)

@@ -59,6 +59,7 @@ class ActionModule(Action):
 
     _requires_connection = False
     _supports_async = False
+    _guards_changes = True
 
     def act(self) -> dict[str, Any]:
         options = self.options()
@@ -111,7 +112,7 @@ class ActionModule(Action):
         if "exclude" in others and given["exclude"] and self.playbook.stem in _MOVING:
             raise Invalid(
                 f"The playbook {self.playbook.stem} has no variable exclude, and would not leave anything out."
-                f" Use {_MOVING[self.playbook.stem]} to name what it should work on. Nothing was changed."
+                f" Use {_MOVING[self.playbook.stem]} to name what it should work on."
             )
         if others:
             Display().warning(

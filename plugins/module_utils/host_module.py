@@ -12,7 +12,9 @@ from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
 
+from .api.writes import Writes
 from .execution.offsite.hosts import Command
+from .failure import failure_result
 from .model.errors import Invalid, MobilityError
 
 
@@ -35,8 +37,8 @@ def run_on_host(module: AnsibleModule, work: Callable[[Command], dict[str, Any]]
     try:
         result = work(command)
     except MobilityError as error:
-        changed = bool(error.details.get("changed"))
-        result = {"failed": True, "changed": changed, "msg": error.message, "failure": error.failure()}
+        # Only the work knows which of its commands have changed something.
+        result = failure_result(error, Writes(mention_none="changed" in error.details))
     for text in result.pop("warnings", ()):
         module.warn(text)
     if result.get("failed"):

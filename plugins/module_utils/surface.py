@@ -10,6 +10,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Mapping, Set
 from dataclasses import dataclass, replace
+from functools import wraps
 from typing import Any, NoReturn
 
 from ansible.module_utils.basic import AnsibleModule, _load_params
@@ -18,9 +19,11 @@ from ansible.module_utils.common.parameters import env_fallback
 from ansible.module_utils.common.validation import check_type_dict
 
 from .api.connection import from_options
-from .api.errors import Blocked, Invalid, MobilityError, NotFound, Unsupported
+from .api.errors import Blocked, Invalid, MobilityError, NotFound
 from .api.session import Session
+from .api.writes import Writes
 from .execution.rights import explained
+from .failure import BUGS, bug_result, failure_result, with_changes
 from .inputs.guests import KEYS, parse_guests
 from .inputs.nodes import respell_nodes, typed_nodes
 from .inputs.storages import filters_by_storage, respell_storages, typed_storages
@@ -179,27 +182,36 @@ Spec = dict[str, dict[str, Any]]
 Work = Callable[[Call], dict[str, Any]]
 
 
+def observes(work: Work) -> Work:
+    """Mark a module that only reads or follows. If it fails, it is silent about changes: other tasks make those."""
+
+    @wraps(work)
+    def observing(call: Call) -> dict[str, Any]:
+        call.session.written.mention_none = False
+        return work(call)
+
+    return observing
+
+
 def result_of(spec: Spec, work: Work, params: dict[str, Any], *, check: bool, report: Report) -> dict[str, Any]:
     """Do the work and return the module's result; an error becomes one sentence and its facts."""
     try:
         settle(params, spec)
         session = Session(from_options(params))
-        session.clock.announce = report.say
+    except MobilityError as error:
+        return failure_result(error, Writes(mention_none=False))
+    session.clock.announce = report.say
+    try:
         try:
-            return _forgiving_case(work, Call(params=params, check=check, session=session, report=report))
+            result = _forgiving_case(work, Call(params=params, check=check, session=session, report=report))
         except NotFound as error:
             raise explained(session, error) from None
-        except (ArithmeticError, AttributeError, LookupError, RecursionError, TypeError, ValueError) as problem:
-            raise Unsupported(
-                f"An answer of {session.host} cannot be read ({' '.join(str(problem).split())[:200]};"
-                f" last request: {session.last}): check api_host, and any proxy in front of it."
-                " If both are right, please report a bug in pve.mobility."
-            ) from problem
     except MobilityError as error:
-        failure = error.failure()
-        findings = failure.pop("findings", [])
-        changed = bool(failure.get("changed"))
-        return {"failed": True, "changed": changed, "msg": error.message, "failure": failure, "findings": findings}
+        return failure_result(error, session.written)
+    except BUGS as bug:
+        return bug_result(bug, session.written)
+    # A module that works on several guests returns its failure, and counts work that continues as a change.
+    return with_changes(result, session.written, refusal=True) if result.get("failed") else result
 
 
 def _forgiving_case(work: Work, call: Call) -> dict[str, Any]:
@@ -230,7 +242,11 @@ def _forgiving_case(work: Work, call: Call) -> dict[str, Any]:
         try:
             result = work(call)
         except (Blocked, Invalid, NotFound) as error:
-            if error.failure().get("changed") or not (again := corrected(call, error.message)):
+            if (
+                call.session.written.made
+                or error.failure().get("changed")
+                or not (again := corrected(call, error.message))
+            ):
                 raise
         else:
             # A module that works on several guests returns its failure.

@@ -359,7 +359,7 @@ from ..module_utils.execution.snapshot.collect import EVERYTHING, SnapshotParts,
 from ..module_utils.model.anonymize import anonymize
 from ..module_utils.model.snapshot import to_plain
 from ..module_utils.model.state import PARTS
-from ..module_utils.surface import GUESTS, Call, main, spec
+from ..module_utils.surface import GUESTS, Call, main, observes, spec
 
 SPEC = spec(
     subset={"type": "list", "elements": "str", "choices": ["all", *PARTS], "default": ["nodes", "guests"]},
@@ -369,6 +369,7 @@ SPEC = spec(
 )
 
 
+@observes
 def work(call: Call) -> dict[str, Any]:
     subset = set(call.params["subset"])
     parts = frozenset(subset - {"all"}) | (EVERYTHING | {"ceph"} if "all" in subset else frozenset())

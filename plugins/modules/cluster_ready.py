@@ -139,7 +139,7 @@ from typing import Any
 
 from ..module_utils.execution.node.ready import CHECKS, from_options
 from ..module_utils.execution.node.ready import run as look
-from ..module_utils.surface import Call, main, spec
+from ..module_utils.surface import Call, main, observes, spec
 
 SPEC = spec(
     node={"type": "str"},
@@ -153,6 +153,7 @@ SPEC = spec(
 )
 
 
+@observes
 def work(call: Call) -> dict[str, Any]:
     return look(call.session, from_options(call.params))
 

@@ -189,7 +189,7 @@ failure:
 from typing import Any
 
 from ..module_utils.execution.failover import info as failover
-from ..module_utils.surface import GUESTS, Call, main, spec
+from ..module_utils.surface import GUESTS, Call, main, observes, spec
 
 SPEC = spec(
     guests=GUESTS,
@@ -205,6 +205,7 @@ SPEC = spec(
 )
 
 
+@observes
 def work(call: Call) -> dict[str, Any]:
     return failover.run(call.session, failover.from_options(call.params))
 

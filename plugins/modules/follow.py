@@ -132,7 +132,7 @@ from typing import Any
 
 from ..module_utils.compat.handles import attach_with_disks
 from ..module_utils.compat.short_calls import FOR_SECONDS
-from ..module_utils.surface import Call, main, spec
+from ..module_utils.surface import Call, main, observes, spec
 
 SPEC = spec(
     guests={"type": "list", "elements": "raw"},
@@ -142,6 +142,7 @@ SPEC = spec(
 )
 
 
+@observes
 def work(call: Call) -> dict[str, Any]:
     return attach_with_disks(call)
 

@@ -109,7 +109,7 @@ failure:
 from typing import Any
 
 from ..module_utils.execution.datacenter.network_info import run as look
-from ..module_utils.surface import Call, main, spec
+from ..module_utils.surface import Call, main, observes, spec
 
 SPEC = spec(
     networks={"type": "list", "elements": "str", "default": []},
@@ -117,6 +117,7 @@ SPEC = spec(
 )
 
 
+@observes
 def work(call: Call) -> dict[str, Any]:
     return look(call.session, call.params["networks"], call.params["recent"])
 

@@ -215,7 +215,7 @@ failure:
 from typing import Any
 
 from ..module_utils.execution.replication import info
-from ..module_utils.surface import GUESTS, Call, main, spec
+from ..module_utils.surface import GUESTS, Call, main, observes, spec
 
 SPEC = spec(
     guests=GUESTS,
@@ -228,6 +228,7 @@ SPEC = spec(
 )
 
 
+@observes
 def work(call: Call) -> dict[str, Any]:
     return info.run(call.session, info.from_options(call.params))
 

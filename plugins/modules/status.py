@@ -79,11 +79,12 @@ failure:
 from typing import Any
 
 from ..module_utils.execution.status import run
-from ..module_utils.surface import Call, main, spec
+from ..module_utils.surface import Call, main, observes, spec
 
 SPEC = spec()
 
 
+@observes
 def work(call: Call) -> dict[str, Any]:
     return run(call.session)
 

@@ -144,7 +144,7 @@ from typing import Any
 
 from ..module_utils.execution.storage.zfs_standard import run as hold
 from ..module_utils.execution.storage.zfs_standard import standards
-from ..module_utils.surface import Call, main, spec
+from ..module_utils.surface import Call, main, observes, spec
 
 SPEC = spec(
     storages={"type": "dict", "required": True},
@@ -154,6 +154,7 @@ SPEC = spec(
 )
 
 
+@observes
 def work(call: Call) -> dict[str, Any]:
     params = call.params
     wishes = standards(params["storages"])

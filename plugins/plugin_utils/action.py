@@ -25,6 +25,8 @@ from ansible.plugins.loader import fragment_loader
 from ansible.utils.display import Display
 from ansible.utils.plugin_docs import get_docstring
 
+from ..module_utils.api.writes import Writes
+from ..module_utils.failure import failure_result
 from ..module_utils.inputs.files import read_document
 from ..module_utils.model.errors import Invalid, MobilityError
 from ..module_utils.surface import CONNECTION_SPEC, Work, as_meant, bad_value, invalid, masked, result_of, settle
@@ -73,6 +75,8 @@ class Action(ActionBase):
     """Relative paths start at the folder from which Ansible is run, also for modules on this machine."""
 
     _supports_async = True
+    _guards_changes = False
+    """Its failure keeps the playbook from changing anything, and says so."""
     _vars: dict[str, Any]
 
     def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
@@ -84,7 +88,7 @@ class Action(ActionBase):
             self.check_extra_vars()
             result = self.act()
         except MobilityError as error:
-            return failed(error)
+            return failure_result(error, Writes(mention_none=self._guards_changes))
         if self.playbook.parent == _PLAYBOOKS:
             result |= published(self._vars["inventory_hostname"], self.name, result, check=self._task.check_mode)
         return result

@@ -61,7 +61,7 @@ def refuse_dry_run(given: Mapping[str, Any], known: Collection[str]) -> None:
         if asks and name not in known and str(value).lower() not in BOOLEANS_FALSE:
             raise Invalid(
                 f"This playbook has no variable {name}, and would make real changes. To see what it would do, run it"
-                " with --check (in AWX, the job type Check). Nothing was changed."
+                " with --check (in AWX, the job type Check)."
             )
 
 

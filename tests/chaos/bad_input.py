@@ -154,7 +154,7 @@ def _tried(lab: Lab, name: str, options: dict[str, Any]) -> Refusal:
         writes = [entry for entry in lab.gateway.log.since(before) if entry.write and entry.status == 200]
         if kind not in KINDS:
             wrong = f"the kind of failure is {kind!r}"
-        elif not said.strip() or "Traceback" in said or "please report a bug" in said:
+        elif not said.strip() or "Traceback" in said or "Internal error" in said:
             wrong = "the message does not help"
         elif kind == "invalid" and writes:
             wrong = f"something was written: {writes[0].method} {writes[0].path}"

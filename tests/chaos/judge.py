@@ -159,10 +159,10 @@ class Judge:
 
     def _about_failure(self, result: Row, facts: Row, wrote: bool) -> Iterator[str]:
         said = result["msg"]
-        # Where several guests were to move, the words are about the first that did not.
-        single = facts.keys().isdisjoint({"guests", "moves", "done"})
-        if single and wrote and re.search(r"nothing was changed", said, re.IGNORECASE):
+        if wrote and re.search(r"nothing was changed", said, re.IGNORECASE):
             yield "Something was changed."
+        elif wrote and not result.get("changed"):
+            yield "changed is false, but something was changed."
         vmid = facts.get("guest")
         entry = self.cluster.fs.vmlist.get(vmid) if isinstance(vmid, int) else None
         if entry is None:

@@ -166,7 +166,7 @@ class Run:
         if self.case.rival is None:
             found = list(self.judge.untrue(name, options, result, wrote, ran - self.judge.fallen))
             self.outcome.untrue += [f"{name} said '{said}'. {sentence}" for sentence in found]
-        if "please report a bug" in said:
+        if "Internal error" in said:
             self.outcome.untrue.append(said)
         return result if result.get("failed") else None
 

@@ -75,8 +75,8 @@ def session(**more: Any) -> Session:
 def test_a_read_goes_to_the_next_host_and_stays_there(monkeypatch: pytest.MonkeyPatch, failure: Exception) -> None:
     wire = Wire(monkeypatch, pve1=[failure], pve2=[{"a": 1}], pve3=[{}])
     api = session()
-    assert api.get("/version") == {"a": 1}
-    assert api.get("/version") == {"a": 1}
+    assert api.get("/access") == {"a": 1}
+    assert api.get("/access") == {"a": 1}
     assert wire.hosts == ["pve1", "pve2", "pve2"]
 
 
@@ -117,7 +117,7 @@ def test_a_write_uses_no_connection_that_is_about_to_be_closed(monkeypatch: pyte
     api = Session(Connection(HOSTS[:1], "root@pam", token_name="test", token_secret="secret"), clock)
     for now, connections in ((100.0, 1), (102.0, 1), (107.0, 2)):
         monkeypatch.setattr(clock, "monotonic", lambda now=now: now)
-        api.get("/version") if now == 100.0 else api.post("/nodes/pve1/qemu/100/migrate")
+        api.get("/access") if now == 100.0 else api.post("/nodes/pve1/qemu/100/migrate")
         assert len(wire.connections) == connections
 
 
@@ -131,7 +131,7 @@ def test_a_write_that_the_node_never_got_is_told_as_such(monkeypatch: pytest.Mon
 
 def test_a_host_whose_own_daemon_is_down_is_passed_over(monkeypatch: pytest.MonkeyPatch) -> None:
     wire = Wire(monkeypatch, pve1=[refusal(595, "Connection refused")], pve2=[[1]], pve3=[{}])
-    assert session().get("/cluster/ha/status/manager_status") == [1]
+    assert session().get("/cluster/ha") == [1]
     assert wire.hosts == ["pve1", "pve2"]
 
 
@@ -146,14 +146,14 @@ def test_a_node_that_is_down_is_asked_for_through_one_host_only(monkeypatch: pyt
 def test_nobody_answers(monkeypatch: pytest.MonkeyPatch) -> None:
     Wire(monkeypatch, pve1=[REFUSED], pve2=[NO_CONNECTION], pve3=[NO_ANSWER])
     with pytest.raises(NodeUnreachable, match=r"pve1:8006 .*refused.*pve2:8006 .*no connection.*pve3:8006"):
-        session().get("/version")
+        session().get("/access")
 
 
 @pytest.mark.parametrize("answer", [b"<html>hello</html>", b"{}", b"[]"], ids=str)
 def test_another_web_server_is_told_in_a_sentence(monkeypatch: pytest.MonkeyPatch, answer: Any) -> None:
     Wire(monkeypatch, pve1=[answer], pve2=[{}], pve3=[{}])
     with pytest.raises(Invalid, match="pve1:8006 answers, but its answer is not from the Proxmox VE API"):
-        session().get("/version")
+        session().get("/access")
 
 
 @pytest.mark.parametrize("failure", [refusal(595, "Connection refused"), RESET], ids=str)
@@ -166,14 +166,14 @@ def test_a_login_that_cannot_be_checked_is_tried_elsewhere(monkeypatch: pytest.M
 def test_a_wrong_password_is_not_tried_elsewhere(monkeypatch: pytest.MonkeyPatch) -> None:
     wire = Wire(monkeypatch, pve1=[refusal(401, "authentication failure")])
     with pytest.raises(PermissionDenied, match="refused the password of root@pam"):
-        Session(WITH_PASSWORD).get("/version")
+        Session(WITH_PASSWORD).get("/access")
     assert wire.hosts == ["pve1"]
 
 
 def test_a_second_factor_is_told_from_a_wrong_password(monkeypatch: pytest.MonkeyPatch) -> None:
     wire = Wire(monkeypatch, pve1=[{**TICKET, "NeedTFA": 1}])
     with pytest.raises(PermissionDenied, match="root@pam has two-factor authentication"):
-        Session(WITH_PASSWORD).get("/version")
+        Session(WITH_PASSWORD).get("/access")
     assert wire.hosts == ["pve1"], "a wrong code would count towards locking the account"
 
 
@@ -189,10 +189,10 @@ def test_a_token_that_was_good_is_tried_again(monkeypatch: pytest.MonkeyPatch) -
     refused = refusal(401, "Authentication failed!")
     wire = Wire(monkeypatch, pve1=[{}, refused, "UPID", refused], pve2=[{}], pve3=[{}])
     api = Session(Connection(HOSTS, "a@pve", token_name="test", token_secret="secret"), Clock(1000.0))
-    api.get("/version")
+    api.get("/access")
     assert api.post("/nodes/pve1/qemu/100/migrate") == "UPID"
     with pytest.raises(PermissionDenied, match="refused the credentials"):
-        api.get("/version")
+        api.get("/access")
     assert wire.hosts == ["pve1"] * 5
 
 
@@ -200,7 +200,7 @@ def test_the_secret_is_in_no_message_and_no_representation(monkeypatch: pytest.M
     Wire(monkeypatch, pve1=[refusal(401, "No ticket")], pve2=[{}], pve3=[{}])
     connection = Connection(HOSTS, "root@pam", token_name="test", token_secret="hush-hush")
     with pytest.raises(PermissionDenied) as caught:
-        Session(connection).get("/version")
+        Session(connection).get("/access")
     assert "hush-hush" not in f"{caught.value.message} {caught.value.failure()} {connection!r}"
 
 
@@ -232,5 +232,5 @@ def test_a_dead_proxy_is_named_without_its_password(monkeypatch: pytest.MonkeyPa
             monkeypatch.delenv(name, raising=False)
         monkeypatch.setenv("HTTPS_PROXY", f"http://me:hunter2@{address}")
         with pytest.raises(NodeUnreachable, match=rf"proxy {address} \(HTTPS_PROXY.* 127.0.0.1 to NO_PROXY") as error:
-            getattr(Session(Connection((address,), "root@pam", **login)), method)("/version")
+            getattr(Session(Connection((address,), "root@pam", **login)), method)("/access")
     assert "hunter2" not in error.value.message and "pveproxy" not in error.value.message

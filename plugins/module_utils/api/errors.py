@@ -39,18 +39,21 @@ class TimedOut(MobilityError):
     """It did not finish in time. Work in progress continues."""
 
     kind = "timeout"
+    is_refusal = False
 
 
 class Lost(MobilityError):
     """The outcome of a request is unknown, or work could not be followed any longer."""
 
     kind = "node_unreachable"
+    is_refusal = False
 
 
 class TaskFailed(MobilityError):
     """A task ended badly; ``task`` and ``log_tail`` in the details."""
 
     kind = "task_failed"
+    is_refusal = False
 
 
 class ApiError(MobilityError):
@@ -118,6 +121,7 @@ class MaybeSent(ApiError):
     """A write got no answer, so it may or may not have been carried out."""
 
     kind = "node_unreachable"
+    is_refusal = False
 
 
 _PERMISSION = re.compile(r"Permission check failed \(([^,]+), ([^)]+)\)")

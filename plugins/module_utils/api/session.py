@@ -16,8 +16,10 @@ from typing import Any, TypeVar
 
 from .clock import Clock
 from .connection import Connection
-from .errors import ApiError, MaybeSent, NodeUnreachable, TransientError, from_answer
+from .errors import ApiError, MaybeSent, NodeUnreachable, TransientError, Unsupported, from_answer
+from .shapes import defect
 from .transport import Answer, Silent, Transport, not_proxmox_error, proxy_advice
+from .writes import Writes
 
 RESTART = 20.0
 """Seconds for which hosts that have answered may be silent, as when pveproxy restarts."""
@@ -37,13 +39,13 @@ class Session:
     """Requests to the cluster.
 
     :ivar host: the API host in use. :ivar clock: that all work with this session waits by.
-    :ivar sent: how many requests were sent, for those who count. :ivar last: the newest one, for those who complain.
+    :ivar sent: how many requests were sent, for those who count. :ivar written: whether any changed something.
     """
 
     def __init__(self, connection: Connection, clock: Clock | None = None) -> None:
         self.connection = connection
         self.sent = 0
-        self.last = ""
+        self.written = Writes()
         self.clock = clock or Clock()
         self._answered = False
         self._answered_at = 0.0
@@ -75,13 +77,19 @@ class Session:
 
         :raises MaybeSent: no answer came back after the request may have gone out.
         """
-        return self._patiently("POST", path, params or {})
+        return self._write("POST", path, params or {})
 
     def put(self, path: str, params: dict[str, Any] | None = None) -> Any:
-        return self._patiently("PUT", path, params or {})
+        return self._write("PUT", path, params or {})
 
     def delete(self, path: str, params: dict[str, Any] | None = None) -> Any:
-        return self._patiently("DELETE", path, params or {})
+        return self._write("DELETE", path, params or {})
+
+    def to(self, connection: Connection) -> Session:
+        """Return a session of the same task with other hosts, or with another cluster."""
+        other = Session(connection, self.clock)
+        other.written = self.written
+        return other
 
     def rotate(self) -> None:
         """Ask another host next time: the one in use sees the cluster badly."""
@@ -106,8 +114,16 @@ class Session:
                     raise
                 self.pass_on()
 
+    def _write(self, method: str, path: str, params: dict[str, Any]) -> Any:
+        try:
+            answer = self._patiently(method, path, params)
+        except MaybeSent:
+            self.written.note(path, params)
+            raise
+        self.written.note(path, params)
+        return answer
+
     def _patiently(self, method: str, path: str, params: dict[str, Any]) -> Any:
-        self.last = f"{method} {path}"
         if method != "GET":
             kept = {key: answer for key, answer in self._kept.items() if key[0] in SLOW}
             self._kept = {} if path.startswith("/storage") else kept
@@ -182,6 +198,11 @@ class Session:
             raise _refusal(answer, method, path, host)
         if "data" not in answer.body:
             raise not_proxmox_error(host)
+        if method == "GET" and (wrong := defect(path, answer.body["data"])):
+            raise Unsupported(
+                f"The answer of {host} to GET {path} cannot be read ({wrong}): check api_host, and any proxy in front"
+                " of it."
+            )
         self._answered_at = self.clock.monotonic()
         return answer.body["data"]
 

@@ -76,9 +76,7 @@ def _with_handle(kind: str, work: Work, call: Call) -> dict[str, Any]:
     if kind == "disks":
         if "task" not in result:
             return result
-        first = result["moves"][0]
-        row = {"disk": first["disk"], "source": first["from"].partition(":")[0], "task": result["task"]}
-        row["target"] = result["storage"]
+        row = result["progress"]
     else:
         jobs = [job for job in result["jobs"] if _is_awaited(job, params)]
         if not jobs:

@@ -100,7 +100,7 @@ def run(session: Session, request: AccessRequest, check: bool = False) -> dict[s
         raise Conflict(
             f"{first.who} already has other privileges: {first.role} on {first.path}{and_more(len(others) - 1)}."
             " An entry on a path replaces the entries above it. Use a separate account, or set exclusive to remove the"
-            " other entries. Nothing was changed.",
+            " other entries.",
             foreign=[{"path": item.path, "who": item.who, "role": item.role} for item in others],
         )
     steps = plan(wanted, seen)
@@ -146,7 +146,7 @@ def _refuse_old_nodes(wanted: Account, versions: Mapping[str, Version]) -> None:
     if old and not wanted.absent and any(REPLICATE.privilege in grant.privileges for grant in wanted.grants):
         raise Unsupported(
             f"{', '.join(old)} must be upgraded to Proxmox VE 9.0 or newer first, which has the privilege"
-            f" {REPLICATE.privilege}. Until then, leave out the features replication and sync. Nothing was changed.",
+            f" {REPLICATE.privilege}. Until then, leave out the features replication and sync.",
             nodes=old,
         )
 
@@ -166,7 +166,7 @@ def _secret_file(request: AccessRequest) -> Path:
     if file is None:
         raise Invalid(
             f"The token {request.wanted.token_id} does not exist yet, and its secret is only shown once. Set"
-            " secret_file to the file to save it in. Nothing was changed."
+            " secret_file to the file to save it in."
         )
     why = None
     try:
@@ -177,7 +177,7 @@ def _secret_file(request: AccessRequest) -> Path:
     except OSError as problem:
         why = problem.strerror
     if why is not None:
-        raise Invalid(f"secret_file {file} cannot be written: {why}. Nothing was changed.")
+        raise Invalid(f"secret_file {file} cannot be written: {why}.")
     return file
 
 
@@ -213,7 +213,7 @@ def _draft(file: Path) -> Path:
         with os.fdopen(handle, "w", encoding="utf-8") as writer:
             writer.write(" " * 64)
     except OSError as problem:
-        raise Invalid(f"secret_file {file} cannot be written ({problem.strerror}). Nothing was changed.") from None
+        raise Invalid(f"secret_file {file} cannot be written ({problem.strerror}).") from None
     return draft
 
 

@@ -19,7 +19,7 @@ def refuse_blocking(what: str, findings: Sequence[Finding], accept: frozenset[st
         return
     first, *more = found
     raise Blocked(
-        f"{what}: {first.message} ({first.id}){and_more(len(more))}; {first.remedy}. Nothing was changed.",
+        f"{what}: {first.message} ({first.id}){and_more(len(more))}; {first.remedy}.",
         findings=[item.as_dict() for item in findings],
     )
 

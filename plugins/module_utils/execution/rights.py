@@ -87,8 +87,7 @@ def require(rights: Rights, uses: Iterable[str], why: str, **names: Iterable[Any
     if missing:
         path, privilege = missing[0]
         raise PermissionDenied(
-            f"Permission is missing: {privilege} on {path}{and_more(len(missing) - 1)} is needed"
-            f" {why}. {FIX}. Nothing was changed.",
+            f"Permission is missing: {privilege} on {path}{and_more(len(missing) - 1)} is needed {why}. {FIX}.",
             path=path,
             privileges=[privilege],
             missing=[{"path": where, "privilege": name} for where, name in missing],
@@ -131,7 +130,6 @@ def explained(session: Session, error: MobilityError) -> MobilityError:
     if rights.may(path, *privileges):
         return error
     return PermissionDenied(
-        f"Permission is missing: {' or '.join(privileges)} on {path} is needed to see whether it exists. {FIX}. Nothing"
-        " was changed.",
+        f"Permission is missing: {' or '.join(privileges)} on {path} is needed to see whether it exists. {FIX}.",
         **error.details,
     )

@@ -8,9 +8,13 @@ from typing import Any
 
 
 class MobilityError(Exception):
-    """Base of all: ``message`` for people, ``kind`` and ``details`` for playbooks."""
+    """Base of all: ``message`` for people, ``kind`` and ``details`` for playbooks.
+
+    :ivar is_refusal: no work has failed or continues. If nothing was written either, the result says so.
+    """
 
     kind = "invalid"
+    is_refusal = True
 
     def __init__(self, message: str, **details: Any) -> None:
         super().__init__(message)

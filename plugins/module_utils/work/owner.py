@@ -24,6 +24,8 @@ ENDED_RUNS: set[str] = set()
 class NotOwner(Conflict):
     """This run has lost its record or was cancelled. It must start nothing more, and undo nothing."""
 
+    is_refusal = False
+
 
 def task_owner() -> RecordOwner:
     """Return a new owner for work that ends with this task."""

@@ -24,7 +24,7 @@ from ..reports.upgrade import of_journal
 from . import plan as plan_show
 
 _AUTO = "To start without being asked, add -e auto=true (in the role: rolling_upgrade_auto)."
-_NOBODY = f"There is no terminal on which to confirm the plan. {_AUTO} --check only shows it. Nothing was changed."
+_NOBODY = f"There is no terminal on which to confirm the plan. {_AUTO} --check only shows it."
 
 
 @dataclass(frozen=True, slots=True)

@@ -88,7 +88,9 @@ def test_a_storage_is_drained(lab, style):
 def test_disks_are_moved(lab, style, path, disks):
     options = DISKS | {"guest": path[-3:], "allow_stop": True, "bwlimit": "100M", **style}
     first, last = in_short_calls(lab, "move_disk", options)
-    assert first["progress"]["disk"] == disks[0]
+    progress = first["progress"]
+    assert (progress["disk"], progress["number"], progress["count"]) == (disks[0], 1, len(disks))
+    assert progress["size"] > 0 and "elapsed_s" in progress and isinstance(progress["progress"], dict)
     assert (last["changed"], [row["disk"] for row in last["moves"]]) == (True, disks)
     assert all(lab.get(f"/nodes/pve1/{path}/config")[disk].startswith("ceph:") for disk in disks)
     assert set(guests(lab).values()) == {("pve1", "running")}

@@ -296,7 +296,7 @@ def test_a_blocking_finding_stops_the_move(session: Answers, finding: str) -> No
     with pytest.raises(Blocked) as error:
         decide(session, ask("pve2"))
     assert f"({finding})" in error.value.message
-    assert "Nothing was changed." in error.value.message
+    assert error.value.is_refusal
     assert finding in [item["id"] for item in error.value.details["findings"]]
 
 

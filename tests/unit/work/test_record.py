@@ -96,8 +96,9 @@ def test_a_lost_answer_to_a_write_changes_nothing(lab, lost):
     writes = []
 
     def lose(_number):
-        if not store.session.last.startswith("GET"):
-            writes.append(store.session.last)
+        (last,) = lab.gateway.log.since(lab.gateway.log.requests - 1)
+        if last.write:
+            writes.append(last)
             if len(writes) == lost + 1:
                 raise MaybeSent("no answer")
 

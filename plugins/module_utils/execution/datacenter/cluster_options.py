@@ -59,7 +59,7 @@ def run(session: Session, request: OptionsRequest, check: bool = False) -> dict[
     if host.release < (9, 0):
         raise Unsupported(
             f"cluster_options needs Proxmox VE 9.0 or newer, and {host.session.host} runs {text(host.release)}. Add a"
-            f" newer node to api_host. Nothing was changed.",
+            f" newer node to api_host.",
             release=text(host.release),
         )
     answer = datacenter_options(host.session)
@@ -126,7 +126,7 @@ def _refuse_what_is_too_new(host: Newest, wanted: Wish) -> None:
     if host.version < release:
         raise Unsupported(
             f"{what} needs Proxmox VE {text(release)}, and the newest API host, {host.session.host}, runs"
-            f" {text(host.version)}. Add a newer node to api_host, or omit the option. Nothing was changed.",
+            f" {text(host.version)}. Add a newer node to api_host, or omit the option.",
             release=text(host.release),
         )
 

@@ -55,7 +55,7 @@ def newest_host(session: Session) -> Newest:
     best = max(found.values())
     files = (DATACENTER, STORAGE, USERS)
     kept = [host for host, version in found.items() if not any(file.loses(version, best) for file in files)]
-    return Newest(Session(replace(session.connection, hosts=tuple(kept))), found[kept[0]])
+    return Newest(session.to(replace(session.connection, hosts=tuple(kept))), found[kept[0]])
 
 
 def newest_first(session: Session) -> Session:
@@ -68,7 +68,7 @@ def newest_first(session: Session) -> Session:
     if hosts[:1] == newest[:1]:
         return session
     others = tuple(host for host in hosts if host not in newest)
-    return Session(replace(session.connection, hosts=(*newest, *others)), session.clock)
+    return session.to(replace(session.connection, hosts=(*newest, *others)))
 
 
 def _known(session: Session, host: str) -> Version:
@@ -123,7 +123,7 @@ def refuse_if_keys_would_be_lost(
             remedy=f"bring {silent[0]} back, or {'remove it from the cluster' if accept is None else accepting}",
             evidence={"nodes": silent, "release": runs},
         )
-        raise Blocked(f"{found.message} ({found.id}); {found.remedy}. Nothing was changed.", findings=[found.as_dict()])
+        raise Blocked(f"{found.message} ({found.id}); {found.remedy}.", findings=[found.as_dict()])
     return versions
 
 
@@ -136,7 +136,6 @@ def refuse_without_quorum(session: Session) -> None:
         if not has_quorum(session):
             raise NoQuorum(
                 f"The cluster has no quorum as seen from {session.host}: bring back a majority of the nodes."
-                " Nothing was changed."
             )
 
 

@@ -181,7 +181,6 @@ class StepMoves:
         self.view.forget()
         # Read before anything is noted: when nobody answers, this is done once more.
         self.view.seen()
-        error.message = outcome.without_unchanged(error.message)
         wrong = targets or (entry.target or entry.move.target,)
         # The HA manager starts its guests itself.
         ran = entry.handle is not None and entry.handle["was_running"] and not entry.handle["ha"]
@@ -208,7 +207,7 @@ class StepMoves:
             self._give_up(entry, error.message)
 
     def _give_up(self, entry: DrainMove, why: str) -> None:
-        row = {**entry.base(), "state": "failed", "msg": outcome.without_unchanged(why), "tried": dict(entry.failed)}
+        row = {**entry.base(), "state": "failed", "msg": why, "tried": dict(entry.failed)}
         self.state.change(entry, stage=FAILED, row=row, handle=None)
         # The cause of the last attempt has its own line.
         self._news.append(row | ({"msg": "no further target is tried"} if why in entry.failed.values() else {}))
@@ -224,7 +223,7 @@ class StepMoves:
         elif now - entry.resting_since > PATIENCE:
             self._give_up(entry, why)
         else:
-            self._notices[entry.move.id].waiting_for(f"{entry.move.label}: {outcome.without_unchanged(why)}")
+            self._notices[entry.move.id].waiting_for(f"{entry.move.label}: {why}")
 
     # ------------------------------------------------------------ guests that others move
 

@@ -87,10 +87,10 @@ def prepare(work: DrainRecord, request: DrainRequest, report: Report) -> Prepare
     _require_privileges(rights, plan.moves_of(step), stopping, state, request)
     if plan.problems and plan.kind == "drain" and request.node in state.offline:
         why = f"{request.node} is offline, so its guests cannot be moved: {dead_node_remedy(request.node)}."
-        raise Blocked(f"{why} Nothing was changed.", **check_mode_result(plan, step, work.path))
+        raise Blocked(why, **check_mode_result(plan, step, work.path))
     if plan.problems and plan.kind == "drain":
         why = explain_refusal(plan, step.number, report)
-        raise Blocked(f"{why} Nothing was changed.", **check_mode_result(plan, step, work.path))
+        raise Blocked(why, **check_mode_result(plan, step, work.path))
     report.plan(plan.as_dict(), step.number)
     _refuse_one_way(plan, step, state)
     findings += [
@@ -203,6 +203,6 @@ def _refuse_one_way(plan: Plan, step: Step, state: ClusterState) -> None:
         more = f" and {len(held) - 1} more" if held[1:] else ""
         raise Blocked(
             f"{step.node} has already been upgraded, and {held[0]}{more} cannot move to a node that has not. Upgrade"
-            f" another node first, or create a new plan. Nothing was changed.",
+            f" another node first, or create a new plan.",
             guests=held,
         )

@@ -131,7 +131,7 @@ class DrainRecord(ExitStack):
             if other.kind != KIND and self.subject in other.cordoned:
                 raise Conflict(
                     f"{self.subject} is out of service for the {other.title} by {other.who}. Finish that first; see"
-                    " pve.mobility.status. Nothing was changed."
+                    " pve.mobility.status."
                 )
 
     def _read_journal(self) -> None:
@@ -210,7 +210,7 @@ def require_same_cluster(session: Session, plan: Plan | None, what: str) -> None
     if plan is not None and not is_for_cluster(session, plan):
         raise Conflict(
             f"{what} is for another cluster, which may also be called {plan.cluster}: check api_host. To start again on"
-            " this one, use another file. Nothing was changed."
+            " this one, use another file."
         )
 
 

@@ -211,4 +211,4 @@ def added(moves: Iterable[Move], stays: Iterable[Stay]) -> dict[str, Any]:
 def cause(sentence: str) -> str:
     """Return the cause alone from the sentence about a move that failed."""
     head, mark, rest = sentence.partition(" failed: ")
-    return (rest if mark and head.startswith("The move of ") else sentence).partition(" (last lines of ")[0].rstrip(".")
+    return (rest if mark and head.startswith("The move of ") else sentence).partition(" (task UPID:")[0].rstrip(".")

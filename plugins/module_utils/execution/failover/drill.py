@@ -219,14 +219,13 @@ def _refuse_network(session: Session, request: DrillRequest, trials: Collection[
         if request.bridge in trial.item.bridges:
             raise Invalid(
                 f"{request.bridge} is the network of {trial.item.guest.label}: choose a bridge without a connection to"
-                " it. Nothing was changed."
+                " it."
             )
     for node in sorted({trial.item.node for trial in trials} if request.bridge else ()):
         bridges = session.get(f"/nodes/{node}/network", {"type": "any_bridge"})
         if request.bridge not in {row["iface"] for row in bridges}:
             raise Invalid(
                 f"{node} has no bridge {request.bridge}: create it on each node with replicas, or choose another one."
-                " Nothing was changed."
             )
 
 

@@ -117,7 +117,7 @@ def import_wave(
             refuse_blocking(_REFUSED, plan.findings, request.accept, request.preflight)
             planner.reserve(plan)
         except MobilityError as error:
-            why = error.message.removeprefix(f"{_REFUSED}: ").removesuffix(" Nothing was changed.")
+            why = error.message.removeprefix(f"{_REFUSED}: ")
             failure = {"state": "failed", "problem": why}
         rows.append(_row(plan) | failure)
         ready += [(plan, rows[-1])] if not failure else []

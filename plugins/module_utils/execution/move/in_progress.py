@@ -39,7 +39,7 @@ def find_move(session: Session, guest: Guest, ha: HaStatus | None) -> tuple[Gues
     """
     if guest.hastate in RECOVERING and (found := stuck(read.ha_manager(session), guest)) is not None:
         raise Blocked(
-            f"{guest.label} needs repair: {found.message}; {found.remedy}. Nothing was changed.",
+            f"{guest.label} needs repair: {found.message}; {found.remedy}.",
             findings=[found.as_dict()],
         )
     if ha is not None:
@@ -59,8 +59,7 @@ def find_move(session: Session, guest: Guest, ha: HaStatus | None) -> tuple[Gues
     raise Locked(
         f"{guest.label} on {guest.node} is locked (migrate), but the user can see no running migration task"
         f" (Sys.Audit on /nodes/{guest.node} shows all). Check that no other node runs it, then"
-        f" {stale_remedy(replace(guest, status=guest_status(now)), 'migrate')}."
-        " Nothing was changed.",
+        f" {stale_remedy(replace(guest, status=guest_status(now)), 'migrate')}.",
     )
 
 

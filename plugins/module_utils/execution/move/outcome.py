@@ -5,7 +5,6 @@
 from __future__ import annotations
 
 import contextlib
-import re
 from dataclasses import replace
 from typing import Any
 
@@ -103,7 +102,7 @@ def failed(follower: MoveObserver, verdict: MoveVerdict) -> MobilityError:
     """Return the error for a failed move, with the current location of the guest."""
     moving = follower.moving
     why = verdict.why or _overruled(follower, verdict.taken_to) or tasks.cause(follower.lines, follower.exitstatus)
-    task = f" (last lines of {moving.task})" if moving.task and not verdict.why and not verdict.taken_to else ""
+    task = f" (task {moving.task})" if moving.task and not verdict.why and not verdict.taken_to else ""
     rest = f" {verdict.remedy}" if verdict.remedy else ""
     if moving.cancelled_at_ms and not verdict.why:
         why = (
@@ -151,17 +150,9 @@ def not_started(session: Session, decision: MoveDecision, error: MobilityError) 
         now = read.current(session, found)
         guest = replace(found, status=guest_status(now), lock=now.get("lock"))
     note_untouched(error, guest)
-    if (
-        not isinstance(error, Lost | NodeUnreachable | TaskFailed | TimedOut)
-        and "Nothing was changed" not in error.message
-    ):
-        error.message += f" {decision.guest.label} is still on {decision.guest.node}; nothing was changed."
+    if error.is_refusal and not isinstance(error, NodeUnreachable):
+        error.message += f" {decision.guest.label} is still on {decision.guest.node}."
     return error
-
-
-def without_unchanged(message: str) -> str:
-    """Remove "Nothing was changed" from the error of one guest, for work that has moved others."""
-    return re.sub(r"[.;] [Nn]othing was changed\.", ".", message)
 
 
 def lost(follower: MoveObserver, silence: MobilityError) -> Lost:

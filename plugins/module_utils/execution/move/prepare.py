@@ -144,7 +144,6 @@ def _require_landed(session: Session, guest: Guest, seen: Resources) -> None:
         if moving and row.get("node") in others and tasks.status(session, Upid.parse(row["upid"])).running:
             raise Locked(
                 f"{guest.label} is still arriving on {guest.node}: wait until its move from {row['node']} has ended."
-                " Nothing was changed."
             )
 
 
@@ -163,12 +162,12 @@ def _decide(session: Session, request: MoveRequest, around: Around, guest: Guest
     if home is not None and home.status == "offline":
         raise NodeUnreachable(
             f"{guest.label} is on {guest.node}, which is offline, so it cannot be moved:"
-            f" {dead_node_remedy(guest.node)}. Nothing was changed.",
+            f" {dead_node_remedy(guest.node)}.",
             node=guest.node,
         )
     if guest.lock is not None:
         how = remedy(guest, guest.lock)
-        raise Locked(f"{guest.label} on {guest.node} is locked ({guest.lock}): {how}. Nothing was changed.")
+        raise Locked(f"{guest.label} on {guest.node} is locked ({guest.lock}): {how}.")
     # The HA manager's own status shows what it has started, and its time distinguishes new tasks from old ones.
     known, moving = (frozenset[str](), None) if guest.managed else find_by_tasks(session, guest)
     if moving is not None:
@@ -189,7 +188,7 @@ def _repaired(session: Session, guest: Guest) -> Guest:
     if guest.condition is not Condition.STRANDED:
         return guest
     found = stranded(guest)
-    raise Blocked(f"{found.message}; {found.remedy}. Nothing was changed.", findings=[found.as_dict()])
+    raise Blocked(f"{found.message}; {found.remedy}.", findings=[found.as_dict()])
 
 
 def _adopt(session: Session, request: MoveRequest, guest: Guest, moving: Moving) -> MoveDecision:
@@ -198,13 +197,13 @@ def _adopt(session: Session, request: MoveRequest, guest: Guest, moving: Moving)
     if not moving.target:
         raise Conflict(
             f"{guest.label} is already being moved, and the target is unknown. Run this again when the move has"
-            " finished. Nothing was changed.",
+            " finished.",
             task=moving.task,
         )
     if moving.target not in request.targets:
         raise Conflict(
             f"{guest.label} is already moving from {moving.source} to {moving.target}, not to"
-            f" {' or '.join(request.targets)}: wait until that move has finished. Nothing was changed.",
+            f" {' or '.join(request.targets)}: wait until that move has finished.",
             source=moving.source,
             target=moving.target,
             task=moving.task,
@@ -305,7 +304,7 @@ def _mode_of(guest: Guest, wanted: str, running: bool) -> Mode:
         raise Invalid(
             f"{guest.label} {'is paused' if paused else 'is running'} on {guest.node}, and mode is offline:"
             f" {'resume it and ' if paused else ''}shut it down first, or use mode"
-            f" {'online' if guest.type == 'qemu' else 'restart'}. Nothing was changed."
+            f" {'online' if guest.type == 'qemu' else 'restart'}."
         )
     return mode
 
@@ -320,7 +319,7 @@ def _refuse_dropped(session: Session, guest: Guest, request: MoveRequest) -> Non
         raise Unsupported(
             f"{guest.label} is under HA, and the HA manager ignores {', '.join(dropped)}: omit"
             f" {'it' if len(dropped) == 1 else 'them'}, or let HA ignore the guest during the move"
-            f" (ha-manager set {guest.sid} --state ignored). Nothing was changed.",
+            f" (ha-manager set {guest.sid} --state ignored).",
             options=dropped,
         )
 
@@ -341,7 +340,7 @@ def _refuse_impossible(session: Session, guest: Guest, request: MoveRequest, bef
         release = session.get(f"/nodes/{guest.node}/version").get("release")
         raise Unsupported(
             f"with_conntrack_state requires Proxmox VE 9.0, but {guest.node} runs {release}. Omit it, or upgrade"
-            f" {guest.node} first. Nothing was changed."
+            f" {guest.node} first."
         )
 
 
@@ -389,7 +388,7 @@ def _blocked(guest: Guest, request: MoveRequest, judged: list[tuple[MoveFacts, l
     where = " nor to ".join(facts.target.name for facts, _findings in judged)
     how = " while it runs" if judged[0][0].live else ""
     return Blocked(
-        f"{guest.label} cannot move from {guest.node} to {where}{how}. {'. '.join(parts)}. Nothing was changed.",
+        f"{guest.label} cannot move from {guest.node} to {where}{how}. {'. '.join(parts)}.",
         findings=[item.as_dict() for item in everything],
         node=guest.node,
     )

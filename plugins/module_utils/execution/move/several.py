@@ -71,7 +71,7 @@ class SeveralMoves:
             if self.group.items and any(row["id"] == PARTNER_STUCK.id for row in error.details.get("findings", ())):
                 self.later.append(guest)
                 return
-            self.report.say(f"  {guest}  was not moved: {outcome.without_unchanged(error.message)}", "red")
+            self.report.say(f"  {guest}  was not moved: {error.message}", "red")
             self.fail(guest, error)
             return
         handle = self.found[guest].pop("follow", None)
@@ -133,6 +133,6 @@ def migrate_all(
     }
     failed = [row for row in rows if row.get("failed")]
     if failed:
-        first = outcome.without_unchanged(failed[0]["msg"]) if result["changed"] else failed[0]["msg"]
+        first = failed[0]["msg"]
         result |= _failed(TaskFailed(f"{len(failed)} of {len(rows)} guests did not move: {first}"))
     return result

@@ -69,7 +69,10 @@ class Host(ABC):
     def shell(self, session: Session, node: str | None, line: str) -> str:
         """Serve as a :data:`shell.Shell`."""
         name = self.prove(session, node)
-        if line and (output := self.run_line(line)).rc:
+        if not line:
+            return name
+        session.written.made = True
+        if (output := self.run_line(line)).rc:
             raise MobilityError(f"{line} failed on {self.name}: {output.reason}.", why=output.reason)
         return name
 

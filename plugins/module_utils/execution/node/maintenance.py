@@ -81,7 +81,7 @@ def _first_look(session: Session, request: MaintenanceRequest, until: float | No
     if seen is None:
         raise TimedOut(
             f"The HA manager does not know {request.node} yet: check that pve-ha-lrm is running there, and that the"
-            " cluster has an HA master. Nothing was changed.",
+            " cluster has an HA master.",
             node=request.node,
         )
     return seen
@@ -92,13 +92,13 @@ def _refuse(seen: Maintenance, active: bool) -> None:
     if seen.disarmed is not None:
         raise Conflict(
             f"HA is disarmed ({seen.disarmed}), so the maintenance mode of {seen.node} cannot be changed. Arm HA"
-            f" first (ha-manager crm-command arm-ha). Nothing was changed.",
+            f" first (ha-manager crm-command arm-ha).",
             node=seen.node,
         )
     if active and seen.node_state not in ("online", "maintenance"):
         raise NodeUnreachable(
             f"The HA manager reports {seen.node} as {seen.node_state}, and only online nodes can enter maintenance"
-            f" mode. Bring the node back first. Nothing was changed.",
+            f" mode. Bring the node back first.",
             node=seen.node,
         )
 

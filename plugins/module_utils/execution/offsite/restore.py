@@ -55,7 +55,8 @@ def run(command: Command, options: Mapping[str, Any], *, check: bool) -> dict[st
             restore.create(pool, copy, plan, there)
     except MobilityError as error:
         left = restore.remove_created()
-        error.message += f" Remove {joined(left)} with zfs destroy -r." if left else " Nothing was changed."
+        if left:
+            error.message += f" Remove {joined(left)} with zfs destroy -r."
         error.details["changed"] = bool(left)
         raise
     lines = "".join(f"{key}: {value}\n" for key, value in plan.volumes.items())

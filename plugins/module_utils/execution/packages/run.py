@@ -57,6 +57,9 @@ def run(
         return wait(lambda: node.run(check), session.clock, None, POLL, request.node) or {}
     except MobilityError as error:
         error.details["notes"] = node.notes = [*node.notes, *error.details.get("notes", ())]
+        session.written.made |= node.changed
+        # An earlier call may have started the installation.
+        error.is_refusal &= request.state == "checked"
         raise
     finally:
         for note in dict.fromkeys(node.notes):

@@ -15,7 +15,6 @@ from ...model.cluster import Guest
 from ...model.quantity import are, few
 from ...model.recovery import held_jobs, holder
 from ...work.report import SILENT
-from ..move.outcome import without_unchanged
 from ..move.request import MoveRequest
 from ..move.several import migrate_all
 from . import holds
@@ -89,7 +88,7 @@ def _move_home(run: Recovery, guests: Sequence[Guest]) -> None:
     for guest, move in zip(guests, moves["guests"], strict=True):
         row = run.result.of(guest)
         if move.get("failed"):
-            row.problem = without_unchanged(move["msg"]).rstrip(".")
+            row.problem = move["msg"].rstrip(".")
             continue
         row.state, row.target, row.problem = "returning" if run.check else "home", run.node, None
         if run.check and guest.type == "lxc" and guest.running:

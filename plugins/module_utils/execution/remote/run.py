@@ -42,9 +42,7 @@ def remote_migrate(
     """Return the module's result, which has all guests after a failure too."""
     with contextlib.ExitStack() as stack:
         debts = Debts(session, request, stack)
-        sides = [
-            Side(one, shell, guard=debts.guard) for one in (session, Session(request.target_cluster, session.clock))
-        ]
+        sides = [Side(one, shell, guard=debts.guard) for one in (session, session.to(request.target_cluster))]
         work = RemoteMoves(request, debts, report, source=sides[0], target=sides[1], check=check)
         try:
             work.run()
@@ -176,8 +174,7 @@ class RemoteMoves:
         if blocking := options.blocking(self.findings):
             blocked = count(len({item.guest for item in blocking}), "guest")
             lines = dict.fromkeys(f"{item.message} ({item.id}); {item.remedy}." for item in blocking)
-            changed = "No move was started" if self.source.changed or self.target.changed else "Nothing was changed"
-            raise Blocked("\n".join([f"{blocked} cannot move to {self.target.name}. {changed}.", *lines]))
+            raise Blocked("\n".join([f"{blocked} cannot move to {self.target.name}. No move was started.", *lines]))
         self.report.findings(finding.as_dict() for item in plan for finding in item.findings)
         return plan
 

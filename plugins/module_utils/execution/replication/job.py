@@ -191,7 +191,7 @@ def _target(session: Session, guest: Guest, target: str, jobs: Mapping[str, Repl
         return existing[0].target
     raise Invalid(
         f"{guest.label} is on {target}, and a guest cannot be replicated to its own node. Choose another node, or use"
-        f" replicas, which stays valid when the guest moves. Nothing was changed."
+        f" replicas, which stays valid when the guest moves."
     )
 
 
@@ -202,7 +202,7 @@ def _refuse_impossible(state: ClusterState, todo: GuestPlan) -> None:
     if found:
         raise (Blocked if found[0].node else Unsupported)(
             f"{todo.guest.label} cannot be replicated: {'; '.join(item.message for item in found)} ({found[0].id}):"
-            f" {found[0].remedy}. Nothing was changed.",
+            f" {found[0].remedy}.",
             guest=todo.guest.vmid,
             node=todo.guest.node,
             findings=[item.as_dict() for item in found],
@@ -223,7 +223,7 @@ def _refuse_unreachable(todo: GuestPlan, request: ReplicationRequest) -> None:
         if request.settings.enabled is False:
             raise Invalid(
                 f"{what} with enabled: false. Add the new nodes without enabled: false first, or remove all jobs with"
-                " state: absent. Nothing was changed."
+                " state: absent."
             )
         wanted = list(todo.targets)
         offline = wanted if not any(map(todo.online, wanted)) else []
@@ -231,7 +231,7 @@ def _refuse_unreachable(todo: GuestPlan, request: ReplicationRequest) -> None:
         offline = [home]
     if offline:
         raise NodeUnreachable(
-            f"{what}, because {', '.join(offline)} is offline. Bring it back, or {fix}. Nothing was changed.",
+            f"{what}, because {', '.join(offline)} is offline. Bring it back, or {fix}.",
             node=offline[0],
             guest=todo.guest.vmid,
         )

@@ -84,12 +84,10 @@ def check_schedule(session: Session, schedule: str) -> None:
         words = " ".join(error.parameters["schedule"].removeprefix("invalid format - ").split())
         raise Invalid(
             f"schedule '{schedule}' is not a calendar event ({words}). Use for example */15 (every quarter of an hour),"
-            " 22:30, or mon..fri 8..18:00. Nothing was changed."
+            " 22:30, or mon..fri 8..18:00."
         ) from None
     if not rows:
-        raise Invalid(
-            f"schedule '{schedule}' never runs. Its date is in the past or does not exist. Nothing was changed."
-        )
+        raise Invalid(f"schedule '{schedule}' never runs. Its date is in the past or does not exist.")
 
 
 def read_disks(session: Session, resources: Resources, plans: list[GuestPlan], *more: str) -> ClusterState:

@@ -72,7 +72,7 @@ def take_up(session: Session, work: DiskWork, upid: Upid) -> None:
     if storage != work.request.storage:
         raise Conflict(
             f"{step.disk.key} of {work.guest.label} is being moved to {storage}, not to {work.request.storage}: wait"
-            " until that move has finished. Nothing was changed.",
+            " until that move has finished.",
             task=upid.text,
         )
     step.task, step.adopted = upid.text, True

@@ -45,7 +45,9 @@ def run(
     mover = DiskMover(session, work)
     if not wait and work.steps:
         mover.poll()
-        return result | {"task": work.step.task if work.step is not None else None}
+        if work.over:
+            return result | finish(mover)
+        return result | {"task": work.step.task if work.step is not None else None, "progress": mover.rows()[-1]}
     try:
         if not drive(mover, session.clock, work.asked_at + request.timeout if request.timeout else None, report):
             _out_of_time(mover)

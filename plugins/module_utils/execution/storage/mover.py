@@ -100,13 +100,17 @@ class DiskMover:
         doing = _DOING.get(work.phase)
         if work.over or (step is None and doing is None):
             return rows
+        count = len(work.moves) + len(work.steps)
         row: dict[str, Any] = base | {
             "state": "running",
             "doing": doing,
+            "number": min(len(work.moves) + 1, count),
+            "count": count,
+            "elapsed_s": round(max(0.0, self.session.clock.monotonic() - work.asked_at), 1),
             "progress": self.progress.values(),
         }
         if step is not None:
-            row |= {"disk": step.disk.key, "source": step.disk.storage, "task": step.task}
+            row |= {"disk": step.disk.key, "source": step.disk.storage, "task": step.task, "size": step.disk.size}
         return [*rows, row]
 
     def poll(self) -> None:

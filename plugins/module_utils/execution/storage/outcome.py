@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from ...api import tasks
-from ...api.errors import ApiError, Lost, MobilityError, TaskFailed
+from ...api.errors import ApiError, Lost, MaybeSent, MobilityError, TaskFailed
 from ...api.progress import Progress
 from ...api.session import Session
 from ...model.disk import Disk, DiskKind
@@ -124,7 +124,7 @@ def failed(
     disk = config.disk(key)
     where = f"It is still {disk.volid}" if disk is not None else f"The configuration no longer has {key}"
     return TaskFailed(
-        f"The move of {key} of {work.guest.label} to {work.request.storage} failed: {why.rstrip('.')} (last lines of"
+        f"The move of {key} of {work.guest.label} to {work.request.storage} failed: {why.rstrip('.')} (task"
         f" {step.task}). {where}; {rest}.{_done(work)}",
         task=step.task,
         disk=key,
@@ -139,9 +139,8 @@ def _done(work: DiskWork) -> str:
 
 def not_started(work: DiskWork, step: DiskStep, error: MobilityError) -> MobilityError:
     """Add to the refusal of a move where the disk is."""
-    if "Nothing was changed" not in error.message:
-        rest = _done(work) or " Nothing was changed."
-        error.message += f" {step.disk.key} of {work.guest.label} is still {step.disk.volid}.{rest}"
+    if not isinstance(error, MaybeSent):
+        error.message += f" {step.disk.key} of {work.guest.label} is still {step.disk.volid}.{_done(work)}"
     return error
 
 

@@ -75,8 +75,7 @@ def decide_disks(
     try:
         if home is not None and home.status == "offline":
             raise NodeUnreachable(
-                f"{guest.label} is on {guest.node}, which is offline. Its disks can be moved when the node is online."
-                " Nothing was changed.",
+                f"{guest.label} is on {guest.node}, which is offline. Its disks can be moved when the node is online.",
                 node=guest.node,
             )
         decision = _decide(session, request, guest, reading)
@@ -105,9 +104,7 @@ def _decide(session: Session, request: DiskRequest, guest: Guest, reading: Stora
     rows, upid = running_move(session, guest)
     if upid is None and config.lock is not None:
         how = remedy(guest, config.lock)
-        raise Locked(
-            f"{guest.label} on {guest.node} is locked ({config.lock}): {how}. Nothing was changed.", lock=config.lock
-        )
+        raise Locked(f"{guest.label} on {guest.node} is locked ({config.lock}): {how}.", lock=config.lock)
     moves = _facts(session, decision, to_move, reading)
     decision.work = work = DiskWork(
         guest,
@@ -170,7 +167,7 @@ def _same_volumes(session: Session, work: DiskWork) -> None:
         if f"{storage}:{name}" not in seen:
             raise Conflict(
                 f"{storage} is defined like the storage that holds {name} of {guest.label}, but it does not list"
-                f" that volume on {guest.node}. Compare the definitions of both storages. Nothing was changed."
+                f" that volume on {guest.node}. Compare the definitions of both storages."
             )
 
 
@@ -195,7 +192,6 @@ def _power(session: Session, work: DiskWork, rows: Sequence[Mapping[str, Any]]) 
             )
         raise Invalid(
             f"{why} Shut it down first, or set allow_stop: true to shut it down and start it again afterwards."
-            " Nothing was changed."
         )
     work.restart = True
     if work.phase == "move":

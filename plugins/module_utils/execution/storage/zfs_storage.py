@@ -83,7 +83,7 @@ def run(session: Session, request: ZfsStorageRequest, check: bool = False) -> di
             if attempt == ATTEMPTS:
                 raise Conflict(
                     f"storage.cfg was changed by another user {ATTEMPTS} times while {request.want.id} was being"
-                    f" written ({modified.reason}): find out what changes it, and run this again. Nothing was changed.",
+                    f" written ({modified.reason}): find out what changes it, and run this again.",
                     reason=modified.reason,
                 ) from None
             continue
@@ -131,7 +131,7 @@ def _explained(want: ZfsDefinition, fixed: Fixed) -> Unsupported:
             f"{want.id} is on {fixed.found}, and the pool of a storage cannot be changed: create another storage on"
             f" {fixed.wanted}, move the disks there (move_disk), and remove {want.id} when it is empty"
         )
-    return Unsupported(f"{how}. Nothing was changed.", key=fixed.key, found=fixed.found, wanted=fixed.wanted)
+    return Unsupported(f"{how}.", key=fixed.key, found=fixed.found, wanted=fixed.wanted)
 
 
 def _states(session: Session, change: StorageChange, resources: Resources) -> tuple[StorageOnNode, ...]:
@@ -207,7 +207,7 @@ def _write(host: Newest, change: StorageChange) -> None:
             host.session.put(f"/storage/{change.id}", params)
     except NotActivated as refused:
         pool = (change.after or {}).get("pool", "").partition("/")[0]
-        remedy = "or put a node that has it first in api_host. Nothing was changed."
+        remedy = "or put a node that has it first in api_host."
         if refused.details["kept"]:
             remedy = "or leave the node out of nodes. The storage is defined, because someone changed or used it."
         raise NotActivated(
@@ -216,6 +216,7 @@ def _write(host: Newest, change: StorageChange) -> None:
             status=refused.status,
             reason=refused.reason,
             kept=refused.details["kept"],
+            changed=refused.details["kept"],
         ) from None
     except MaybeSent:
         # The answer was lost; the file is read again next.

@@ -42,7 +42,8 @@ def complete(run: UpgradeRun) -> None:
 
 def explain_stop(run: UpgradeRun, error: MobilityError) -> None:
     """Add to the error what is still held and how to continue, and keep that for the report."""
-    parts = [error.message.removesuffix(" Nothing was changed.")]
+    error.is_refusal = False
+    parts = [error.message]
     with suppress(MobilityError):
         for name, node in run.progress.nodes.items():
             if node.out_of_service:

@@ -33,7 +33,7 @@ def refuse_locked(path: Path) -> None:
         if other != own and other["host"] == own["host"] and not is_dead(owner):
             raise Conflict(
                 f"Another run is working with the journal {path} (process {other['pid']} on this machine). Wait until"
-                " it has finished. Nothing was changed."
+                " it has finished."
             )
 
 

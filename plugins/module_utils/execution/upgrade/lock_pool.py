@@ -38,7 +38,7 @@ def refuse_foreign_lock(task: UpgradeTask, upgrade_id: str = "") -> bool:
         raise Conflict(
             f"Another upgrade of this cluster is not finished. The comment of the pool {task.request.mark} is:"
             f" {comment.rstrip('.')}. Only the controller that started it knows its state, so resume it there. If that"
-            " is not possible, give it up with state=abandoned. Nothing was changed."
+            " is not possible, give it up with state=abandoned."
         )
     return True
 

@@ -60,7 +60,7 @@ def refuse_blind(state: ClusterState) -> None:
         path, privileges = hidden.path or "/", list(hidden.privileges)
         raise PermissionDenied(
             f"Permission is missing: {' or '.join(privileges)} on {path} is needed for a complete plan ({hidden.part}"
-            f" could not be read). {FIX}. Nothing was changed.",
+            f" could not be read). {FIX}.",
             path=path,
             privileges=privileges,
         )

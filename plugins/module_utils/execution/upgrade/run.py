@@ -164,7 +164,7 @@ class UpgradeRun:
         except NotOwner:
             raise
         except MobilityError as error:
-            self.fail(names, error.message.removesuffix(" Nothing was changed."), error.kind)
+            self.fail(names, error.message, error.kind)
 
 
 class _RenewingClock(Clock):

@@ -85,7 +85,7 @@ def resume(task: UpgradeTask, operator: Operator) -> dict[str, Any]:
         raise Blocked(
             f"{joined(unproven)} cannot return to service until your tasks for 'after' have passed, and this run has"
             " none. Run this again with -e after=FILE (in the role, rolling_upgrade_after). To continue without your"
-            " check, name a file that contains only []. Nothing was changed."
+            " check, name a file that contains only []."
         )
     origin = f"that began at {utc(record.since)} (last run: {record.who})" if record else "of an earlier release"
     task.report.say(f"Resuming the upgrade {origin}: {describe(progress)}. {ABANDON}")
@@ -224,7 +224,7 @@ def _audit(task: UpgradeTask, state: ClusterState, policy: Policy) -> None:
     own = [item for item in findings if item.guest is None and not item.id.startswith(("failover-", "node-down"))]
     if wrong := [item for item in own if item.severity is Severity.BLOCK or task.request.audit == "warn"]:
         sentences = [f"{item.message}: {item.remedy} ({item.id})" for item in wrong]
-        raise Blocked(f"The audit found: {several(sentences, 5)}. Nothing was changed.")
+        raise Blocked(f"The audit found: {several(sentences, 5)}.")
     for item in [item for item in findings if item.severity is Severity.BLOCK and item.guest is not None][:5]:
         task.report.say(f"{item.message}; {item.remedy} ({item.id})", "yellow")
     if findings:

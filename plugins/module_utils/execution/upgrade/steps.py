@@ -43,6 +43,8 @@ def run_step(task: UpgradeTask, operator: start.Operator, options: Mapping[str, 
             return finish.close(task, options["began"])
     if task.check or (step == "complete" and not task.owns(task.record())):
         return {}
+    # Earlier steps have changed the cluster.
+    task.session.written.mention_none = False
     run = task.attach()
     before = run.lease.record.data
     try:

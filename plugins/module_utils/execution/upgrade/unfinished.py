@@ -59,7 +59,7 @@ def _apply_choices(task: UpgradeTask, progress: UpgradeProgress) -> None:
     try:
         progress.choices = resumed_choices(progress.choices, task.request.choices, task.request.explicit)
     except Invalid as problem:
-        raise Invalid(f"{problem.message} {ABANDON} Nothing was changed.") from None
+        raise Invalid(f"{problem.message} {ABANDON}") from None
     for name in progress.open:
         if (reboot := task.request.reboot_of(name, progress.choices)) is not Reboot.AUTO:
             progress.nodes[name].reboot = reboot
@@ -83,7 +83,7 @@ def _from_files(task: UpgradeTask) -> UnfinishedUpgrade | None:
     if not is_for_cluster(task.session, plan):
         raise Conflict(
             f"{path} is from an unfinished upgrade of another cluster with the same name. Check api_host, or set"
-            " rolling_upgrade_folder to another folder for this cluster. Nothing was changed."
+            " rolling_upgrade_folder to another folder for this cluster."
         )
     if not task.request.take_over:
         refuse_locked(path)

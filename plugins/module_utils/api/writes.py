@@ -1,0 +1,28 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Whether a task has changed anything. The result of a failure takes ``changed`` from here."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from ..model.record import PARENT_POOL
+
+
+@dataclass(slots=True)
+class Writes:
+    """Shared by all sessions of a task.
+
+    :ivar made: a write was accepted, or may have been. :ivar mention_none: a refusal says that nothing was changed.
+    """
+
+    made: bool = False
+    mention_none: bool = True
+
+    def note(self, path: str, params: Mapping[str, Any]) -> None:
+        """Count a request that is no GET, unless it only pings a guest or keeps the record of work."""
+        is_record = path == "/pools" and str(params.get("poolid")).partition("/")[0] == PARENT_POOL
+        if not is_record and not path.endswith("/agent/ping"):
+            self.made = True

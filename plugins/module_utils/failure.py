@@ -1,0 +1,50 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The result of a task that has failed: whether it changed anything, and the only place that says so in words.
+
+PRIVATE to the collection: it may change in any release.
+"""
+
+from __future__ import annotations
+
+import traceback
+from typing import Any
+
+from .api.writes import Writes
+from .model.errors import MobilityError
+
+BUGS = (ArithmeticError, AssertionError, AttributeError, LookupError, NameError, RuntimeError, TypeError, ValueError)
+"""What mistakes in the code raise."""
+
+
+def failure_result(error: MobilityError, writes: Writes) -> dict[str, Any]:
+    """Return the result for an error: one sentence and its facts."""
+    failure = error.failure()
+    findings = failure.pop("findings", [])
+    result = {"failed": True, "changed": bool(failure.get("changed")), "msg": error.message, "failure": failure}
+    return with_changes(result | {"findings": findings}, writes, refusal=error.is_refusal)
+
+
+def with_changes(result: dict[str, Any], writes: Writes, *, refusal: bool) -> dict[str, Any]:
+    """Complete a failed result by what was written. :param refusal: no work continues without this task."""
+    if writes.made or result.get("changed"):
+        if "changed" in result.get("failure", ()):
+            result["failure"]["changed"] = True
+        return result | {"changed": True}
+    if refusal and writes.mention_none:
+        return result | {"changed": False, "msg": f"{result['msg']} Nothing was changed."}
+    return result | {"changed": False}
+
+
+def bug_result(bug: Exception, writes: Writes) -> dict[str, Any]:
+    """Return the result for a mistake in the collection. Ansible shows ``exception`` as the traceback."""
+    what = " ".join(f"{type(bug).__name__}: {bug}".split())[:200]
+    result = {
+        "failed": True,
+        "msg": f"Internal error in pve.mobility ({what}). Check the cluster with the playbook pve.mobility.status,"
+        " and please report this with the traceback (ANSIBLE_DISPLAY_TRACEBACK=error).",
+        "exception": "".join(traceback.format_exception(bug)),
+        "failure": {"kind": "internal"},
+        "findings": [],
+    }
+    return with_changes(result, writes, refusal=False)
