@@ -30,6 +30,7 @@ PROGRAMS = (
     "pct",
     "ping",
     "proxmox-boot-tool",
+    "ps",
     "pve-zsync",
     "pve8to9",
     "pvecm",

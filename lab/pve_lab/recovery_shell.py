@@ -5,17 +5,13 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
 from itertools import pairwise
 
 from pve_lab.control import shell_command
 from pve_lab.errors import Die, Exit
 from pve_lab.pve.cluster import Cluster
-from pve_lab.pve.last_seen import between, written
 from pve_lab.pve.node import Node
 from pve_lab.pve.pmxcfs import Pmxcfs
-from pve_lab.pve.storage import Backing
-from pve_lab.pve.storage_place import adopt_dataset
 
 ETC = "/etc/pve/"
 _EDIT = re.compile(r"/(?P<drop>[^/]+)/d|1,/(?P<end>[^/]+)/s/(?P<old>[^/]+)/(?P<new>[^/]*)/")
@@ -85,46 +81,3 @@ def edit_shared(cluster: Cluster, node: Node, words: list[str]) -> None:
         end = next((n for n, line in enumerate(lines[1:], 2) if re.search(script["end"], line)), len(lines))
         lines[:end] = [re.sub(script["old"], script["new"], line, count=1) for line in lines[:end]]
     cluster.write(node, words[-1].removeprefix(ETC), "".join(lines))
-
-
-# ---------------------------------------------------------------- ZFS
-
-
-def _place(cluster: Cluster, node: Node, dataset: str) -> Backing:
-    place = adopt_dataset(cluster, node, dataset)
-    if place is None or not place.online:
-        raise Exit(1, f"cannot open '{dataset}': dataset does not exist\n")
-    return place
-
-
-@shell_command("zfs get -Hp -d 2 -o name,property,value")
-def zfs_get_numbers(cluster: Cluster, node: Node, words: list[str]) -> str:
-    rows = _numbers(cluster, node, words[1])
-    return "".join(f"{name}\t{key}\t{row.get(key, '-')}\n" for name, row in rows for key in words[0].split(","))
-
-
-def _numbers(cluster: Cluster, node: Node, parent: str) -> Iterator[tuple[str, dict[str, int]]]:
-    """Only snapshots have a ``guid`` and a ``createtxg`` of their own."""
-    place = _place(cluster, node, parent)
-    common = {"guid": 1, "createtxg": 1, "available": place.avail}
-    yield parent, common | {"used": place.used, "written": 0}
-    for volume in place.volumes.values():
-        name, before = f"{parent}/{volume.name}", 0.0
-        used = volume.used if place.thin else volume.size
-        yield name, common | {"used": used, "written": written(cluster, node, volume)}
-        for number, snapshot in enumerate(volume.snapshots, 2):
-            size, before = between(volume, before, snapshot.created), snapshot.created
-            yield f"{name}@{snapshot.name}", {"guid": snapshot.guid, "createtxg": number, "used": 0, "written": size}
-
-
-@shell_command("zfs rollback -r")
-def zfs_rollback(cluster: Cluster, node: Node, words: list[str]) -> None:
-    dataset, _at, name = words[0].partition("@")
-    place = _place(cluster, node, dataset.rpartition("/")[0])
-    volume = place.volumes.get(dataset.rpartition("/")[2])
-    if volume is None or not volume.has_snapshot(name):
-        raise Exit(1, f"cannot open '{words[0]}': dataset does not exist\n")
-    kept = [snapshot.name for snapshot in volume.snapshots].index(name) + 1
-    if any(map(place.clones, volume.snapshots[kept:])):
-        raise Exit(1, f"cannot rollback to '{words[0]}': clones of previous snapshots exist\n")
-    volume.snapshots, volume.dirty = volume.snapshots[:kept], 0

@@ -8,6 +8,7 @@ What they run is always the lab's, never a program of this machine.
 from __future__ import annotations
 
 import itertools
+import re
 import shlex
 from collections.abc import Generator, Iterator
 from weakref import WeakKeyDictionary
@@ -56,7 +57,9 @@ def _commands(script: str) -> Iterator[tuple[str, list[str]]]:
             yield operator, words
 
 
-def _script(cluster: Cluster, node: Node, script: str) -> Generator[list[str], None, tuple[int, str]]:
+def _script(
+    cluster: Cluster, node: Node, script: str, pipefail: bool = False
+) -> Generator[list[str], None, tuple[int, str]]:
     """Run a script with ``;``, ``&&``, ``||``, ``|``, ``>``, ``>>`` and ``$?``. Yield each command before it runs."""
     status, output = 0, ""
     for operator, typed in _commands(script):
@@ -68,6 +71,7 @@ def _script(cluster: Cluster, node: Node, script: str) -> Generator[list[str], N
         arrow, path = words[-2:] if words[-2:-1] in ([">"], [">>"]) else ("", "")
         words = words[:-2] if arrow else words
         yield words
+        sent = None
         try:
             if "|" in words:
                 # Programs of the lab get their input as a last argument.
@@ -77,6 +81,9 @@ def _script(cluster: Cluster, node: Node, script: str) -> Generator[list[str], N
         except BadOrder:
             done = {"exit": 127, "output": f"sh: 1: {words[0]}: not found\n"}
         status = done["exit"]
+        if sent is not None and sent["exit"]:
+            output += sent["output"]
+            status = status or sent["exit"] * pipefail
         if arrow:
             files = files_of(node, path)
             files[path] = (files.get(path, "") if arrow == ">>" else "") + done["output"]
@@ -87,7 +94,28 @@ def _script(cluster: Cluster, node: Node, script: str) -> Generator[list[str], N
 
 @shell_command("sh -c")
 def sh(cluster: Cluster, node: Node, words: list[str]) -> str:
-    steps = _script(cluster, node, words[0])
+    return _finish(_script(cluster, node, words[0]))
+
+
+@shell_command("bash -o pipefail -c")
+def bash(cluster: Cluster, node: Node, words: list[str]) -> str:
+    return _finish(_script(cluster, node, words[0], pipefail=True))
+
+
+@shell_command("head -n")
+def head(_cluster: Cluster, _node: Node, words: list[str]) -> str:
+    return "".join(words[-1].splitlines(keepends=True)[: int(words[0])])
+
+
+@shell_command("grep -E")
+def grep(_cluster: Cluster, _node: Node, words: list[str]) -> str:
+    found = "".join(line for line in words[-1].splitlines(keepends=True) if re.search(words[0], line))
+    if not found:
+        raise Exit(1, "")
+    return found
+
+
+def _finish(steps: Generator[list[str], None, tuple[int, str]]) -> str:
     try:
         while True:
             next(steps)

@@ -24,7 +24,7 @@ def main(argv: list[str]) -> int:
         return 2
     if argv[0] == "dd" and not any(word.startswith("of=/etc/pve/") for word in argv):
         os.execv("/bin/dd", argv)
-    if argv[0] in {"dd", "tee"} or argv[:2] == ["zfs", "receive"]:
+    if argv[0] in {"dd", "tee"} or argv[:2] in (["zfs", "receive"], ["zfs", "recv"]):
         # What it reads becomes an argument: only those are passed on.
         argv = [*argv, sys.stdin.read()]
     elif argv[-1].endswith("dd of=/dev/null bs=1M"):

@@ -1,200 +1,253 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""``zpool`` and ``zfs`` on a node: what listings say of the lab's pools, and creating filesystems."""
+"""``zfs`` on a node: the commands that create, change and destroy datasets."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Mapping
 from typing import Any
 
-from pve_lab.control import shell_command
-from pve_lab.errors import Die
+from pve_lab.control import BadOrder, Control, number, order, shell_command
+from pve_lab.pve import zfs
 from pve_lab.pve.cluster import Cluster
-from pve_lab.pve.formats import parse_size
 from pve_lab.pve.node import Node
-from pve_lab.pve.storage import Volume
+from pve_lab.pve.storage import Backing, Volume, full_reservation
 from pve_lab.pve.storage_place import adopt_dataset
-from pve_lab.pve.storage_status import Zpool, zpools
-from pve_lab.zfs_stream import create_zvol, rename_volume
+from pve_lab.pve.storage_status import zpools
+from pve_lab.zfs_list import own_properties
+from pve_lab.zfs_options import arguments, settings, size_of
 
-_VALUED = frozenset({"-o", "-t", "-s", "-S", "-d", "-V"})
-Row = Mapping[str, Any]
+ACCESS_TIMES = 57344
+"""Bytes that listing a small filesystem writes."""
 
 
-def _arguments(words: list[str]) -> tuple[dict[str, str], list[str]]:
-    """``(options with their values, the rest)``; flags have the value ``""``."""
-    options: dict[str, str] = {}
-    rest: list[str] = []
-    queue = iter(words)
-    for word in queue:
-        if word in _VALUED:
-            options[word] = next(queue, "")
-        elif word.startswith("-"):
-            options |= {f"-{letter}": "" for letter in word[1:]}
+def exists(cluster: Cluster, node: Node, name: str) -> bool:
+    pool = zpools(cluster, node.name).get(name.partition("/")[0])
+    return pool is not None and (name in pool.datasets or zfs.find(cluster, node, name) is not None)
+
+
+def _place_for(cluster: Cluster, node: Node, name: str, *, parents: bool = False) -> Backing:
+    """Return where a new dataset goes. :raises Exit: the name is taken, or the parent is missing."""
+    pool, parent = name.partition("/")[0], name.rpartition("/")[0]
+    if pool not in zpools(cluster, node.name):
+        raise zfs.refusal(f"cannot create '{name}': no such pool '{pool}'")
+    if exists(cluster, node, name):
+        raise zfs.refusal(f"cannot create '{name}': dataset already exists")
+    if parents:
+        _create_filesystems(cluster, node, parent)
+    place = zfs.place_of(cluster, node, parent)
+    if place is None:
+        raise zfs.refusal(f"cannot create '{name}': parent does not exist")
+    return place
+
+
+def _create_filesystems(cluster: Cluster, node: Node, name: str) -> None:
+    """With its parents. A storage that waited for one of them works from now on."""
+    parts, storages = name.split("/"), cluster.storages
+    known = zpools(cluster, node.name)[parts[0]].datasets
+    new = [path for depth in range(len(parts)) if (path := "/".join(parts[: depth + 1])) not in known]
+    family = [place for where, key, place in storages.backings()
+              if where == node.name and place.kind == "zfspool" and key.partition("/")[0] == parts[0]]  # fmt: skip
+    family[0].inventory |= dict.fromkeys(new, 0)
+    wanted = {storages.backing_key(key) for key, item in storages.definitions().items() if item.type == "zfspool"}
+    for path in wanted.intersection(new):
+        adopt_dataset(cluster, node, path)
+
+
+def apply(dataset: zfs.Dataset, values: Mapping[str, str]) -> list[tuple[str, str]]:
+    """Set properties. Return those that ZFS refuses, each with the reason; it sets the others."""
+    place, volume, refused = dataset.place, dataset.volume, []
+    for name, value in values.items():
+        if name == "refquota":
+            if 0 < size_of(value) < max(dataset.referenced, place.reservation(volume)):
+                refused.append((name, "size is less than current used or reserved space"))
+            else:
+                volume.size = size_of(value)
+        elif name == "refreservation":
+            size = full_reservation(volume.size, volume.block_size) if value == "auto" else size_of(value)
+            before, free, taken = volume.reservation, place.avail, place.taken(volume)
+            volume.reservation = size
+            if place.taken(volume) - taken > free:
+                volume.reservation = before
+                refused.append((name, "size is greater than available space"))
         else:
-            rest.append(word)
-    return options, rest
+            volume.properties = own_properties(volume) | {name: value}
+    return refused
 
 
-def _installed(cluster: Cluster, node: Node, program: str) -> dict[str, Zpool]:
-    if not node.zfs_installed:
-        raise Die(f"{program}: command not found")
-    return zpools(cluster, node.name)
-
-
-def _chosen(pools: Mapping[str, Zpool], names: Iterable[str]) -> list[Zpool]:
-    for name in names:
-        if name not in pools:
-            raise Die(f"cannot open '{name}': no such pool")
-    return [pools[name] for name in sorted(names or pools)]
-
-
-def _table(rows: Iterable[Row], columns: str) -> str:
-    return "".join("\t".join(str(row.get(name, "-")) for name in columns.split(",")) + "\n" for row in rows)
-
-
-@shell_command("zpool list")
-def zpool_list(cluster: Cluster, node: Node, words: list[str]) -> str:
-    options, names = _arguments(words)
-    rows = []
-    for pool in _chosen(_installed(cluster, node, "zpool"), names):
-        row = {"name": pool.name, "size": pool.size, "allocated": pool.alloc, "alloc": pool.alloc,
-               "free": max(0, pool.size - pool.alloc), "capacity": 100 * pool.alloc // max(1, pool.size),
-               "health": pool.health}  # fmt: skip
-        rows.append(row)
-    return _table(rows, options.get("-o", "name,size,alloc,free,capacity,health"))
-
-
-@shell_command("zpool status")
-def zpool_status(cluster: Cluster, node: Node, words: list[str]) -> str:
-    _options, names = _arguments(words)
-    blocks = []
-    for pool in _chosen(_installed(cluster, node, "zpool"), names):
-        errors = "No known data errors" if pool.health == "ONLINE" else "Unknown"
-        blocks.append(f"  pool: {pool.name}\n state: {pool.health}\nconfig:\n\n\t{pool.name}\n\nerrors: {errors}\n")
-    return "\n".join(blocks)
-
-
-@shell_command("zfs list")
-def zfs_list(cluster: Cluster, node: Node, words: list[str]) -> str:
-    options, names = _arguments(words)
-    kinds = set(options.get("-t", "filesystem,volume").split(","))
-    rows = _snapshots(cluster, node) if "snapshot" in kinds else []
-    if kinds & {"filesystem", "volume"}:
-        rows = [row for row in _datasets(cluster, node) if row["type"] in kinds]
-    inside = _inside(names, "-r" in options)
-    known = {str(row["name"]) for row in rows}
-    for name in names:
-        if "@" in name and name not in known:
-            raise Die(f"cannot open '{name}': dataset does not exist")
-    chosen = [row for row in rows if row["name"] in names or inside(str(row["name"]).partition("@")[0])]
-    if names and not chosen and not kinds & {"snapshot", "bookmark"}:
-        raise Die(f"cannot open '{names[0]}': dataset does not exist")
-    return _table(chosen, options.get("-o", "name,used,available,referenced,mountpoint"))
-
-
-def _inside(names: list[str], recursive: bool) -> Callable[[str], bool]:
-    def inside(dataset: str) -> bool:
-        return not names or any(dataset == name or (recursive and dataset.startswith(f"{name}/")) for name in names)
-
-    return inside
-
-
-def _datasets(cluster: Cluster, node: Node) -> list[Row]:
-    rows: list[Row] = []
-    for pool in _installed(cluster, node, "zfs").values():
-        free = max(0, pool.size - pool.alloc)
-        for name, used in pool.datasets.items():
-            rows.append({"name": name, "type": "filesystem", "used": used, "available": free, "referenced": used,
-                         "mountpoint": f"/{name}"})  # fmt: skip
-    for where, key, place in cluster.storages.backings():
-        if where != node.name or place.kind != "zfspool" or not place.online:
-            continue
-        for volume in place.volumes.values():
-            kind = {"type": "volume", "volsize": volume.size} if volume.format == "raw" else {"type": "filesystem"}
-            origin = next((f"{key}/{other.name}@{snap.name}" for other in place.volumes.values()
-                           for snap in other.snapshots if snap.guid == volume.origin), "-")  # fmt: skip
-            rows.append({"name": f"{key}/{volume.name}", "used": volume.used, "available": place.avail,
-                         "referenced": volume.used, "origin": origin, **kind})  # fmt: skip
-    return sorted(rows, key=lambda row: str(row["name"]))
-
-
-def _snapshots(cluster: Cluster, node: Node) -> list[Row]:
-    return [
-        {"name": f"{key}/{volume.name}@{snapshot.name}", "used": 0, "referenced": snapshot.referenced,
-         "creation": int(snapshot.created), "userrefs": 0, "guid": snapshot.guid}
-        for where, key, place in cluster.storages.backings() if where == node.name and place.kind == "zfspool"
-        for volume in place.volumes.values() for snapshot in volume.snapshots
-    ]  # fmt: skip
-
-
-@shell_command("zfs get")
-def zfs_get(cluster: Cluster, node: Node, _words: list[str]) -> str:
-    """The lab's datasets have no properties of their own."""
-    _installed(cluster, node, "zfs")
-    return ""
-
-
-@shell_command("zfs clone")
-def zfs_clone(cluster: Cluster, node: Node, words: list[str]) -> None:
-    """``zfs clone SNAPSHOT VOLUME``. The guest that gets the disk behaves inside as the one that it is of."""
-    _installed(cluster, node, "zfs")
-    (dataset, _at, name), new = words[0].partition("@"), words[1]
-    found = {f"{key}/{volume.name}": (place, volume) for where, key, place in cluster.storages.backings()
-             if where == node.name and place.kind == "zfspool" for volume in place.volumes.values()}  # fmt: skip
-    place, volume = found.get(dataset, (None, None))
-    snapshot = next((snap for snap in volume.snapshots if snap.name == name), None) if volume is not None else None
-    if place is None or volume is None or snapshot is None:
-        raise Die(f"cannot open '{words[0]}': dataset does not exist")
-    if new in found:
-        raise Die(f"cannot create '{new}': dataset already exists")
-    leaf = new.rpartition("/")[2]
-    owner = int(leaf.split("-")[1])
-    place.volumes[leaf] = Volume(
-        leaf, volume.content, volume.format, volume.size, 0, owner, created=cluster.engine.now,
-        block_size=volume.block_size, origin=snapshot.guid, system=volume.system,
-    )  # fmt: skip
-    if volume.vmid in cluster.traits:
-        cluster.traits[owner] = cluster.traits[volume.vmid]
+def _add(dataset: zfs.Dataset, values: Mapping[str, str]) -> None:
+    dataset.place.volumes[dataset.volume.name] = dataset.volume
+    if apply(dataset, values):
+        del dataset.place.volumes[dataset.volume.name]
+        raise zfs.refusal(f"cannot create '{dataset.name}': out of space")
 
 
 @shell_command("zfs create")
 def zfs_create(cluster: Cluster, node: Node, words: list[str]) -> None:
-    """``zfs create [-p] [-V SIZE] DATASET``; a storage that waited for the dataset works from now on."""
-    options, names = _arguments(words)
-    if len(names) != 1:
-        raise Die("missing filesystem argument")
-    dataset = names[0]
-    pools = _installed(cluster, node, "zfs")
-    pool = pools.get(dataset.partition("/")[0])
-    if pool is None:
-        raise Die(f"cannot create '{dataset}': no such pool '{dataset.partition('/')[0]}'")
-    if "-V" in options:
-        create_zvol(cluster, node, dataset, parse_size(options["-V"]))
+    """``zfs create [-p] [-o PROPERTY=VALUE]… [[-s] [-b SIZE] -V SIZE] DATASET``."""
+    given = arguments(node, words, "oVb", least=1)
+    name, kind = given.names[0], "volume" if "V" in given else "filesystem"
+    if "p" in given and exists(cluster, node, name):
         return
-    if dataset in pool.datasets:
-        if "-p" in options:
-            return
-        raise Die(f"cannot create '{dataset}': dataset already exists")
-    parts = dataset.split("/")
-    parents = ["/".join(parts[:depth]) for depth in range(1, len(parts))]
-    if "-p" not in options and any(parent not in pool.datasets for parent in parents):
-        raise Die(f"cannot create '{dataset}': parent does not exist")
-    family = [place for where, key, place in cluster.storages.backings()
-              if where == node.name and place.kind == "zfspool" and key.partition("/")[0] == pool.name]  # fmt: skip
-    family[0].inventory |= {name: 0 for name in (*parents, dataset) if name not in pool.datasets}
-    wanted = {cluster.storages.backing_key(name) for name, item in cluster.storages.definitions().items()
-              if item.type == "zfspool"}  # fmt: skip
-    if dataset in wanted:
-        adopt_dataset(cluster, node, dataset)
+    values = settings(given.options.get("o", []), kind, f"cannot create '{name}'")
+    if zfs.lacks_key(cluster, node, name):
+        raise zfs.refusal(f"cannot create '{name}': encryption root's key is not loaded or provided")
+    place, leaf = _place_for(cluster, node, name, parents="p" in given), name.rpartition("/")[2]
+    if kind == "filesystem" and not leaf.startswith(("subvol-", "basevol-")):
+        _create_filesystems(cluster, node, name)
+        if values:
+            zfs_set(cluster, node, [*given.options["o"], name])
+        return
+    volume = Volume(leaf, "rootdir", "subvol", 0, 0, zfs.owner_of(leaf), created=cluster.engine.now)
+    volume.reservation, volume.properties = 0, {}
+    if kind == "volume":
+        volume.content, volume.format, volume.size = "images", "raw", size_of(given.value("V"))
+        volume.block_size = size_of(values.pop("volblocksize", given.value("b", "16k")))
+        values = values if "s" in given else {"refreservation": "auto"} | values
+    _add(zfs.Dataset(cluster, node, place, volume), values)
+
+
+@shell_command("zfs clone")
+def zfs_clone(cluster: Cluster, node: Node, words: list[str]) -> None:
+    """A clone has none of the properties of its origin. Its guest behaves inside as the original one."""
+    given = arguments(node, words, "o", least=2)
+    origin, snapshot = zfs.open_snapshot(cluster, node, given.names[0])
+    name, old = given.names[1], origin.volume
+    if name.partition("/")[0] != origin.name.partition("/")[0]:
+        raise zfs.refusal(f"cannot create '{name}': source and target pools differ")
+    values = settings(given.options.get("o", []), origin.kind, f"cannot create '{name}'")
+    place, leaf = _place_for(cluster, node, name, parents="p" in given), name.rpartition("/")[2]
+    owner = zfs.owner_of(leaf)
+    volume = Volume(
+        leaf, old.content, old.format, old.size if origin.kind == "volume" else 0, 0, owner, created=cluster.engine.now,
+        block_size=old.block_size, origin=snapshot.key, system=old.system, shared=snapshot.referenced, reservation=0,
+        properties={},
+    )  # fmt: skip
+    _add(zfs.Dataset(cluster, node, place, volume), values)
+    if old.vmid in cluster.traits and owner is not None:
+        cluster.traits[owner] = cluster.traits[old.vmid]
 
 
 @shell_command("zfs rename")
 def zfs_rename(cluster: Cluster, node: Node, words: list[str]) -> None:
-    """``zfs rename [-p] VOLUME VOLUME``."""
-    options, (old, new) = _arguments(words)
-    if old.partition("/")[0] != new.partition("/")[0]:
-        raise Die(f"cannot rename to '{new}': datasets must be within same pool")
-    if "-p" in options:
-        zfs_create(cluster, node, ["-p", new.rpartition("/")[0]])
-    rename_volume(cluster, node, old, new)
+    """``zfs rename [-p] VOLUME VOLUME``. A zvol may be open meanwhile."""
+    given = arguments(node, words, least=2)
+    dataset, new = zfs.open_dataset(cluster, node, given.names[0]), given.names[1]
+    if dataset.name.partition("/")[0] != new.partition("/")[0]:
+        raise zfs.refusal(f"cannot rename to '{new}': datasets must be within same pool")
+    if new == dataset.name:
+        return
+    if exists(cluster, node, new):
+        raise zfs.refusal(f"cannot rename '{dataset.name}': dataset already exists")
+    place, volume = _place_for(cluster, node, new, parents="p" in given), dataset.volume
+    dataset.require_unmountable()
+    volume.reservation = dataset.place.reservation(volume)
+    del dataset.place.volumes[volume.name]
+    volume.name = new.rpartition("/")[2]
+    volume.vmid = zfs.owner_of(volume.name)
+    place.volumes[volume.name] = volume
+
+
+@shell_command("zfs set")
+def zfs_set(cluster: Cluster, node: Node, words: list[str]) -> None:
+    """``zfs set PROPERTY=VALUE… DATASET``."""
+    *pairs, name = arguments(node, words, least=2).names
+    failure, dataset = f"cannot set property for '{name}'", zfs.find(cluster, node, name)
+    if dataset is not None:
+        if refused := apply(dataset, settings(pairs, dataset.kind, failure, 255)):
+            raise zfs.refusal(*(f"{failure}: {why}" for _name, why in refused), code=255)
+    elif place := zfs.place_of(cluster, node, name):
+        place.properties |= settings(pairs, "filesystem", failure, 255)
+    else:
+        raise zfs.missing(name)
+
+
+@shell_command("zfs destroy")
+def zfs_destroy(cluster: Cluster, node: Node, words: list[str]) -> None:
+    """``zfs destroy [-r] VOLUME[@SNAPSHOT]``."""
+    given = arguments(node, words, least=1)
+    path, at, name = given.names[0].partition("@")
+    dataset = zfs.open_dataset(cluster, node, path)
+    if not at:
+        dataset.destroy(recursive="r" in given)
+    elif snapshot := dataset.snapshot(name):
+        dataset.destroy_snapshot(snapshot)
+    else:
+        raise zfs.refusal("could not find any snapshots to destroy; check snapshot names.")
+
+
+@shell_command("zfs snapshot")
+def zfs_snapshot(cluster: Cluster, node: Node, words: list[str]) -> None:
+    for path, _at, name in (word.partition("@") for word in arguments(node, words, least=1).names):
+        dataset = zfs.find(cluster, node, path)
+        if dataset is None:
+            raise zfs.refusal(zfs.missing(path).reason.strip(), code=2)
+        dataset.take_snapshot(name)
+
+
+@shell_command("zfs rollback")
+def zfs_rollback(cluster: Cluster, node: Node, words: list[str]) -> None:
+    given = arguments(node, words, least=1)
+    dataset, snapshot = zfs.open_snapshot(cluster, node, given.names[0])
+    if dataset.after(snapshot) and "r" not in given:
+        raise zfs.refusal(f"cannot rollback to '{given.names[0]}': more recent snapshots or bookmarks exist")
+    dataset.roll_back(snapshot)
+
+
+@shell_command("zfs hold")
+def zfs_hold(cluster: Cluster, node: Node, words: list[str]) -> None:
+    tag, *names = arguments(node, words, least=2).names
+    for name in names:
+        _dataset, snapshot = zfs.open_snapshot(cluster, node, name)
+        if tag in snapshot.holds:
+            raise zfs.refusal(f"cannot hold snapshot '{name}': tag already exists on this dataset")
+        snapshot.holds += (tag,)
+
+
+@shell_command("zfs release")
+def zfs_release(cluster: Cluster, node: Node, words: list[str]) -> None:
+    tag, *names = arguments(node, words, least=2).names
+    for name in names:
+        dataset, snapshot = zfs.open_snapshot(cluster, node, name)
+        if tag not in snapshot.holds:
+            raise zfs.refusal(f"cannot release hold from snapshot '{name}': no such tag on this dataset")
+        snapshot.holds = tuple(item for item in snapshot.holds if item != tag)
+        zfs.sweep(cluster, node, dataset.place)
+
+
+def _root(cluster: Cluster, node: Node, words: list[str]) -> Backing:
+    name = arguments(node, words, "L", least=1).names[0]
+    place = zfs.place_of(cluster, node, name)
+    if place is None or not place.encrypted:
+        raise zfs.refusal(f"Key error: '{name}' is not an encryption root.", code=255)
+    return place
+
+
+@shell_command("zfs load-key")
+def zfs_load_key(cluster: Cluster, node: Node, words: list[str]) -> None:
+    _root(cluster, node, words).key_loaded = True
+
+
+@shell_command("zfs unload-key")
+def zfs_unload_key(cluster: Cluster, node: Node, words: list[str]) -> None:
+    place = _root(cluster, node, words)
+    if any(zfs.Dataset(cluster, node, place, volume).in_use for volume in place.volumes.values()):
+        raise zfs.refusal(f"Key unload error: '{place.name}' is busy.", code=255)
+    place.key_loaded = False
+
+
+@order("POST", "/lab/dataset")
+def use_dataset(control: Control, fields: Mapping[str, Any]) -> None:
+    """Use the ``dataset`` of a ``node``: ``write`` new bytes, ``read`` its files, keep it ``busy``."""
+    dataset = zfs.find(control.cluster, control.node(fields), str(fields.get("dataset")))
+    if dataset is None:
+        raise BadOrder(f"There is no dataset {fields.get('dataset')!r} on {fields['node']}.")
+    volume = dataset.volume
+    if "write" in fields:
+        size = int(number(fields, "write", 0, 2**60))
+        if size > dataset.place.avail + dataset.place.unused_reservation(volume):
+            raise BadOrder(f"{dataset.name} has no space for {size} bytes.")
+        volume.used, volume.dirty = min(volume.used + size, volume.size or 2**60), volume.dirty + size
+    if fields.get("read") and dataset.kind == "filesystem":
+        volume.touched = ACCESS_TIMES
+    volume.busy = bool(fields.get("busy", volume.busy))

@@ -6,16 +6,17 @@ from __future__ import annotations
 
 import dataclasses
 import json
-import re
+from typing import Any
 
 from pve_lab.control import shell_command
-from pve_lab.errors import Die
-from pve_lab.guests.migrate.copy import take_snapshot
+from pve_lab.pve import zfs
 from pve_lab.pve.cluster import Cluster
-from pve_lab.pve.formats import parse_size
 from pve_lab.pve.node import Node
 from pve_lab.pve.storage import Backing, Snapshot, Volume
 from pve_lab.pve.storage_place import adopt_dataset
+from pve_lab.zfs_list import own_properties
+from pve_lab.zfs_options import arguments, settings
+from pve_lab.zfs_shell import apply, exists
 
 
 class OutOfSpace(Exception):
@@ -36,111 +37,131 @@ def receive(place: Backing, volume: Volume, snapshot: Snapshot) -> None:
     if volume.used - (held.used if held else 0) > place.avail:
         raise OutOfSpace
     if held is None:
-        held = place.volumes[volume.name] = dataclasses.replace(volume, snapshots=[])
+        held = place.volumes[volume.name] = dataclasses.replace(volume, snapshots=[], reservation=0, properties={})
     held.used = volume.used
-    held.snapshots.append(dataclasses.replace(snapshot))
-
-
-def _volume(cluster: Cluster, node: Node, dataset: str) -> tuple[Backing, str]:
-    parent, _slash, name = dataset.rpartition("/")
-    place = dataset_place(cluster, node, parent)
-    if place is None:
-        raise Die(f"cannot open '{dataset}': dataset does not exist")
-    return place, name
-
-
-def _owner(name: str) -> int | None:
-    """Only its name ties a dataset to a guest (pve-storage ZFSPoolPlugin.pm:zfs_parse_zvol_list)."""
-    match = re.match(r"(?:vm|base|subvol|basevol)-(\d+)-", name)
-    return int(match[1]) if match else None
-
-
-def create_zvol(cluster: Cluster, node: Node, dataset: str, size: int) -> None:
-    place, name = _volume(cluster, node, dataset)
-    if name in place.volumes:
-        raise Die(f"cannot create '{dataset}': dataset already exists")
-    place.volumes[name] = Volume(name, "images", "raw", size, 0, _owner(name), created=cluster.engine.now)
-
-
-def rename_volume(cluster: Cluster, node: Node, old: str, new: str) -> None:
-    (source, before), (target, name) = _volume(cluster, node, old), _volume(cluster, node, new)
-    if before not in source.volumes:
-        raise Die(f"cannot open '{old}': dataset does not exist")
-    if name in target.volumes:
-        raise Die(f"cannot rename '{old}': dataset already exists")
-    volume = target.volumes[name] = source.volumes.pop(before)
-    volume.name, volume.vmid = name, _owner(name)
-
-
-def _snapshot(cluster: Cluster, node: Node, words: list[str]) -> tuple[Volume, Snapshot]:
-    dataset, _at, wanted = words[-1].partition("@")
-    place, name = _volume(cluster, node, dataset)
-    volume = place.volumes.get(name)
-    for snapshot in volume.snapshots if volume else ():
-        if volume and snapshot.name == wanted:
-            return volume, snapshot
-    raise Die(f"cannot open '{words[-1]}': dataset does not exist")
+    held.snapshots.append(dataclasses.replace(snapshot, holds=()))
 
 
 @shell_command("zfs send")
 def zfs_send(cluster: Cluster, node: Node, words: list[str]) -> str:
-    volume, snapshot = _snapshot(cluster, node, words)
-    row = dataclasses.asdict(dataclasses.replace(volume, snapshots=[], dirty=0, parent=None))
-    return json.dumps({"volume": row, "snapshot": dataclasses.asdict(snapshot)}) + "\n"
-
-
-@shell_command("zfs receive")
-def zfs_receive(cluster: Cluster, node: Node, words: list[str]) -> None:
-    """The last argument is the stream, which ``python -m pve_lab.shell`` reads from its input.
-
-    It has no properties, so a container's filesystem has no limit until ``zfs set`` gives it one.
-    """
-    dataset, stream = words[-2:]
-    place, name = _volume(cluster, node, dataset)
-    if not stream.strip():
-        raise Die("cannot receive: failed to read from stream")
-    if name in place.volumes:
-        raise Die(
-            f"cannot receive new filesystem stream: destination '{dataset}' exists\nmust specify -F to overwrite it"
+    """``zfs send [-R] [-p] [-i|-I BASE] SNAPSHOT``."""
+    given = arguments(node, words, "iI", least=1)
+    name, complete = given.names[0], "R" in given or "p" in given
+    dataset, last = zfs.open_snapshot(cluster, node, name)
+    if zfs.lacks_key(cluster, node, dataset.name):
+        raise zfs.refusal(f"warning: cannot send '{name}': source key must be loaded")
+    if complete and zfs.encryption_root(cluster, node, dataset.name) and "U" not in given and "w" not in given:
+        raise zfs.refusal(
+            f"cannot send {name}: encrypted dataset {dataset.name} may not be sent with properties without the raw flag"
         )
-    row = json.loads(stream)
-    volume = Volume.load({**row["volume"], "name": name, "vmid": _owner(name)})
-    volume.size = 0 if volume.format == "subvol" else volume.size
+    every = [dataclasses.replace(item, written=dataset.written_before(item)) for item in dataset.volume.snapshots]
+    names = [item.name for item in every]
+    sent, base = every[: names.index(last.name) + 1], None
+    if since := given.value("I", given.value("i")).rpartition("@")[2]:
+        if since not in names[: len(sent) - 1]:
+            raise zfs.refusal(f"cannot send '{name}': incremental source (@{since}) is not an earlier snapshot")
+        base, sent = every[names.index(since)].guid, sent[names.index(since) + 1 :]
+    if "I" not in given and ("R" not in given or "i" in given):
+        sent = [dataclasses.replace(sent[-1], written=sum(item.written or 0 for item in sent))]
+    volume = dataclasses.replace(
+        dataset.volume, snapshots=[], dirty=0, parent=None, origin=None, shared=0, touched=0, busy=False,
+        rolled_back=0.0, reservation=0, properties={},
+    )  # fmt: skip
+    values = own_properties(dataset.volume) | {"refreservation": str(dataset.place.reservation(dataset.volume))}
+    if dataset.kind == "filesystem":
+        values["refquota"], volume.size = str(volume.size), 0
+    # A stream with properties has a clone as the difference from its origin.
+    origin = dataset.origin if complete and base is None else None
+    stream = {
+        "volume": dataclasses.asdict(volume), "snapshots": list(map(dataclasses.asdict, sent)), "base": base,
+        "properties": values if complete else {}, "origin": origin and origin.guid,
+        "all": list(map(dataclasses.asdict, every)) if "R" in given else None,
+    }  # fmt: skip
+    return json.dumps(stream) + "\n"
+
+
+@shell_command("zfs recv")
+@shell_command("zfs receive")
+def zfs_receive(cluster: Cluster, node: Node, words: list[str]) -> str:
+    """``zfs receive [-F] [-o PROPERTY=VALUE] [-x PROPERTY] DATASET``, with the stream as the last argument.
+
+    ``python -m pve_lab.shell`` reads that from its input. A property that cannot be set is no failure.
+    """
+    given = arguments(node, words[:-1], "ox", least=1)
+    name = given.names[0]
     try:
-        receive(place, volume, Snapshot(**row["snapshot"]))
-    except OutOfSpace as problem:
-        raise Die("cannot receive new filesystem stream: out of space") from problem
+        stream = json.loads(words[-1])
+    except ValueError:
+        raise zfs.refusal("cannot receive: failed to read from stream") from None
+    if zfs.lacks_key(cluster, node, name):
+        raise zfs.refusal("cannot receive new filesystem stream: inherited key must be loaded")
+    receiving = _whole if stream["base"] is None else _changes
+    dataset = receiving(cluster, node, name, stream, "F" in given)
+    values = {key: value for key, value in stream["properties"].items() if key not in given.options.get("x", ())}
+    values |= settings(given.options.get("o", []), dataset.kind, "cannot receive")
+    return "".join(f"cannot receive {key} property on {name}: {why}\n" for key, why in apply(dataset, values))
 
 
-@shell_command("zfs set")
-def zfs_set(cluster: Cluster, node: Node, words: list[str]) -> None:
-    """``zfs set PROPERTY=VALUE… DATASET``: only the limit of a container's filesystem shows anywhere."""
-    place, name = _volume(cluster, node, words[-1])
-    if name not in place.volumes:
-        raise Die(f"cannot open '{words[-1]}': dataset does not exist")
-    quota = next((word.partition("=")[2] for word in words if word.startswith("refquota=")), "none")
-    place.volumes[name].size = 0 if quota == "none" else parse_size(quota)
+def _whole(cluster: Cluster, node: Node, name: str, stream: dict[str, Any], force: bool) -> zfs.Dataset:
+    failure, (parent, _slash, leaf) = "cannot receive new filesystem stream", name.rpartition("/")
+    place, old = zfs.place_of(cluster, node, parent), zfs.find(cluster, node, name)
+    if place is None:
+        raise zfs.refusal(zfs.missing(parent).reason.strip(), f"{failure}: dataset does not exist")
+    volume = Volume.load(stream["volume"] | {"name": leaf, "vmid": zfs.owner_of(leaf)})
+    snapshots = [zfs.as_received(cluster, Snapshot(**row)) for row in stream["snapshots"]]
+    volume.used = snapshots[-1].referenced
+    if stream["origin"] is not None:
+        volumes = (one for each in (place, *place.siblings) for one in each.volumes.values())
+        origin = next((item for one in volumes for item in one.snapshots if item.guid == stream["origin"]), None)
+        if origin is None:
+            raise zfs.refusal(f"cannot receive: local origin for clone {name}@{snapshots[0].name} does not exist")
+        volume.origin, volume.shared, volume.used = origin.key, origin.referenced, stream["volume"]["used"]
+    if exists(cluster, node, name) and (not force or old is None or volume.origin is not None):
+        raise zfs.refusal(f"{failure}: destination '{name}' exists", "must specify -F to overwrite it")
+    if old is not None and old.volume.snapshots:
+        example = f"{name}@{old.volume.snapshots[0].name}"
+        raise zfs.refusal(f"{failure}: destination has snapshots (eg. {example})", "must destroy them to overwrite it")
+    if old is not None and (old.volume.origin is not None or old.volume.format != volume.format):
+        raise zfs.refusal(f"{failure}: destination '{name}' is a clone, or of another type")
+    if volume.used > place.avail:
+        raise zfs.refusal(f"{failure}: out of space")
+    if old is not None:
+        volume.reservation, volume.properties = place.reservation(old.volume), old.volume.properties
+        volume.size = volume.size or old.volume.size
+        del place.volumes[old.volume.name]
+    volume.snapshots = snapshots
+    place.volumes[leaf] = volume
+    return zfs.Dataset(cluster, node, place, volume)
 
 
-@shell_command("zfs destroy")
-def zfs_destroy(cluster: Cluster, node: Node, words: list[str]) -> None:
-    """``zfs destroy [-r] VOLUME[@SNAPSHOT]``."""
-    if "@" in words[-1]:
-        volume, snapshot = _snapshot(cluster, node, words)
-        volume.snapshots.remove(snapshot)
-        return
-    place, name = _volume(cluster, node, words[-1])
-    if name not in place.volumes:
-        raise Die(f"cannot open '{words[-1]}': dataset does not exist")
-    if place.volumes[name].snapshots and "-r" not in words:
-        raise Die(f"cannot destroy '{words[-1]}': volume has children\nuse '-r' to destroy the following datasets:")
-    del place.volumes[name]
-
-
-@shell_command("zfs snapshot")
-def zfs_snapshot(cluster: Cluster, node: Node, words: list[str]) -> None:
-    dataset, _at, wanted = words[-1].partition("@")
-    place, name = _volume(cluster, node, dataset)
-    if name not in place.volumes:
-        raise Die(f"cannot open '{dataset}': dataset does not exist")
-    take_snapshot(cluster, place.volumes[name], wanted)
+def _changes(cluster: Cluster, node: Node, name: str, stream: dict[str, Any], force: bool) -> zfs.Dataset:
+    failure, dataset = "cannot receive incremental stream", zfs.find(cluster, node, name)
+    if dataset is None:
+        raise zfs.refusal(f"{failure}: destination '{name}' does not exist")
+    volume, content = dataset.volume, True
+    if force and stream["all"] is not None and any(item.guid == stream["base"] for item in volume.snapshots):
+        content = dataset.drop_unsent([Snapshot(**row) for row in stream["all"]])
+    previous = stream["base"]
+    for snapshot in (Snapshot(**row) for row in stream["snapshots"]):
+        base = next((item for item in volume.snapshots if item.guid == previous), None)
+        previous, there = snapshot.guid, dataset.snapshot(snapshot.name)
+        if there is not None and there.guid == snapshot.guid:
+            continue
+        if there is not None:
+            raise zfs.refusal(f"cannot restore to {name}@{snapshot.name}: destination already exists")
+        if base is None:
+            raise zfs.refusal(f"{failure}: most recent snapshot of {name} does not", "match incremental source")
+        later = dataset.after(base)
+        if not force and (dataset.written or any(map(dataset.written_before, later))):
+            raise zfs.refusal(f"{failure}: destination {name} has been modified", "since most recent snapshot")
+        if force and any(map(dataset.pinned, later)):
+            raise zfs.refusal(f"{failure}: dataset is busy")
+        if (snapshot.written or 0) > dataset.place.avail:
+            raise zfs.refusal(f"{failure}: out of space")
+        volume.snapshots = [item for item in volume.snapshots if not force or item not in later]
+        volume.snapshots.append(zfs.as_received(cluster, snapshot))
+        volume.used, volume.dirty, volume.touched = max(0, snapshot.referenced - volume.shared), 0, 0
+        volume.notes = stream["volume"]["notes"]
+    if not content:
+        raise zfs.refusal()
+    return dataset

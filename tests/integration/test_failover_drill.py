@@ -164,14 +164,15 @@ def test_guests_on_a_bridge_stay_until_the_last_has_a_result() -> None:
         results(cluster, bridge="vmbr8", check=True)
 
 
-def test_replication_goes_on_and_the_result_says_so() -> None:
+def test_the_result_says_how_replication_fared() -> None:
     cluster = lab(
         db={"replicate": {"pve2": {"schedule": "*/1"}}, "boot_time": "150s"},
         daily={"replicate": {"pve2": {"schedule": "3:00"}}},
     )
     cluster.advance(120.0)
     rows = {row["name"]: row["replication"] for row in drill(cluster, guests={"names": "*"})["guests"]}
-    assert rows == {"db": "continued during the drill", "daily": "not due during the drill"}
+    assert rows["db"].startswith("failing: "), "the clone fails the second run"
+    assert rows["daily"] == "not due during the drill"
 
 
 def test_guests_that_only_have_the_number_are_left_alone() -> None:

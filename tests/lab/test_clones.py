@@ -30,7 +30,16 @@ def listed(lab: Lab) -> list[str]:
     return [line for line in text.splitlines() if line != "tank\t-"]
 
 
-def test_snapshots_on_the_target_while_there_is_a_clone() -> None:
+def run_now(lab: Lab) -> None:
+    lab.post("/nodes/pve1/replication/110-0/schedule_now")
+    lab.advance(60.0)
+
+
+def failures(lab: Lab) -> int:
+    return int(lab.get("/nodes/pve1/replication/110-0/status")["fail_count"])
+
+
+def test_a_clone_of_a_replica_fails_every_run_but_the_first() -> None:
     lab = Lab.from_dict(CLUSTER)
     lab.advance(75.0)
     name = there(lab, "zfs list -H -o name -t snapshot").strip()
@@ -40,14 +49,16 @@ def test_snapshots_on_the_target_while_there_is_a_clone() -> None:
     lab.advance(60.0)
     # drill-1-replication-1-snapshots
     assert listed(lab) == [f"{replica}\t-", f"{clone}\t{snapshot}", snapshot, snapshot]
-    for _run in range(2):
-        lab.advance(60.0)
-        # drill-1-replication-2-snapshots and drill-1-replication-3-snapshots
+    assert failures(lab) == 0
+    for run in (1, 2):
+        run_now(lab)
+        # As on OpenZFS: the stream arrives, zfs recv fails, and Proxmox VE takes the stream back.
         assert listed(lab) == [f"{replica}\t-", f"{clone}\t{renamed}", renamed, snapshot]
+        assert failures(lab) == run
     lab.cluster.storages.free("tank:vm-9110-disk-0", "pve2")
-    lab.advance(60.0)
-    # drill-1-replication-after-destroy-snapshots
     assert listed(lab) == [f"{replica}\t-", snapshot]
+    run_now(lab)
+    assert (listed(lab), failures(lab)) == ([f"{replica}\t-", snapshot], 0)
 
 
 def test_the_copy_stays_when_its_job_is_deleted_with_a_clone_left() -> None:

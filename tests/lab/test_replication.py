@@ -122,7 +122,8 @@ def test_a_run_ends_when_its_node_loses_power_and_is_repeated_after_the_boot() -
     lab.cluster.power_on(node)
     lab.advance(100.0)
     assert "pid" not in status(lab, "100-0") and not status(lab, "100-0")["last_sync"]
-    lab.advance(400.0)
+    # The receiver of the first run is in the way until TCP gives up.
+    lab.advance(3 * 3600.0)
     assert status(lab, "100-0")["last_sync"]
 
 

@@ -7,7 +7,9 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-import pve_lab.zfs_shell  # noqa: F401  # pylint: disable=unused-import  # registers the shell's commands
+import pve_lab.process_shell  # pylint: disable=unused-import  # registers the shell's commands
+import pve_lab.zfs_shell  # pylint: disable=unused-import  # registers the shell's commands
+import pve_lab.zfs_stream  # noqa: F401  # pylint: disable=unused-import  # registers the shell's commands
 from pve_lab.api.storage import CONTENT, TYPE_PARAMS
 from pve_lab.errors import ApiFault, BadParameters, Die
 from pve_lab.http.formats import format_check

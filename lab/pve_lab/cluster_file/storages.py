@@ -101,6 +101,7 @@ def _read_places(definition: Section, kind: StorageType, spec: Map, cluster: Clu
     used, filled = spec.size("used", 0), spec.size("filled")
     thin = spec.flag("thin", kind.thin)
     online = spec.flag("online", True)
+    encrypted = kind.name == "zfspool" and spec.flag("encrypted")
     speed = spec.rate("speed", DISK_SPEED)
     if speed <= 0:
         fail(spec.at("speed"), "a storage needs a speed above 0 (examples: 200M, 1.2G)")
@@ -133,6 +134,7 @@ def _read_places(definition: Section, kind: StorageType, spec: Map, cluster: Clu
         place.online = own.flag("online", place.online)
         place.speed = own.rate("speed", place.speed)
         place.health = own.text("health", place.health)
+        place.encrypted |= encrypted
         own.done(_PER_NODE)
         if not missing and existing_here is None:
             cluster.storages.add_backing(key, place, node)

@@ -17,6 +17,7 @@ from pve_lab.pve.formats import GuestConfig
 from pve_lab.pve.node import Node
 from pve_lab.pve.pmxcfs import VmEntry
 from pve_lab.pve.storage_status import activate
+from pve_lab.pve.zfs import lacks_key
 from pve_lab.sim.engine import Sim
 
 if TYPE_CHECKING:
@@ -208,6 +209,9 @@ def boot_ct(cluster: Cluster, node: Node, entry: VmEntry, config: GuestConfig, t
             activate(cluster, drive.storage, node.name)
             if cluster.storages.find(drive.volid, node.name) is None:
                 raise Die(f"volume '{drive.volid}' does not exist")
+            if lacks_key(cluster, node, pool := cluster.storages.backing_key(drive.storage)):
+                name = drive.volid.partition(":")[2]
+                raise Die(f"zfs error: cannot mount '{pool}/{name}': encryption key not loaded")
     unattached = not_attached(cluster, node, config)
     if unattached is not None:
         task.log(unattached[1])

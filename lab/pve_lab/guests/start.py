@@ -17,6 +17,7 @@ from pve_lab.pve.node import Node, Running
 from pve_lab.pve.pvestatd import guest_memory, memory_used
 from pve_lab.pve.releases import machines, profile
 from pve_lab.pve.storage_status import activate
+from pve_lab.pve.zfs import lacks_key
 
 if TYPE_CHECKING:
     from pve_lab.pve.cluster import Cluster
@@ -137,6 +138,9 @@ def _volumes(cluster: Cluster, node: Node, config: GuestConfig) -> None:
         activate(cluster, drive.storage, node.name)
         if storages.find(drive.volid, node.name) is None:
             raise StartFailure(f"volume '{drive.volid}' does not exist")
+        if lacks_key(cluster, node, storages.backing_key(drive.storage)):
+            name = drive.volid.partition(":")[2]
+            raise StartFailure(f"timeout: no zvol device link for '{name}' found after 300 sec.")
 
 
 def _devices(cluster: Cluster, node: Node, config: GuestConfig) -> None:

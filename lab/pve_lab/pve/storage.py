@@ -24,6 +24,7 @@ from pve_lab.sim.network import Pipe
 if TYPE_CHECKING:
     from pve_lab.pve.cluster import Cluster
     from pve_lab.pve.node import Node
+    from pve_lab.pve.receivers import Receiver
 
 DISK_SPEED = 500e6
 """Bytes/s of a storage that says nothing else: a SATA SSD, or what is left of a 10 Gbit/s network."""
@@ -33,12 +34,30 @@ SHARED_TYPES = frozenset({"iscsi", "nfs", "cifs", "rbd", "cephfs", "iscsidirect"
 
 @dataclass(slots=True)
 class Snapshot:
-    """A snapshot of a volume. ``guid`` survives send and receive, as in ZFS."""
+    """A snapshot of a volume. ``guid`` survives send and receive, as in ZFS.
+
+    :ivar written: bytes since the snapshot before; None: as the volume's ``write_rate`` says.
+    :ivar only_touched: those are nothing but access times. :ivar holds: tags of ``zfs hold``.
+    :ivar doomed: it goes with its last hold or clone. :ivar copy: tells a received snapshot from its original.
+    """
 
     name: str
     guid: int
     created: float
     referenced: int = 0
+    written: int | None = None
+    only_touched: bool = False
+    holds: tuple[str, ...] = ()
+    doomed: bool = False
+    copy: int = 0
+
+    def __post_init__(self) -> None:
+        self.holds = tuple(self.holds)
+
+    @property
+    def key(self) -> int:
+        """What its clones have as their ``origin``."""
+        return self.copy or self.guid
 
 
 @dataclass(slots=True, eq=False)
@@ -51,7 +70,11 @@ class Volume:
     :ivar vmid: owner, None for ISO images and the like. :ivar parent: base volume name of a linked clone.
     :ivar dirty: bytes changed since the last replication snapshot (what the next delta carries).
     :ivar write_rate: bytes/s that the running guest changes; :ivar block_size: zvol block size, None elsewhere.
-    :ivar origin: ``guid`` of the snapshot in the same place that it is a clone of (``zfs clone``).
+    :ivar origin: ``key`` of the snapshot in the same pool that it is a clone of (``zfs clone``).
+    :ivar shared: bytes of that snapshot. :ivar reservation: ``refreservation``; None: as its place makes them.
+    :ivar properties: other ZFS properties of its own; None: those that Proxmox VE sets. Replace them, never edit them.
+    :ivar touched: bytes of access times since the last snapshot. :ivar busy: a process other than its guest uses it.
+    :ivar rolled_back: when ``zfs rollback`` last set it back.
     :ivar system: what can be booted from it; None: what the guest's traits say.
     :ivar vm: of a file that describes a VM of another hypervisor, what it says (:mod:`pve_lab.pve.vmware`).
     """
@@ -72,6 +95,12 @@ class Volume:
     origin: int | None = None
     system: System | None = None
     vm: dict[str, Any] | None = None
+    shared: int = 0
+    reservation: int | None = None
+    properties: dict[str, str] | None = None
+    touched: int = 0
+    busy: bool = False
+    rolled_back: float = 0.0
 
     @classmethod
     def load(cls, row: dict[str, Any]) -> Volume:
@@ -81,6 +110,15 @@ class Volume:
 
     def has_snapshot(self, name: str) -> bool:
         return any(snap.name == name for snap in self.snapshots)
+
+
+def full_reservation(size: int, block_size: int | None) -> int:
+    """Return the ``refreservation`` of a thick zvol on a mirror: its size, and two copies of its metadata."""
+    blocks, indirect = size // (block_size or 16384), 7
+    while blocks > 1:
+        blocks = -(-blocks // 1024)
+        indirect += blocks
+    return size + indirect * 2 * 2**17
 
 
 class Volumes(dict[str, Volume]):
@@ -113,6 +151,7 @@ class Backing:
     :ivar kind: storage type of the definition that describes it. :ivar speed: bytes/s that can be read, and written.
     :ivar filled: bytes that all of it is to use once the cluster file is read; None: what is in it decides.
     :ivar siblings: places that share this one's capacity (datasets of one ZFS pool, directories of one file system).
+    :ivar encrypted: it is an encryption root of ZFS. :ivar properties: of ZFS, which its volumes inherit.
     """
 
     name: str
@@ -128,12 +167,35 @@ class Backing:
     siblings: list[Backing] = field(default_factory=list)
     inventory: dict[str, int] = field(default_factory=dict)
     """Datasets that are no volumes (name → referenced bytes), for scans."""
+    encrypted: bool = False
+    key_loaded: bool = True
+    properties: dict[str, str] = field(default_factory=dict)
 
     @property
     def used(self) -> int:
         if self.kind == "esxi":
             return 0  # Proxmox VE does not ask
-        return self.other + sum(v.used if self.thin else v.size for v in self.volumes.values())
+        return self.other + sum(
+            v.used if self.thin and not v.reservation else self.taken(v) for v in self.volumes.values()
+        )
+
+    def taken(self, volume: Volume) -> int:
+        """Return the bytes that a volume takes from this place."""
+        if self.kind == "zfspool":
+            return volume.used + self.unused_reservation(volume)
+        return volume.used if self.thin else volume.size
+
+    def reservation(self, volume: Volume) -> int:
+        """Return the ``refreservation``. Proxmox VE gives none to linked clones and to containers."""
+        if volume.reservation is not None:
+            return volume.reservation
+        thick = not self.thin and volume.format == "raw" and volume.parent is None
+        return full_reservation(volume.size, volume.block_size) if thick else 0
+
+    def unused_reservation(self, volume: Volume) -> int:
+        """Data that a snapshot has too does not count: the guest may overwrite all of it."""
+        own = min(volume.used, volume.dirty) if volume.snapshots else volume.used
+        return max(0, self.reservation(volume) - own)
 
     @property
     def avail(self) -> int:
@@ -141,7 +203,7 @@ class Backing:
 
     def clones(self, snapshot: Snapshot) -> list[Volume]:
         """Volumes that keep the snapshot from being destroyed."""
-        return [volume for volume in self.volumes.values() if volume.origin == snapshot.guid]
+        return [volume for volume in self.volumes.values() if volume.origin == snapshot.key]
 
 
 class Storages:
@@ -156,6 +218,8 @@ class Storages:
         self._pipes: dict[tuple[Backing, str], Pipe] = {}
         self.next_guid = 1_000_001
         """GUID of the next snapshot."""
+        self.receivers: list[Receiver] = []
+        """Streams that nodes receive, or wait for."""
 
     # ------------------------------------------------------------ definitions
 
@@ -289,7 +353,7 @@ class Storages:
             raise Die(f"storage '{storage}' is not online")
         if volume.name in backing.volumes:
             raise Die(f"volume '{storage}:{volume.name}' already exists")
-        if (volume.used if backing.thin else volume.size) > backing.avail:
+        if backing.taken(volume) > backing.avail:
             raise Die(f"storage '{storage}' has not enough free space on node '{node}': out of space")
         volume.created = volume.created or self._cluster.engine.now
         backing.volumes[volume.name] = volume
@@ -298,8 +362,10 @@ class Storages:
     def free(self, volid: str, node: str) -> None:
         storage, _colon, name = volid.partition(":")
         backing = self.backing(storage, node)
-        if backing is not None:
-            backing.volumes.pop(name, None)
+        gone = backing.volumes.pop(name, None) if backing is not None else None
+        if backing is not None and gone is not None and gone.origin is not None:
+            for volume in backing.volumes.values():
+                volume.snapshots = [s for s in volume.snapshots if not s.doomed or s.holds or backing.clones(s)]
 
     def free_name(self, storage: str, node: str, vmid: int, format: str, prefix: str = "vm") -> str:
         """The lowest free ``vm-<vmid>-disk-<n>`` in the naming scheme of the storage type."""

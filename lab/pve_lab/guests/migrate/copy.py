@@ -20,7 +20,8 @@ from pve_lab.errors import Die
 from pve_lab.guests.migrate.numbers import dd_line, zfs_size
 from pve_lab.guests.migrate.transport import Way
 from pve_lab.guests.migrate.worker import Interrupted, Lost, Steps
-from pve_lab.pve.storage import Snapshot, Volume
+from pve_lab.pve import receivers, zfs
+from pve_lab.pve.storage import Backing, Snapshot, Volume
 from pve_lab.pve.storage_types import storage_type
 from pve_lab.sim.engine import Sim
 
@@ -116,32 +117,75 @@ class Copy:
             # zfs send -R sends a clone as the difference from its origin.
             self.say(f"cannot receive: local origin for clone {pool}/{new.rpartition('/')[2]}@{sent} does not exist")
             raise Die(f"{self._command('zfs', wanted)} failed: exit code 1")
-        if size > there.avail:
-            self.say("cannot receive new filesystem stream: out of space")
+        path = f"{there.name}/{new.rpartition('/')[2]}"
+        if refused := self._refusal(pool, there, path, size):
+            self.say(refused)
+            receivers.clean_up(cluster, self.way.target, path, self.base)
             raise Die(f"{self._command('zfs', wanted)} failed: exit code 1")
+        receiver = receivers.start(
+            cluster, self.steps.node, self.way.target, path, self.base, self._command("zfs", wanted)
+        )
         transfer = self.steps.carry(self.way.stream(), size, self.limit)
         try:
             while not transfer.finished.triggered:
                 yield from self.steps.arrival(transfer, 1.0)
+                if receiver.killed:
+                    raise Lost
                 if not transfer.finished.triggered:
                     clock = f"{cluster.when():%H:%M:%S}"
                     self.say(f"{clock}   {zfs_size(transfer.done):>5}   {dataset}@{sent}")
         finally:
             cluster.network.stop(transfer)
-        snapshots = [replace(item) for item in volume.snapshots]
-        if self.base is None:
-            created = cluster.engine.now
-        else:
-            old = there.volumes[new]
-            created, sent_too = old.created, {snap.guid for snap in snapshots}
-            # zfs receive -F destroys what the sender does not have; what a clone needs is renamed.
-            needed = [snap for snap in old.snapshots if snap.guid not in sent_too and there.clones(snap)]
-            process = self.way.target.new_pid() if needed else 0
-            snapshots = [*(replace(snap, name=f"recv-{process}-{n}") for n, snap in enumerate(needed, 1)), *snapshots]
-        there.volumes[new] = replace(volume, name=new, snapshots=snapshots, dirty=0, created=created, origin=None)
+            receiver.sender_ends(complete=transfer.done >= size)
+        if not self._receive(volume, there, new):
+            receivers.clean_up(cluster, self.way.target, path, self.base)
+            self.say(f"command 'zfs recv -F -x encryption -- {path}' failed: exit code 1")
+            raise Die(f"{self._command('zfs', wanted)} failed: exit code 255")
         yield from self.steps.pause(0.2)
         self._imported(new)
         return f"{self.storage}:{new}"
+
+    def _refusal(self, pool: str, there: Backing, path: str, size: int) -> str | None:
+        """Return why ZFS does not take the stream."""
+        cluster, target = self.steps.cluster, self.way.target
+        failed = f"cannot receive {'incremental' if self.base else 'new filesystem'} stream"
+        if zfs.lacks_key(cluster, self.steps.node, pool):
+            return f"{failed}: dataset key must be loaded"
+        if zfs.lacks_key(cluster, target, path):
+            return f"{failed}: inherited key must be loaded"
+        if any(item.dataset == path and item.receiving for item in receivers.on(cluster, target)):
+            return f"{failed}: dataset is busy"
+        return f"{failed}: out of space" if size > there.avail else None
+
+    def _receive(self, volume: Volume, there: Backing, new: str) -> bool:
+        """Put the stream of ``zfs send -R`` in place. Return whether ``zfs recv -F`` is content."""
+        cluster = self.steps.cluster
+        here = cluster.storages.backing(self.volid.partition(":")[0], self.steps.node.name)
+        reservation = here.reservation(volume) if here is not None else 0
+        copy = replace(volume, name=new, dirty=0, origin=None, shared=0, touched=0, busy=False, rolled_back=0.0)
+        old = there.volumes.get(new) if self.base is not None else None
+        if old is None:
+            copy.created, copy.reservation = cluster.engine.now, 0
+            copy.snapshots = [zfs.as_received(cluster, item) for item in volume.snapshots]
+            there.volumes[new] = copy
+            if reservation <= there.avail:
+                copy.reservation = reservation
+            else:
+                name = zfs.path_of(there, copy)
+                self.say(f"cannot receive refreservation property on {name}: size is greater than available space")
+            return True
+        dataset = zfs.Dataset(cluster, self.way.target, there, old)
+        content = dataset.drop_unsent(volume.snapshots)
+        base = dataset.snapshot(str(self.base))
+        if base is not None and any(map(dataset.pinned, dataset.after(base))):
+            self.say("cannot receive incremental stream: dataset is busy")
+            return False
+        own = {item.guid: item for item in old.snapshots}
+        copy.snapshots = [item for item in old.snapshots if item.doomed]
+        copy.snapshots += [own.get(item.guid) or zfs.as_received(cluster, item) for item in volume.snapshots]
+        copy.created, copy.reservation, copy.busy = old.created, old.reservation, old.busy
+        there.volumes[new] = copy
+        return content
 
     def _estimates(self, volume: Volume, dataset: str, sent: str, size: int) -> list[str]:
         """``zfs send -v`` says what it is going to send, snapshot by snapshot; the bulk is in the first step."""
@@ -329,4 +373,5 @@ def free_disk_name(cluster: Cluster, storage: str, node: str, volume: Volume, wa
 def take_snapshot(cluster: Cluster, volume: Volume, name: str) -> Snapshot:
     snapshot = Snapshot(name, cluster.storages.new_guid(), cluster.engine.now, volume.used)
     volume.snapshots.append(snapshot)
+    volume.touched = 0
     return snapshot

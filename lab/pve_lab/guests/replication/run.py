@@ -8,12 +8,13 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
-from pve_lab.errors import ApiFault, Die
+from pve_lab.errors import ApiFault, Die, Exit
 from pve_lab.guests.migrate.copy import Copy, take_snapshot
 from pve_lab.guests.migrate.transport import NO_ROUTE, Way, find_way
 from pve_lab.guests.replication.jobs import Job, replicatable_volumes, save, snapshot_name
 from pve_lab.pve.formats import GuestConfig, parse_property_string
 from pve_lab.pve.storage_status import activate
+from pve_lab.pve.zfs import Dataset
 from pve_lab.sim.engine import Sim
 
 if TYPE_CHECKING:
@@ -143,6 +144,12 @@ class Run:
                 storage, _colon, name = volid.partition(":")
                 pool = self.steps.cluster.storages.backing_key(storage)
                 raise Die(f"zfs error: cannot open '{pool}/{name}': dataset does not exist")
+            try:
+                self._dataset(volid, self.steps.node.name, volume).require_room_for_snapshot(name)
+            except Exit as full:
+                for other in volumes:
+                    self._drop(other, self.steps.node.name, name)
+                raise Die(f"zfs error: {full.reason.strip()}") from full
             take_snapshot(cluster, volume, name)
             yield from self.steps.pause(0.1)
         if freeze:
@@ -278,7 +285,7 @@ class Run:
                     names = [snap.name for snap in volume.snapshots if snap.name.startswith(prefix)]
                     if volume.vmid == job.guest and names:
                         volid = f"{storage}:{volume.name}"
-                        if self._clones(volid, names):
+                        if any(self._pinned(volid, target.name, name) for name in names):
                             # The copy and its snapshot stay for ever (drill-3-datasets).
                             continue
                         for name in names:
@@ -314,34 +321,43 @@ class Run:
         return [name for name in names if name.startswith(prefix) and name != keep]
 
     def _drop_there(self, volid: str, name: str, step: str) -> None:
-        """Delete a snapshot on the target. A clone prevents that, which only the log tells (drill-1-replication-2)."""
+        """Delete a snapshot on the target. A clone or a hold prevents that, which only the log tells."""
         self.log(f"({step}) delete stale replication snapshot '{name}' on {volid}")
-        clones = self._clones(volid, [name])
-        if not clones:
-            self._drop(volid, self.way.target.name, name)
+        target = self.way.target.name
+        volume = self.steps.cluster.storages.find(volid, target)
+        if self._drop(volid, target, name) or volume is None:
             return
-        pool = self.steps.cluster.storages.backing_key(volid.partition(":")[0])
-        dataset = f"{pool}/{volid.partition(':')[2]}"
-        for text in (
-            f"cannot destroy '{dataset}@{name}': snapshot has dependent clones",
-            "use '-R' to destroy the following datasets:",
-            f"zfs error: {pool}/{clones[0]}",
-            f"delete stale replication snapshot error: zfs error: {pool}/{clones[0]}",
-            "",
-        ):
-            self.log(f"({step}) {text}")
+        dataset = self._dataset(volid, target, volume)
+        try:
+            dataset.destroy_snapshot(next(item for item in volume.snapshots if item.name == name))
+        except Exit as refused:
+            *lines, last = refused.reason.splitlines()
+            for text in (
+                *lines,
+                f"zfs error: {last}",
+                f"delete stale replication snapshot error: zfs error: {last}",
+                "",
+            ):
+                self.log(f"({step}) {text}")
 
-    def _clones(self, volid: str, names: list[str]) -> list[str]:
-        """Volumes on the target that are clones of these snapshots there."""
-        storages, target = self.steps.cluster.storages, self.way.target.name
-        place, volume = storages.backing(volid.partition(":")[0], target), storages.find(volid, target)
-        snapshots = [snap for snap in volume.snapshots if snap.name in names] if volume is not None else []
-        return [clone.name for snap in snapshots for clone in (place.clones(snap) if place is not None else ())]
+    def _dataset(self, volid: str, node: str, volume: Volume) -> Dataset:
+        cluster = self.steps.cluster
+        place = cluster.storages.backing(volid.partition(":")[0], node)
+        if place is None:
+            raise Die(f"volume '{volid}' does not exist")
+        return Dataset(cluster, cluster.nodes[node], place, volume)
+
+    def _pinned(self, volid: str, node: str, name: str) -> bool:
+        volume = self.steps.cluster.storages.find(volid, node)
+        if volume is None:
+            return False
+        dataset = self._dataset(volid, node, volume)
+        return any(dataset.pinned(item) for item in volume.snapshots if item.name == name)
 
     def _drop(self, volid: str, node: str, name: str) -> bool:
-        """Delete a snapshot; whether it was there."""
+        """Delete a snapshot; whether it was there, and has gone."""
         volume = self.steps.cluster.storages.find(volid, node)
-        if volume is None or not volume.has_snapshot(name):
+        if volume is None or not volume.has_snapshot(name) or self._pinned(volid, node, name):
             return False
         volume.snapshots = [snap for snap in volume.snapshots if snap.name != name]
         return True
