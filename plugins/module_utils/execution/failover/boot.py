@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from ...api.errors import ApiError, MobilityError, PermissionDenied, TaskFailed
-from ...planning.failover.boot import FIRMWARE_READS, boot_problem
+from ...planning.failover.boot import boot_problem, counter, is_empty
 from ...work.steps import ClusterSteps, Steps
 
 POLL = 3.0
@@ -33,14 +33,14 @@ OTHER_INIT = f"{_NO_SYSTEMD} && [ ! -d /run/openrc ] && ! runlevel"
 @dataclass(frozen=True, slots=True, kw_only=True)
 class BootResult:
     """:ivar state: ``booted`` with a proof, ``started`` without. :ivar proof: what was observed. :ivar seconds: until
-    the proof. :ivar read: bytes from its disks.
+    the proof. :ivar read: bytes from its disks; None if unknown.
     """
 
     state: str
     proof: str
     problem: str | None = None
     seconds: int | None = None
-    read: int = 0
+    read: int | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -90,10 +90,12 @@ class Boot:
             if seconds >= limit:
                 break
             yield POLL
-        reads = int(status.get("diskread") or 0)
-        problem = None if self.inside else boot_problem(reads, int(status.get("diskwrite") or 0))
-        empty = self.inside is None and reads < FIRMWARE_READS
-        seen = f"still running after {seconds} s{'' if empty or self.inside else ', with disk reads'}"
+        reads = counter(status, "diskread")
+        problem = None if self.inside else boot_problem(reads, counter(status, "diskwrite"))
+        empty = self.inside is None and is_empty(reads)
+        seen = f"still running after {seconds} s"
+        if not empty and self.inside is None:
+            seen += ", with disk reads" if reads is not None else ", with unknown disk activity"
         if provable and not empty:
             missing = "its services have not started" if self.inside else "the guest agent does not answer"
             problem = f"{f'{self.proof} did not succeed' if self.proof else missing}, {seen}"

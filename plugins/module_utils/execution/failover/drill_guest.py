@@ -14,7 +14,7 @@ from ...api.errors import ApiError, Conflict, MobilityError, NotFound, TaskFaile
 from ...api.session import Session
 from ...model.cluster import Guest
 from ...model.replication import ReplicationJob
-from ...planning.failover.boot import FIRMWARE_READS, SYSTEM_READS
+from ...planning.failover.boot import SYSTEM_READS, is_empty
 from ...planning.failover.drill import StandIn
 from ...work.report import Report
 from ...work.steps import Steps
@@ -78,7 +78,7 @@ class Trial:
             inside=None if vm else self._inside,
         )
         result = yield from boot.start()
-        empty = vm and result.state != "booted" and result.read < FIRMWARE_READS
+        empty = vm and result.state != "booted" and is_empty(result.read)
         only_suspected = vm and result.problem and not (empty or self.proof or item.agent)
         if only_suspected and not self._original_does_more():
             result = replace(result, problem=None, proof=f"{result.proof} but no writes: it is read-only, or hangs")

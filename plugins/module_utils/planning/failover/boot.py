@@ -4,6 +4,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+from typing import Any
+
 from ...model.quantity import gib
 
 FIRMWARE_READS = 4 * 2**20
@@ -12,11 +15,23 @@ SYSTEM_READS = 100 * 2**20
 """Bytes above which more than a kernel and its initial RAM disk was probably loaded."""
 
 
-def boot_problem(read: int, written: int) -> str | None:
+def counter(status: Mapping[str, Any], name: str) -> int | None:
+    """Return ``diskread`` or ``diskwrite``. They are missing if QEMU's monitor has not answered in time."""
+    return None if status.get(name) is None else int(status[name])
+
+
+def is_empty(read: int | None) -> bool:
+    """Whether a VM is known to have found no system to boot."""
+    return read is not None and read < FIRMWARE_READS
+
+
+def boot_problem(read: int | None, written: int | None) -> str | None:
     """Return why a VM that has read and written so many bytes has not booted; None if it may have."""
+    if read is None:
+        return None
     if read < FIRMWARE_READS:
         amount = f"{read} bytes" if read < 2**20 else gib(read)
         return f"it found no system to boot (only {amount} read from its disks)"
-    if read < SYSTEM_READS and not written:
+    if read < SYSTEM_READS and written == 0:
         return f"it seems to hang while it boots ({gib(read)} read from its disks, nothing written)"
     return None
