@@ -53,7 +53,7 @@ plugin_routing:
     import_wave: *api
     migration_network_info: *api
     move_disk: *api
-    node_restart: {action_plugin: pve.mobility.node_maintenance}
+    node_restart: {action_plugin: pve.mobility.node_packages}
     recover_node: {action_plugin: pve.mobility.node_packages}
     replication_info: *api
     replication_job: *api

@@ -1,7 +1,7 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
 # GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
-"""``node_maintenance``, ``node_restart``, ``failover_drill``: use the shell of the host for what the API cannot do."""
+"""``node_maintenance``, ``failover_drill``: use the shell of the host for what the API cannot do."""
 
 from __future__ import annotations
 

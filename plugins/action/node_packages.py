@@ -1,7 +1,7 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
 # GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
-"""``node_packages``, ``recover_node``: the controller decides, and the node runs plain commands."""
+"""``node_packages``, ``node_restart``, ``recover_node``: the controller decides, and the node runs plain commands."""
 
 from __future__ import annotations
 

@@ -13,8 +13,9 @@ version_added: 1.0.0
 author: pve.mobility contributors (@pve-mobility)
 description:
   - Restarts a node through the API. If a guest is running on it, the task fails and nothing happens.
-  - If the account may not restart nodes, C(systemctl reboot) is run as root on the host of the task, which must be the
-    node. Use C(delegate_to) for that. Ansible does not connect to the host otherwise.
+  - Delegate the task to the node. Then its processes are checked as root, which also finds guests that the account may
+    not see. Otherwise the task fails if the account can read that it has C(NoAccess) on a guest or pool.
+  - If the account may not restart nodes, C(systemctl reboot) is run there.
   - It does not wait. Use M(pve.mobility.cluster_ready) to wait until the node is back.
 notes:
   - "Privileges: C(VM.Audit) on C(/vms), and C(Sys.PowerMgmt) on the node."
@@ -47,6 +48,7 @@ EXAMPLES = r"""
 - name: Restart an empty node
   pve.mobility.node_restart:
     node: pve4
+  delegate_to: pve4
 
 - name: Wait until it is back
   pve.mobility.cluster_ready:
@@ -70,15 +72,15 @@ failure:
 
 from typing import Any
 
+from ..module_utils.execution.node.host import Host
 from ..module_utils.execution.node.restart import restart
-from ..module_utils.execution.node.shell import Shell
 from ..module_utils.surface import Call, main, spec
 
 SPEC = spec(node={"type": "str", "required": True})
 
 
-def work(call: Call, shell: Shell | None = None) -> dict[str, Any]:
-    restart(call.session, call.params["node"], shell, call.check)
+def work(call: Call, host: Host | None = None) -> dict[str, Any]:
+    restart(call.session, call.params["node"], host, call.check)
     return {"changed": True, "node": call.params["node"]}
 
 

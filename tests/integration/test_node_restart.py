@@ -15,6 +15,7 @@ from pve_lab.node_hosts import write
 from tests.conformance.client import Lab
 from tests.integration.harness import play, running_lab
 from tests.integration.inprocess import LabSession
+from tests.integration.lab_host import LabHost
 
 CLUSTER: dict[str, Any] = {
     "nodes": {"pve1": {}, "pve2": {"boot": "10s"}, "pve3": {}},
@@ -44,6 +45,27 @@ def test_a_guest_that_is_running_forbids_it() -> None:
     assert not lab.cluster.nodes["pve2"].shutting_down
     restart(LabSession(lab), "pve2")
     assert lab.cluster.nodes["pve2"].shutting_down
+
+
+@pytest.mark.parametrize("path", ["/vms/100", "/pool/secret"])
+@pytest.mark.parametrize("through", ["pve1", "pve2", None])
+def test_a_guest_that_the_account_may_not_see_forbids_it(path: str, through: str | None) -> None:
+    users = {"ops@pve": {"tokens": {"t": {"privsep": False, "secret": "11111111-2222-4333-8444-555555555555"}}}}
+    acl = [
+        {"path": "/", "who": "ops@pve", "role": "Administrator"},
+        {"path": path, "who": "ops@pve", "role": "NoAccess"},
+    ]
+    lab = Lab.from_dict(CLUSTER | {"users": users, "acl": acl})
+    lab.post("/pools", {"poolid": "secret"})
+    lab.put("/pools", {"poolid": "secret", "vms": "100"})
+    session, host = LabSession(lab, auth="token:ops@pve!t"), LabHost(lab.cluster, through) if through else None
+    assert session.get("/nodes/pve1/qemu") == []
+    with pytest.raises(Blocked, match="running on it: 100" if through else f"NoAccess on {path}"):
+        restart(session, "pve1", host)
+    assert not lab.cluster.nodes["pve1"].shutting_down
+    if through:
+        restart(session, "pve3", host)
+        assert lab.cluster.nodes["pve3"].shutting_down
 
 
 def test_an_account_that_may_not_needs_the_shell_of_that_node(tmp_path: Path) -> None:

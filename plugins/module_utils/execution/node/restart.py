@@ -4,12 +4,15 @@
 
 from __future__ import annotations
 
+import shlex
 from contextlib import suppress
 
 from ...api.errors import Blocked, MaybeSent, PermissionDenied
 from ...api.session import Session
-from ..rights import read_rights, require
-from .shell import Shell, instead
+from ..rights import Rights, read_rights, require
+from .host import Argv, Host, usable
+from .processes import LIST_GUESTS, running_guests
+from .shell import between_nodes, instead
 
 COMMAND = """trap '' HUP; program=$(command -v systemctl) && { (sleep 2; "$program" reboot) >/dev/null 2>&1 & }"""
 """It returns before the connection ends. nohup could start too late for the hangup.
@@ -28,18 +31,45 @@ def require_no_guests(session: Session, node: str) -> None:
         )
 
 
-def restart(session: Session, node: str, shell: Shell | None = None, check: bool = False) -> None:
+def require_no_processes(session: Session, node: str, host: Host) -> None:
+    """Ask the node itself. :param host: any node. :raises Blocked: a guest is running there, whoever may see it."""
+    command: Argv = LIST_GUESTS
+    if host.prove(session, None) != node:
+        command = between_nodes(session, node, shlex.join(command))
+    if running := sorted(running_guests(node, host.run(command)[0])):
+        raise Blocked(
+            f"{node} cannot be restarted, because guests are running on it: {', '.join(map(str, running))}. Move them"
+            " first. If they are not listed for this account, it lacks VM.Audit on them (NoAccess)."
+        )
+
+
+def _require_nothing_hidden(session: Session, node: str) -> None:
+    """Without a shell, only the permissions show that there are guests which the lists omit."""
+    paths = {str(row["path"]) for row in session.get("/access/acl") or () if row.get("roleid") == "NoAccess"}
+    for path in sorted(path for path in paths if path.startswith(("/vms/", "/pool/"))):
+        if not Rights(session.get("/access/permissions", {"path": path}) or {}).paths.get(path):
+            raise Blocked(
+                f"It is unknown whether a guest is running on {node}, because this account has NoAccess on {path}."
+                f" Delegate the task to {node}, so that its shell can be asked."
+            )
+
+
+def restart(session: Session, node: str, host: Host | None = None, check: bool = False) -> None:
     """Ask for the restart, and do not wait for it.
 
-    :raises Blocked: a guest is running there.
+    :param host: of the task; it need not be a node. :raises Blocked: a guest is running there, or may be.
     """
     rights = read_rights(session)
     require(rights, ["node_restart"], "to see whether a guest is running on the node")
     require_no_guests(session, node)
+    if (member := usable(host, session)) is not None:
+        require_no_processes(session, node, member)
+    else:
+        _require_nothing_hidden(session, node)
     try:
         require(rights, ["node_restart.api"], "to restart a node", node=[node])
     except PermissionDenied as refusal:
-        instead(refusal, session, shell, "" if check else COMMAND, node)
+        instead(refusal, session, host.shell if host else None, "" if check else COMMAND, node)
         return
     if not check:
         # The node may be gone before it has answered.

@@ -11,7 +11,7 @@ from ...model.quantity import duration
 from ...planning.upgrade.next_step import next_step
 from ...planning.upgrade.progress import NodeStep
 from ...work.engine import wait
-from ..node.restart import require_no_guests, restart
+from ..node.restart import require_no_guests, require_no_processes, restart
 from ..packages.run import PackageRequest
 from ..packages.run import run as run_packages
 from .readiness import look_at, require_dispensable, require_ready
@@ -94,7 +94,7 @@ def start_restart(run: UpgradeRun, name: str) -> None:
     built_in = "restart" not in run.request.hooks
     if built_in and run.progress.nodes[name].step is NodeStep.RESTART and _restart_is_due(run, name):
         run.guard()
-        restart(run.session, name, run.host.shell)
+        restart(run.session, name, run.host)
 
 
 def _restart_is_due(run: UpgradeRun, name: str) -> bool:
@@ -104,6 +104,7 @@ def _restart_is_due(run: UpgradeRun, name: str) -> bool:
         return False
     require_dispensable(run.task, run.progress.open, ["quorum", "nodes", "ceph"])
     require_no_guests(run.session, name)
+    require_no_processes(run.session, name, run.host)
     run.say(name, f"restarts{f' with kernel {node.kernel}' if node.kernel else ''}")
     return True
 
