@@ -58,7 +58,6 @@ plugin_routing:
     replication_info: *api
     replication_job: *api
     replication_policy: *api
-    status: *api
     upgrade_state:
       deprecation:
         removal_version: 2.0.0

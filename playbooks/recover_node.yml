@@ -24,6 +24,7 @@
 #   exclude: guests to leave alone
 #   to (all): the only nodes that get guests and new replicas (list)
 #   accept: missing-disk, missing-device, mixed-times, no-room, may-not-start or moved-away (list)
+#   accept_old_copy: guests that may start from a copy that is far older than its schedule promises, or than another
 #   discard: guests, or all, whose data beyond the recovered copy is not kept
 #   start (auto): auto for the guests that ran; all; or none
 #   boot_order (as a node starts them): tags; guests with the first one boot first (list)
@@ -50,11 +51,13 @@
     pve.mobility.recover_node:
       node: "{{ variables.given.node }}"
       state: "{{ variables.given.state }}"
+      powered_off: "{{ variables.given.powered_off }}"
       lower_expected_votes: "{{ variables.given.lower_expected_votes }}"
       guests: "{{ variables.given.guests }}"
       exclude: "{{ variables.given.exclude }}"
       to: "{{ variables.given.to }}"
       accept: "{{ variables.given.accept }}"
+      accept_old_copy: "{{ variables.given.accept_old_copy }}"
       discard: "{{ variables.given.discard }}"
       start: "{{ variables.given.start }}"
       boot_order: "{{ variables.given.boot_order }}"
@@ -81,6 +84,7 @@
           exclude:
           to: []
           accept: []
+          accept_old_copy:
           discard:
           start: auto
           boot_order: []
@@ -106,12 +110,13 @@
 
     - name: Find out whether the node has to be fenced
       pve.mobility.recover_node:
+        fencing: planned
       delegate_to: "{{ recovery_host }}"
       check_mode: true
       diff: false
       changed_when: false
       register: recovery_plan
-      when: variables.given.fence != '' and not ansible_check_mode
+      when: variables.given.fence != '' and variables.given.state == 'recovered' and not ansible_check_mode
 
     - name: Fence the node
       ansible.builtin.import_tasks: tasks/fence.yml
@@ -120,7 +125,7 @@
 
     - name: Work on the recovery of {{ variables.given.node }}
       pve.mobility.recover_node:
-        powered_off: "{{ variables.given.powered_off + ([recovery_plan.node] if recovery_plan.needs_proof | default(false) else []) }}"
+        fencing: "{{ 'done' if recovery_plan.needs_proof | default(false) else omit }}"
         offsite: "{{ dict(recovery_offsite.results | map(attribute='item') | zip(recovery_offsite.results)) }}"
       delegate_to: "{{ recovery_host }}"
       register: recovery

@@ -20,6 +20,17 @@
     quiet: true
   when: fence_node != ''
 
-- name: Run your tasks that cut the power of the node
-  ansible.builtin.include_tasks: "{{ variables.given.fence | expanduser | realpath }}"
+- name: Cut the power
   when: fence_node != '' and not ansible_check_mode
+  block:
+    - name: Run your tasks that cut the power of the node
+      ansible.builtin.include_tasks: "{{ variables.given.fence | expanduser | realpath }}"
+
+    - name: Report that the power was cut
+      ansible.builtin.debug:
+        msg: The power of {{ fence_node }} was cut.
+      changed_when: true
+  rescue:
+    - name: Report that the power may have been cut
+      ansible.builtin.fail:
+        msg: Your tasks in fence have failed, so the power of {{ fence_node }} may or may not be cut. Check it, and run this again.

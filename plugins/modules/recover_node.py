@@ -13,7 +13,7 @@ version_added: 1.0.0
 author: pve.mobility contributors (@pve-mobility)
 description:
   - Starts the VMs and containers that HA does not recover, from their replicas or from shared storage. Each goes to the
-    node with the newest complete copy that has room for it. Check mode shows what each would lose.
+    node with the newest complete copy that it can start from. Check mode shows what each would lose.
   - Nothing is recovered without O(powered_off), or while the node shows a sign of life. Never run it automatically; for
     that, use HA, with a QDevice if there are two nodes.
   - Replication to the dead node is held, because it would overwrite what the node wrote last as soon as it returns.
@@ -47,6 +47,12 @@ options:
     type: list
     elements: str
     default: []
+  fencing:
+    description: For playbooks that cut the power of O(node) themselves, instead of naming it in O(powered_off).
+    type: str
+    choices:
+      planned: Only in check mode, just before the power is cut. Fails if the recovery could not follow.
+      done: The power was cut. The result says so, also if it is a failure.
   lower_expected_votes:
     description: Run C(pvecm expected) if the remaining nodes have no quorum. All missing nodes must be in
       O(powered_off).
@@ -75,14 +81,19 @@ options:
       may-not-start: Take a guest although the target lacks something else, such as a bridge.
       moved-away: Take a guest that may have moved to another cluster. If it was off, it stays off and locked.
     default: []
+  accept_old_copy:
+    description:
+      - Guests, written like O(guests), that may start from a copy that is too old.
+      - That is one which is 30 minutes older than another copy, or than three intervals of its schedule.
+    type: raw
   discard:
     description:
       - Guests, written like O(guests), or V(all), whose data beyond the recovered copy is not kept.
       - That is what the node wrote last, and what an interrupted replication has left on the others.
     type: raw
   start:
-    description: Which guests to start. V(auto) means those that ran when the node died, or if that is unknown, those
-      with C(onboot).
+    description: Which guests to start. V(auto) means those that ran until the node died or was shut down, or if that is
+      unknown, those with C(onboot). V(all) also starts those that an earlier run has left off.
     type: str
     choices: [auto, all, none]
     default: auto
@@ -165,7 +176,8 @@ died_at:
   type: int
   sample: 1795402920
 needs_proof:
-  description: Whether there is work for which the node has to be off. Only fence it if check mode returns V(true).
+  description: Whether there is work for which the node has to be off. Only fence it if check mode with
+    O(fencing=planned) returns V(true).
   returned: success
   type: bool
   sample: true
@@ -228,11 +240,13 @@ SPEC = spec(
     node={"type": "str", "required": True},
     state={"type": "str", "choices": ["recovered", "returned", "retired", "abandoned"], "default": "recovered"},
     powered_off={"type": "list", "elements": "str", "default": []},
+    fencing={"type": "str", "choices": ["planned", "done"]},
     lower_expected_votes={"type": "bool", "default": False},
     guests={"type": "raw"},
     exclude={"type": "raw"},
     to={"type": "list", "elements": "str", "default": []},
     accept={"type": "list", "elements": "str", "choices": list(RISKS), "default": []},
+    accept_old_copy={"type": "raw"},
     discard={"type": "raw"},
     start={"type": "str", "choices": ["auto", "all", "none"], "default": "auto"},
     boot_order={"type": "list", "elements": "str", "default": []},

@@ -14,7 +14,9 @@ author: pve.mobility contributors (@pve-mobility)
 description:
   - Lists the work that this collection has recorded in the cluster or in the state folder of this machine, with the
     guests that are away or shut down, the flags that it has set, and the command that finishes it.
+  - It also lists what finished work has left behind, such as kept datasets and kept sources.
 notes:
+  - To see whether a kept dataset still exists, it connects to that node as root, if the inventory has it.
   - "Privileges: C(Pool.Audit) on C(/pool/pve-mobility) to see the records, and C(VM.Audit) to see where guests are."
 extends_documentation_fragment:
   - pve.mobility.api
@@ -58,6 +60,19 @@ work:
       stopped: [{vmid: 120, name: gpu, home: pve1, node: pve1, status: stopped}]
       flags: [{kind: maintenance, subject: pve1}]
       command: ansible-playbook pve.mobility.evacuate_node -e node=pve1 -e state=returned
+left_behind:
+  description: What is left to deal with, as findings with the ID C(left-behind).
+  returned: success
+  type: list
+  elements: dict
+  sample:
+    - id: left-behind
+      severity: warn
+      message: 120 build ran until pve1 failed, and was not recovered
+      remedy: start it, or run ansible-playbook pve.mobility.recover_node -e node=pve1 -e state=returned
+      guest: 120
+      node: pve1
+      evidence: {what: guest, dataset: ""}
 complete:
   description: Whether the user may see the records in the cluster.
   returned: success
@@ -78,15 +93,14 @@ failure:
 
 from typing import Any
 
-from ..module_utils.execution.status import run
+from ..module_utils.execution.status import HostOf, run
 from ..module_utils.surface import Call, main, observes, spec
 
 SPEC = spec()
 
 
-@observes
-def work(call: Call) -> dict[str, Any]:
-    return run(call.session)
+def work(call: Call, host_of: HostOf | None = None) -> dict[str, Any]:
+    return observes(lambda call: run(call.session, host_of))(call)
 
 
 if __name__ == "__main__":

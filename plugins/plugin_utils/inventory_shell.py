@@ -31,11 +31,18 @@ class InventoryShell:
 
     def __call__(self, session: Session, node: str | None, command: str) -> str:
         try:
+            return self.host(session, node).shell(session, node, command)
+        except AnsibleError as problem:
+            raise _unusable(node, problem) from None
+
+    def host(self, session: Session, node: str | None) -> Host:
+        """:raises MobilityError: no host of the inventory answers as that node."""
+        try:
             if (session, node) not in self._proven:
                 self._proven[session, node] = self._find(session, str(node))
-            return self._proven[session, node].shell(session, node, command)
         except AnsibleError as problem:
-            raise NodeUnreachable(f"The shell of {node} cannot be used: {problem.message}") from None
+            raise _unusable(node, problem) from None
+        return self._proven[session, node]
 
     def _find(self, session: Session, node: str) -> Host:
         """Both clusters may have a node of this name; its certificate tells them apart."""
@@ -91,3 +98,7 @@ class InventoryShell:
             with contextlib.suppress(AnsibleError):
                 action.cleanup()
                 action._connection.close()
+
+
+def _unusable(node: str | None, problem: AnsibleError) -> NodeUnreachable:
+    return NodeUnreachable(f"The shell of {node} cannot be used: {problem.message}")

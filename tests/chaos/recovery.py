@@ -199,7 +199,7 @@ class Night:
             *(f"{vmid} is off" for vmid in ran & taken - set(dict(running(lab)))),
             *(f"{vmid} is misplaced" for vmid in self.guests if (lab.cluster.guest(vmid).node == "pve1") == retire),
             *(f"{job} is disabled" for job, (_target, state) in job_states(lab).items() if state == "disabled"),
-            *(pool for pool in lab.cluster.users.cfg.pools if "/" in pool),
+            *(pool for pool in lab.cluster.users.cfg.pools if "/recovery" in pool),
         ]
         return self.found | ({"unfinished": "; ".join(left)} if left else {})
 

@@ -47,7 +47,7 @@ def by_id(result, *keys):
 
 
 def records(lab):
-    return Records(LabSession(lab, node="pve2")).all()
+    return [record for record in Records(LabSession(lab, node="pve2")).all() if record.kind != "reminder"]
 
 
 def kept(lab, node="pve1"):
@@ -211,7 +211,7 @@ def test_a_guest_without_a_replica_gets_its_newest_backup():
             for name, age in zip(names, ("2d", "1d"), strict=True)
         ],
     )
-    (row,) = unchanged(lab)["guests"]
+    (row,) = recover(lab)["guests"]
     assert row["state"] == "no_copy"
     assert row["restore"].endswith(f"qmrestore nas:{names[1]} 100 --storage tank")
 
@@ -327,7 +327,8 @@ def test_retiring_moves_the_replicas_and_lists_the_rest():
         "pvecm delnode pve1",
     }
     assert not any(command.startswith("rm ") for command in commands), "the folder still has the configuration of 101"
-    assert records(lab) == [] and not recover(lab, state="retired")["changed"]
+    assert [debt.vmid for debt in records(lab)[0].stopped] == [101]
+    assert not recover(lab, state="retired")["changed"]
     run_as_printed(lab, "pvesh set /storage/tank --nodes pve2,pve3")
     assert "storage tank" not in str(recover(lab, state="retired")["leftovers"])
 
@@ -367,7 +368,9 @@ def test_failover_info_counts_the_loss_until_the_node_died(ha):
 
 def test_a_missing_bridge_is_found_before_the_guest_is_taken():
     nodes = {"pve1": {"network": {"vmbr0": {"address": "10.0.0.11/24"}, "vmbr7": {}}}, "pve2": {}, "pve3": {}}
-    assert "vmbr7" in unchanged(dead({100: vm(net="vmbr7")}, nodes=nodes))["msg"]
+    lab = dead({100: vm(net="vmbr7")}, nodes=nodes)
+    assert "vmbr7" in recover(lab)["msg"]
+    assert lab.cluster.guest(100).node == "pve1"
 
 
 @pytest.mark.parametrize(
@@ -443,7 +446,7 @@ def test_a_restore_takes_no_backup_of_a_container_and_lets_no_job_turn_round():
     volumes = [{"storage": "nas", "volume": f"backup/vzdump-{n}", "size": "1G", "age": age} for n, age in names.items()]
     lab = dead({100: vm()}, volumes=volumes)
     run_as_printed(lab, "zfs destroy -r tank/vm-100-disk-0")
-    disable, free, restore = unchanged(lab)["guests"][0]["restore"].split(" && ")
+    disable, free, restore = recover(lab)["guests"][0]["restore"].split(" && ")
     assert disable == "pvesr disable 100-0" and "vzdump-qemu" in restore
     run_as_printed(lab, free)
     assert lab.cluster.guest(100) is None

@@ -25,6 +25,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.guest_config im
 from ansible_collections.pve.mobility.plugins.module_utils.model.ha import ha_status
 from ansible_collections.pve.mobility.plugins.module_utils.model.ha_config import ha_resource, ha_rule
 from ansible_collections.pve.mobility.plugins.module_utils.model.history import ObservedMove
+from ansible_collections.pve.mobility.plugins.module_utils.model.left_behind import LeftBehind
 from ansible_collections.pve.mobility.plugins.module_utils.model.mapping import resource_mapping
 from ansible_collections.pve.mobility.plugins.module_utils.model.network import interfaces, vnet, zone
 from ansible_collections.pve.mobility.plugins.module_utils.model.node_facts import NodeFacts, status_fields
@@ -137,6 +138,7 @@ def state() -> ClusterState:
         backup_jobs=(backup_job({"id": "acmejob", "storage": "acmenas", "pool": "acmepool"}),),
         vnets=(vnet({"vnet": "acmevnet", "zone": "acmezone"}),),
         zones=(zone({"zone": "acmezone", "type": "vlan", "nodes": "acme-n1", "bridge": "acmenet"}),),
+        left_behind=(LeftBehind("dataset", 104, "acme-n2", "acmetank/kept-20261123-060000-vm-104-disk-0"),),
         work=(WorkSummary("drain", "acme-n1"),),
         tasks=(RunningTask(UPID, "acme-n1", "qmigrate", "100", "acmeadmin@pam", 1),),
         history=(ObservedMove(UPID, 100, "qmigrate", "acme-n1", "acme-n2", 1, 2),),

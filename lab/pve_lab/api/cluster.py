@@ -110,7 +110,11 @@ def nextid(call: Call) -> str:
 def tasks(call: Call) -> list[dict[str, Any]]:
     everything = call.may("/", "Sys.Audit")
     rows = []
+    # They are only kept in the memory of pmxcfs.
+    remembered_since = min(member.boot_time for member in call.cluster.partition(call.node))
     for node in call.cluster.nodes:
+        if call.cluster.file.get("last_seen", {}).get(node, {}).get("at", remembered_since) < remembered_since:
+            continue
         recent = call.cluster.tasks.of_node(node)[-TASKS_PER_NODE * 4 :][::-1]
         told = [task for task in recent if task.running] + [task for task in recent if not task.running]
         for task in sorted(told[:TASKS_PER_NODE], key=lambda item: item.starttime, reverse=True):

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Statistics of nodes and guests (pve-cluster RRD.pm). Every node has all of them, so no request is passed on.
 
-The lab keeps no history: it shows the last state of the memory for all the time until a node was last heard of.
+The lab keeps no history: it shows the same memory for all the time until a guest stopped or its node was last heard of.
 """
 
 from __future__ import annotations
@@ -47,6 +47,8 @@ def of_guest(call: Call) -> list[dict[str, Any]]:
         raise Die(f"RRD error: opening '/var/lib/rrdcached/db/pve-vm-9.0/{vmid}': No such file or directory")
     running = cluster.file.get("last_seen", {}).get(entry.node, {}).get("running", cluster.nodes[entry.node].running)
     most = guest_memory(cluster.config(entry), entry.type)
-    return _rows(
-        call, entry.node, {"maxmem": most} | ({"mem": memory_used(cluster, vmid, most)} if vmid in running else {})
-    )
+    rows = _rows(call, entry.node, {"maxmem": most})
+    for row in rows:
+        if "maxmem" in row and (vmid in running or row["time"] <= cluster.statd.last_running.get(vmid, 0)):
+            row["mem"] = memory_used(cluster, vmid, most)
+    return rows

@@ -26,11 +26,10 @@ def shut_down(cluster: Cluster, node: Node, kind: str) -> None:
     node.shutting_down = True
 
     def run() -> Sim:
-        if node.running:
-            stop_all = cluster.tasks.fork_worker(
-                node, "stopall", "", "root@pam", lambda task: _stop_all(cluster, node, task)
-            )
-            yield end_of(stop_all)
+        stop_all = cluster.tasks.fork_worker(
+            node, "stopall", "", "root@pam", lambda task: _stop_all(cluster, node, task)
+        )
+        yield end_of(stop_all)
         yield cluster.engine.sleep(LRM_TOLD)
         lrm = cluster.ha.lrms.get(node.name)
         if lrm is not None:

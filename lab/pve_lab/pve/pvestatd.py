@@ -77,6 +77,8 @@ class Pvestatd:
         self._shared = View()
         self._isolated: dict[str, View] = {}
         self._copies: dict[tuple[str, int], float] = {}
+        self.last_running: dict[int, float] = {}
+        """When each guest was last reported as running."""
         cluster.on_membership.append(self._membership)
 
     def start(self) -> None:
@@ -124,6 +126,8 @@ class Pvestatd:
     def _guest(self, view: View, node: Node, type: str, vmid: int, path: str, now: float) -> GuestReport:
         text = self._cluster.fs.read(path)
         running = node.running.get(vmid)
+        if running is not None:
+            self.last_running[vmid] = now
         status = running.qmpstatus if running is not None else "stopped"
         old = view.guests.get(vmid)
         if old is not None and (old.text, old.running, old.node, old.values["status"]) == (

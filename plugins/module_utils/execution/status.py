@@ -6,23 +6,33 @@ from __future__ import annotations
 
 import contextlib
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
-from ..api.errors import PermissionDenied
+from ..api.errors import MobilityError, PermissionDenied
 from ..api.session import Session
-from ..model.cluster import Guest
+from ..checks.finding import Finding
+from ..checks.left_behind import outstanding
+from ..model.cluster import Guest, Resources
 from ..model.codec import plain
+from ..model.left_behind import DATASET, FAILBACK, recorded
 from ..model.privileges import RECORDS
 from ..model.quantity import duration, few
-from ..model.record import EMPTIED, FORMAT, RESTORED, RecordedGuest, WorkRecord, printable, utc
+from ..model.record import EMPTIED, FORMAT, REMINDER, RESTORED, RecordedGuest, WorkRecord, printable, summaries, utc
+from ..model.recovery import is_retiring
+from ..model.state import ClusterState
 from ..work.record import Records
 from ..work.report import label_of
 from .drain.record import open_moves, unrecorded_drains
 from .imports.live_lock import LOCK_KIND
 from .locate import read_resources
+from .node.host import Host
 from .rights import read_rights
+from .snapshot.collect import SnapshotParts, collect
 
+HostOf = Callable[[Session, str], Host]
+"""Returns the shell of a node, or raises an error."""
 OLD_UPGRADE_POOL = "pve-mobility-upgrade"
 LISTED = 12
 _PLAYBOOKS = {
@@ -49,11 +59,13 @@ _DRAIN_VARIABLES = {
 """The variable and the default of each option that a drain has to be resumed with."""
 
 
-def run(session: Session) -> dict[str, Any]:
-    """Return the module's result."""
+def run(session: Session, host_of: HostOf | None = None) -> dict[str, Any]:
+    """Return the module's result. :param host_of: to see whether kept datasets still exist."""
     records = Records(session)
-    found = [record for record in records.all() if record.kind != LOCK_KIND]
-    guests = {guest.vmid: guest for guest in read_resources(session).guests}
+    everything, resources = records.all(), read_resources(session)
+    found = [record for record in everything if record.kind not in (LOCK_KIND, REMINDER)]
+    guests = {guest.vmid: guest for guest in resources.guests}
+    left = _left_behind(session, everything, resources, host_of)
     # Journals are found by the cluster's name. A user who may not read it cannot have drained a node.
     with contextlib.suppress(PermissionDenied):
         found += unrecorded_drains(session, found)
@@ -65,7 +77,31 @@ def run(session: Session) -> dict[str, Any]:
     complete = read_rights(session).may(f"{RECORDS}/record", "Pool.Audit")
     if not complete:
         lines.append(f"The work of other controllers is unknown: that needs Pool.Audit on {RECORDS}.")
-    return {"changed": False, "work": work, "complete": complete, "lines": lines or ["No work is in progress."]}
+    lines = lines or ["No work is in progress."]
+    if left:
+        lines += ["Left to deal with:", *(f"  {item.message}; {item.remedy}" for item in left)]
+    rows = [item.as_dict() for item in left]
+    return {"changed": False, "work": work, "left_behind": rows, "complete": complete, "lines": lines}
+
+
+def _left_behind(
+    session: Session, records: Sequence[WorkRecord], resources: Resources, host_of: HostOf | None
+) -> list[Finding]:
+    """Only what is needed to judge them is read."""
+    items, parts = recorded(records), set()
+    if any(item.kind == FAILBACK for item in items):
+        parts.add("ha")
+    if any(guest.maybe_moved_away for guest in resources.guests):
+        parts.add("tasks")
+    state = collect(session, SnapshotParts(frozenset(parts)), resources) if parts else ClusterState()
+    state = replace(state, nodes=resources.nodes, guests=resources.guests, work=summaries(records), left_behind=items)
+    datasets = {}
+    online = {node.name for node in resources.nodes if node.online}
+    for node in sorted({item.node for item in items if item.kind == DATASET} & online):
+        with contextlib.suppress(MobilityError):
+            if host_of is not None:
+                datasets[node] = host_of(session, node).read("zfs", "list", "-H", "-o", "name").splitlines()
+    return list(outstanding(state, datasets))
 
 
 def _row(records: Records, record: WorkRecord, guests: Mapping[int, Guest]) -> dict[str, Any]:
@@ -95,7 +131,7 @@ def _row(records: Records, record: WorkRecord, guests: Mapping[int, Guest]) -> d
         "step": record.problem or record.step or "starting",
         "cordoned": list(record.cordoned),
         "away": [describe(item) for item in away],
-        "stopped": [describe(item) for item in record.stopped],
+        "stopped": [describe(item) for item in record.stopped if record.kind != "recovery" or item in record.away],
         "flags": plain(record.flags),
         "command": _command(record, running),
     }
@@ -113,7 +149,7 @@ def _command(record: WorkRecord, running: bool) -> str:
             value = open_moves(record).options.get(option, default)
             if value != default and re.fullmatch(r"[\w.,=+-]+", value):
                 variables.append(f"{name}={value}")
-    elif record.kind == "recovery" and record.step.startswith("retiring"):
+    elif record.kind == "recovery" and is_retiring(record):
         variables.append("state=retired")
     elif record.kind == "drain" or (
         record.kind == "recovery" and record.step.startswith(("waiting", "moving", "resuming"))

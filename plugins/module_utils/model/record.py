@@ -23,11 +23,14 @@ FORMAT = 1
 PARENT_POOL = "pve-mobility"
 MAX_UNPACKED_BYTES = 2_000_000
 MAX_TEXT = 200
+REMINDER = "reminder"
+"""The kind of record that is not work: see :mod:`left_behind`."""
 TITLES = {
     "drain": "drain of",
     "upgrade": "rolling upgrade",
     "recovery": "recovery of",
     "remote": "move to another cluster",
+    REMINDER: "list of what recoveries have left behind",
 }
 """The kinds of work, as people call them. The subject follows."""
 EMPTIED = "emptied"
@@ -144,6 +147,7 @@ def summaries(records: Iterable[WorkRecord]) -> tuple[WorkSummary, ...]:
             readable=not record.problem,
         )
         for record in records
+        if record.kind != REMINDER
         if not (replace(record, away=()) if (record.kind, record.step) == ("drain", RESTORED) else record).settled
     )
 

@@ -15,6 +15,8 @@ from .replication import ReplicationJob
 KIND = "recovery"
 HELD = "replication-held"
 """The flag for a job that a recovery has disabled."""
+RETIRING = "retiring"
+"""The first word of the step, from ``state=retired`` on."""
 _MARK = re.compile(r" ?\[held by the recovery of ([A-Za-z0-9-]+)\]")
 
 
@@ -59,3 +61,8 @@ def command(node: str, state: str = "") -> str:
 
 def dead_node_remedy(node: str) -> str:
     return f"bring {node} back, or start its guests on other nodes ({command(node)})"
+
+
+def is_retiring(record: WorkRecord) -> bool:
+    """Whether the operator has given the node up."""
+    return record.step.startswith(RETIRING)

@@ -18,6 +18,7 @@ from .guest_config import GuestConfig
 from .ha import HaStatus
 from .ha_config import HaResource, HaRule
 from .history import ObservedMove
+from .left_behind import LeftBehind
 from .mapping import ResourceMapping
 from .names import ClusterName, Comment, NodeName
 from .network import VNet, Zone
@@ -51,7 +52,7 @@ PARTS: dict[str, tuple[str, ...]] = {
     "mappings": ("mappings",),
     "backup": ("backup_jobs",),
     "network": ("vnets", "zones"),
-    "tasks": ("tasks", "work"),
+    "tasks": ("tasks", "work", "left_behind"),
     "ceph": ("ceph",),
     "history": ("history",),
 }
@@ -171,6 +172,7 @@ class ClusterState:
     zones: tuple[Zone, ...] = ()
     tasks: tuple[RunningTask, ...] = ()
     work: tuple[WorkSummary, ...] = ()
+    left_behind: tuple[LeftBehind, ...] = ()
     ceph: Ceph | None = None
     history: tuple[ObservedMove, ...] = ()
     unknown: tuple[Unknown, ...] = ()

@@ -27,12 +27,14 @@ class ZfsFacts:
     """One node's pools (name to health), foreign snapshots and the tools that create or delete some.
 
     :ivar zsync_jobs: source (a guest or a dataset) and name of each job of pve-zsync.
+    :ivar datasets: all names.
     """
 
     pools: Mapping[str, str]
     snapshots: tuple[ForeignSnapshot, ...] = ()
     tools: tuple[str, ...] = ()
     zsync_jobs: frozenset[tuple[str, str]] = frozenset()
+    datasets: tuple[str, ...] = ()
 
 
 def zfs_facts(result: Mapping[str, Any]) -> ZfsFacts:
@@ -45,4 +47,5 @@ def zfs_facts(result: Mapping[str, Any]) -> ZfsFacts:
         ),
         tuple(sorted({str(row["tool"]) for row in result.get("tools") or () if row.get("tool")})),
         zsync_jobs=frozenset((str(row["source"]), str(row["name"])) for row in result.get("pve_zsync_jobs") or ()),
+        datasets=tuple(owners),
     )

@@ -12,6 +12,7 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.checks.finding import Severity
 from ansible_collections.pve.mobility.plugins.module_utils.checks.scope import Scope
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Node
+from ansible_collections.pve.mobility.plugins.module_utils.model.left_behind import LeftBehind
 from ansible_collections.pve.mobility.plugins.module_utils.model.node_facts import NodeFacts
 from ansible_collections.pve.mobility.plugins.module_utils.model.record import WorkSummary
 from ansible_collections.pve.mobility.plugins.module_utils.model.unknown import Unknown
@@ -57,6 +58,7 @@ FIXTURES = [
         lambda: scope(work=(WorkSummary("upgrade"),)),
         lambda: scope(work=(WorkSummary("upgrade", lease_until=10**10),)),
     ),
+    Fixture("left-behind", lambda: scope(left_behind=(LeftBehind("dataset", 104, "pve1", "tank/kept"),)), scope),
     Fixture("node-clock", lambda: clock(-90.0), lambda: clock(-9.0)),
     Fixture("quorum-lost", lambda: scope(quorate=False), lambda: scope(quorate=True)),
     Fixture("not-judged", lambda: scope(unknown=(HIDDEN,)), scope),

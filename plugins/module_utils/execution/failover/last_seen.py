@@ -4,43 +4,59 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from functools import partial
 from typing import Any
 
 from ...api.errors import ApiError
 from ...api.session import Session
 from ...model.cluster import Guest
+from ...model.propstring import whole
 from ...model.state import ClusterState
+from ...planning.recovery.shutdown import LastSeen, PastTask, ran_before
 
 HA_ROUND_S = 10
 
 
 def died_at(session: Session, state: ClusterState, node: str) -> int | None:
     """Return the Unix time of the first report that an offline node has missed; None if that is unknown."""
-    row, step = _last_row(session, f"/nodes/{node}", "memtotal")
+    rows, step = _reports(session, f"/nodes/{node}", "memtotal")
     # Its HA agent is more exact, unless that had stopped before.
     written = state.ha.written.get(node, 0) if state.ha is not None else 0
-    if row and written < int(row["time"]) - step:
-        return int(row["time"]) + step
+    if rows and written < int(rows[-1]["time"]) - step:
+        return int(rows[-1]["time"]) + step
     return written + HA_ROUND_S if written else None
 
 
-def was_running(session: Session, guest: Guest) -> bool | None:
-    """Return whether a guest ran when its node died. The list of guests forgets that after five minutes."""
-    if guest.status != "unknown":
-        return guest.running
-    row, _step = _last_row(session, guest.path, "maxmem")
-    return "mem" in row if row else None
+def were_running(session: Session, guests: Sequence[Guest], died: int | None) -> dict[int, bool | None]:
+    """Return for guests of one dead node whether they ran until it failed or was shut down; None if unknown."""
+    seen = {guest.vmid: _last_seen(session, guest) for guest in guests}
+    tasks = []
+    if not all(last.running for last in seen.values()):
+        for row in session.insist(partial(session.get, "/cluster/tasks")) or ():
+            if row.get("node") == guests[0].node:
+                end = whole(row, "endtime") or None
+                tasks.append(PastTask(str(row.get("type")), str(row.get("id")), whole(row, "starttime"), end=end))
+    return ran_before(seen, tasks, died)
 
 
-def _last_row(session: Session, path: str, key: str) -> tuple[Mapping[str, Any], int]:
-    """Return the last values, and the seconds between two rows."""
+def _last_seen(session: Session, guest: Guest) -> LastSeen:
+    """The list of guests forgets their state after five minutes. Only a running guest reports its memory."""
+    if guest.running:
+        return LastSeen(True)
+    rows, step = _reports(session, guest.path, "maxmem")
+    if guest.status == "unknown" and (not rows or "mem" in rows[-1]):
+        return LastSeen(True if rows else None)
+    return LastSeen(False, max((int(row["time"]) + step for row in rows if "mem" in row), default=None))
+
+
+def _reports(session: Session, path: str, key: str) -> tuple[list[Mapping[str, Any]], int]:
+    """Return the finest rows that have the key, and the seconds between two rows."""
     for timeframe in ("hour", "day", "week", "month", "year"):
         try:
             rows = session.insist(partial(session.get, f"{path}/rrddata", {"timeframe": timeframe})) or []
         except ApiError:
             break
         if len(rows) > 1 and (filled := [row for row in rows if key in row]):
-            return filled[-1], int(rows[-1]["time"]) - int(rows[-2]["time"])
-    return {}, 0
+            return filled, int(rows[-1]["time"]) - int(rows[-2]["time"])
+    return [], 0

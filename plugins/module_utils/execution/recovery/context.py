@@ -17,7 +17,7 @@ from ...model.cluster import Guest
 from ...model.codec import plain
 from ...model.quantity import few
 from ...model.record import RecordedGuest, RecordFlag, WorkRecord
-from ...model.recovery import HELD, KIND, held_jobs
+from ...model.recovery import HELD, KIND, RETIRING, held_jobs, is_retiring
 from ...model.state import ClusterState
 from ...planning.recovery.plan import Casualty, casualty
 from ...work.record import Lease, Records
@@ -60,6 +60,8 @@ class Recovery(Report):
     stack: ExitStack
     result: RecoveryResult = field(default_factory=RecoveryResult)
     lease: Lease | None = None
+    advised: list[int] = field(default_factory=list)
+    """Guests whose failback the operator was told to turn off."""
 
     @property
     def node(self) -> str:
@@ -95,16 +97,22 @@ class Recovery(Report):
             changes["cordoned"] = (self.node,) if any(copy.node == self.node for copy in unsaved) else ()
         changes |= {name: _sorted(changes[name]) for name in ("away", "stopped") if name in changes}
         record = replace(self.record, **changes)
-        if _debts(record) != _debts(self.record):
+        record = replace(record, step=self._step(record))
+        retiring = not record.settled and is_retiring(record) != is_retiring(self.record)
+        if retiring or _debts(record) != _debts(self.record):
             if not self.check:
-                self.own().save(step=self._step(record), **changes)
+                self.own().save(step=record.step, **changes)
             self.record, self.result.changed = record, True
 
     def _step(self, record: WorkRecord) -> str:
         """``status`` chooses the command that goes on by the first word."""
-        first = "starting its guests" if record.stopped else f"waiting for {self.node} to return or to be retired"
-        later = {"returned": f"moving guests back to {self.node}", "retired": f"retiring {self.node}"}
-        return later.get(self.request.state, first)
+        if self.request.state == "returned":
+            return f"moving guests back to {self.node}"
+        if self.request.state == "retired" or is_retiring(self.record):
+            return f"{RETIRING} {self.node}"
+        if set(record.stopped) & set(record.away):
+            return "starting its guests"
+        return f"waiting for {self.node} to return or to be retired"
 
     def say_what_is_held(self) -> None:
         if (held := sorted(held_jobs(self.record))) and not self.result.failures:
@@ -128,6 +136,10 @@ class Recovery(Report):
         if str(typed).lower() not in ("true", "yes", "all"):
             guests = () if str(typed).lower() in ("false", "no") else select_guests(typed, guests, "discard")
         return frozenset(guest.vmid for guest in guests)
+
+    def with_old_copy(self) -> frozenset[int]:
+        named = select_guests(self.request.accept_old_copy, self.state.guests, "accept_old_copy")
+        return frozenset(guest.vmid for guest in named)
 
     def read_configs(self, guests: Iterable[Guest]) -> list[Casualty]:
         """Read configurations from /etc/pve: the API only has those of nodes that answer."""

@@ -4,11 +4,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from functools import partial
 
 from ...api.errors import Blocked, NoQuorum
 from ...model.propstring import natural
 from ...model.quantity import are, joined
+from ...model.votes import QUORUMTOOL
 from ...work.engine import wait
 from ..node.life import sign_of_life, still_alive
 from ..node.quorum import has_quorum
@@ -26,7 +28,7 @@ def require_off(run: Recovery) -> None:
         if not run.check:
             raise Blocked(
                 f"There is no proof that {node} is off. If it is only cut off, its guests would run twice. To recover"
-                f" them, {how}. Nothing was changed."
+                f" them, {how}."
             )
         run.result.notes.append(f"To recover the guests of {node}, {how}.")
         return
@@ -38,6 +40,8 @@ def require_off(run: Recovery) -> None:
         if witness != run.shell.here and run.shell.run(witness, ["uname"])[0].rc:
             continue
         for name in run.request.powered_off:
+            if name == node and run.request.fencing == "planned":
+                continue
             if sign := sign_of_life(partial(run.shell.run, witness), name, status, corosync):
                 raise still_alive(name, f"{sign}, as seen from {witness}")
 
@@ -50,8 +54,9 @@ def require_quorum(run: Recovery) -> None:
     if obstacle := _obstacle(run):
         text = f"The remaining nodes have no quorum ({votes.tally(state.offline)}). {obstacle}"
         if not run.check or run.request.powered_off:
-            raise NoQuorum(f"{text} Nothing was changed.")
+            raise NoQuorum(text)
         run.result.failures.append(text)
+        run.result.needs_proof = False
         return
     left = votes.left(state.offline)
     if not run.check:
@@ -78,4 +83,28 @@ def _obstacle(run: Recovery) -> str:
     votes = run.state.voting
     if votes.qdevice is not None and votes.left(offline) <= votes.qdevice.votes:
         return "Bring the QDevice back: corosync cannot be told to do without its votes."
-    return "" if run.request.lower_expected_votes else "To go on without one, set lower_expected_votes=true."
+    if votes.qdevice is not None and votes.spare(offline) >= 0:
+        return f"The QDevice does not vote for them, so it may vote for {run.node}. See pvecm status on both sides."
+    if not run.request.lower_expected_votes:
+        return "To go on without one, set lower_expected_votes=true."
+    here = run.shell.here
+    (output,) = run.shell.run(here, QUORUMTOOL)
+    if "Quorate:" not in output.text:
+        return f"Corosync does not run on {here} ({output.reason}), so {run.node} may be healthy. Start it there."
+    return ""
+
+
+def require_fit_to_fence(run: Recovery, targets: Iterable[str]) -> None:
+    """The last look before the power is cut. :raises Blocked: the recovery could not follow, or is not needed."""
+    node = run.node
+    if run.shell.entry == node:
+        raise Blocked(f"The recovery would lose its shell with the power of {node}. Set node_host to a surviving node.")
+    for target in sorted(set(targets)):
+        (output,) = run.shell.run(target, ["uname"])
+        if output.rc:
+            raise Blocked(
+                f"{target} is to take guests, but {run.shell.entry} cannot reach it by SSH ({output.reason}). Fix that,"
+                " or name other nodes with to."
+            )
+    if run.is_back():
+        raise Blocked(f"{node} has just joined the cluster again, so it is not fenced.")

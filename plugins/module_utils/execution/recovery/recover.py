@@ -14,21 +14,22 @@ from dataclasses import replace
 
 from ...api.errors import Blocked, Conflict, Lost
 from ...model.grouped import grouped
+from ...model.left_behind import failback_command
 from ...model.quantity import count, few, gib, joined
 from ...model.record import RecordedGuest, utc
 from ...model.recovery import command, held_jobs, unsaved_copies
 from ...planning.recovery.datasets import OldDisk, align_commands
 from ...planning.recovery.ha import failbacks, standstills
 from ...planning.recovery.plan import Casualty, Rescue, RescuePlanner, RescuePolicy
-from ..failover.last_seen import died_at, was_running
+from ..failover.last_seen import died_at, were_running
 from ..locate import read_resources
 from ..offsite.hosts import config_path
 from . import holds
 from .backups import name_backups
 from .context import Recovery
-from .proof import require_off, require_quorum
+from .proof import require_fit_to_fence, require_off, require_quorum
 from .redundancy import restore_redundancy
-from .starts import Starter, owed_starts
+from .starts import Starter, owed_starts, unsettled_starts
 
 COPY_LEASE_S = 6 * 3600
 """The lease cannot be renewed while a command copies a disk."""
@@ -47,16 +48,24 @@ def recover(run: Recovery) -> None:
     since = f"has been offline since {utc(result.died_at)}" if result.died_at else "is offline"
     result.headline = f"{node} {since}." if dead else f"{node} is online again."
     result.failures += standstills(run.state)
-    rescues, owed = _plan(run, run.read_configs(run.state.guests_on(node) if dead else ()))
+    items = _with_starts(run, run.read_configs(run.state.guests_on(node) if dead else ()))
+    rescues, owed = _plan(run, items)
     if not rescues and not owed:
         result.headline += f" No {'selected ' * bool(run.request.guests)}guest is left to recover."
     planned = [rescue for rescue in rescues if rescue.state == "planned"]
     # Without a quorum, the HA manager waits too.
-    result.needs_proof = dead and bool(planned or owed or (rescues and run.state.quorate is False))
+    waiting = [rescue for rescue in rescues if rescue.state == "ha"] if run.state.quorate is False else []
+    # Restoring a backup needs a quorum too, but that is no reason to fence.
+    stated = bool(rescues and run.state.quorate is False and run.request.powered_off and not run.request.fencing)
+    result.needs_proof = dead and bool(planned or owed or waiting or stated)
     if result.needs_proof:
         require_off(run)
         require_quorum(run)
-    _record(run, planned)
+    if run.request.fencing == "planned":
+        if result.needs_proof:
+            require_fit_to_fence(run, (rescue.target for rescue in planned))
+        return
+    _record(run, planned, items, owed)
     if dead:
         holds.hold(run, [hold for rescue in rescues for hold in holds.holds_for(run, rescue)])
     _start_in_rounds(run, planned, owed)
@@ -77,7 +86,6 @@ def _plan(run: Recovery, items: list[Casualty]) -> tuple[list[Rescue], list[Casu
     state = run.state = replace(run.state, guests=tuple(named.get(one.vmid, one) for one in run.state.guests))
     chosen = run.chosen()
     owed = owed_starts(run, chosen)
-    items = [_with_start(run, item) for item in items]
     holders = {name for vmid in named for job in state.jobs_of(vmid) for name in (job.source, job.target)}
     # A cloud-init drive may have to be created on any node.
     everywhere = any(disk.volid.endswith("-cloudinit") for item in items for disk in item.config.disks)
@@ -87,12 +95,16 @@ def _plan(run: Recovery, items: list[Casualty]) -> tuple[list[Rescue], list[Casu
             datasets[name] = run.shell.datasets(state, name)
         except Lost as error:
             unread[name] = error.message.rstrip(".")
-    starting = {item.guest.vmid: replace(item.guest, status="running") for item in owed}
+    starting = {item.guest.vmid: replace(item.guest, status="running") for item in (*owed, *_waiting_for_quorum(run))}
+    request = run.request
     planner = RescuePlanner(
         state=replace(state, guests=tuple(starting.get(guest.vmid, guest) for guest in state.guests)),
         datasets=datasets,
         unread=unread,
-        policy=RescuePolicy(to=run.request.to, accept=frozenset(run.request.accept), discard=run.discarded()),
+        policy=RescuePolicy(
+            to=request.to, accept=frozenset(request.accept), discard=run.discarded(), old_copy=run.with_old_copy()
+        ),
+        died_at=run.result.died_at or state.collected_at,
     )
     rescues = planner.plan(items, chosen)
     for rescue in rescues:
@@ -100,10 +112,25 @@ def _plan(run: Recovery, items: list[Casualty]) -> tuple[list[Rescue], list[Casu
     return rescues, owed
 
 
-def _with_start(run: Recovery, item: Casualty) -> Casualty:
-    ran = was_running(run.session, item.guest)
-    start = {"auto": item.config.onboot if ran is None else ran, "all": True, "none": False}[run.request.start]
-    return replace(item, ran=bool(ran), start=start and not item.config.template)
+def _waiting_for_quorum(run: Recovery) -> list[Casualty]:
+    """A node that has booted without a quorum starts its own guests as soon as it has one, and they need memory."""
+    if run.state.quorate is not False:
+        return []
+    stopped = (guest for guest in run.state.guests if guest.node not in run.state.offline and not guest.running)
+    return [item for item in run.read_configs(stopped) if item.config.onboot]
+
+
+def _with_starts(run: Recovery, items: Sequence[Casualty]) -> list[Casualty]:
+    known = were_running(run.session, [item.guest for item in items], run.result.died_at)
+    # Statistics grow coarser with time, and the others forget the tasks of the node.
+    known |= {debt.vmid: True for debt in run.record.stopped}
+    found = []
+    for item in items:
+        ran = known[item.guest.vmid]
+        missed = (item.config.onboot if ran is None else ran) and not item.config.template
+        start = {"auto": missed, "all": not item.config.template, "none": False}[run.request.start]
+        found.append(replace(item, ran=bool(ran), missed=missed, start=start))
+    return found
 
 
 def _describe(run: Recovery, rescue: Rescue) -> None:
@@ -134,12 +161,17 @@ def _describe(run: Recovery, rescue: Rescue) -> None:
         row.notes.append(f"it only starts if {rescue.target} has its hook script {hook}")
 
 
-def _record(run: Recovery, planned: Sequence[Rescue]) -> None:
+def _record(run: Recovery, planned: Sequence[Rescue], items: Sequence[Casualty], owed: Sequence[Casualty]) -> None:
+    """A guest that is left on the node is owed its start too, when the node returns."""
     record = run.record
+    if run.state.quorate is False and not run.result.needs_proof:
+        return
+    left = [item for item in items if item.missed and not run.state.managed(item.guest)]
+    stopped = {*unsettled_starts(run), *(RecordedGuest(item.guest.vmid, run.node) for item in (*left, *owed))}
     debts = {RecordedGuest(rescue.guest.vmid, run.node): rescue for rescue in planned}
     run.save(
         away={*record.away, *debts},
-        stopped=set(record.stopped) - debts.keys() | {debt for debt, rescue in debts.items() if rescue.item.start},
+        stopped=stopped - debts.keys() | {debt for debt, rescue in debts.items() if rescue.item.start},
         unsaved={
             *unsaved_copies(record),
             *(debt for debt, one in debts.items() if one.disks or one.missing or one.create),
@@ -236,6 +268,20 @@ def _refresh(run: Recovery, planned: Sequence[Rescue]) -> None:
     run.state = replace(run.state, guests=guests)
 
 
+def _warn_of_failback(run: Recovery, vmids: Sequence[int]) -> None:
+    """Only a run that can record its advice gives the command, so that failback is not left off for ever."""
+    found = failbacks(run.state, run.node, vmids)
+    if not found:
+        return
+    commands = " && ".join(dict.fromkeys(failback_command(guest, rule, on=False) for guest, rule in found))
+    advice = f"To keep that, turn failback off until the recovery has ended: {commands}"
+    run.result.notes.append(
+        f"HA moves {few([guest.label for guest, _rule in found])} back as soon as {run.node} returns, which overwrites"
+        f" what {run.node} wrote last. {'Without --check, this shows how to keep it.' if run.check else advice}"
+    )
+    run.advised = [guest.vmid for guest, _rule in found]
+
+
 def _say_what_is_next(run: Recovery) -> None:
     node, notes = run.node, run.result.notes
     if held := sorted(held_jobs(run.record)):
@@ -243,9 +289,11 @@ def _say_what_is_next(run: Recovery) -> None:
         notes.append(f"Replication {'would be' if run.check else 'is'} held, to keep what {node} wrote last ({jobs}).")
     unsaved = [copy.vmid for copy in unsaved_copies(run.record) if copy.node == node]
     if node in run.state.offline:
-        notes += failbacks(run.state, node, [*unsaved, *(guest.vmid for guest in run.state.guests_on(node))])
+        _warn_of_failback(run, [*unsaved, *(guest.vmid for guest in run.state.guests_on(node))])
     if run.check or run.record.settled:
         return
+    if off := [str(row.vmid) for row in run.result.guests.values() if row.state == "stopped" and not row.start]:
+        notes.append(f"To start guests that stay off, run this again with -e start=all -e guests={off[0]}.")
     if node not in run.state.offline:
         notes.append(f"To end the recovery: {command(node, 'returned')}")
         return

@@ -22,12 +22,14 @@ class RecoveryRequest:
     node: str
     state: str = "recovered"
     powered_off: tuple[str, ...] = ()
+    fencing: str = ""
     lower_expected_votes: bool = False
     guests: Any = None
     exclude: Any = None
     discard: Any = None
     to: tuple[str, ...] = ()
     accept: tuple[str, ...] = ()
+    accept_old_copy: Any = None
     start: str = "auto"
     boot_order: tuple[str, ...] = ()
     proof: str = ""
@@ -51,6 +53,8 @@ def from_options(options: Mapping[str, Any]) -> RecoveryRequest:
     if options.get("guests") is not None and not parse_guests(options["guests"]):
         raise Invalid("guests is empty. Omit it to take all guests of the node.")
     lists = {name: names(options.get(name)) for name in ("powered_off", "to", "accept", "boot_order")}
+    if options.get("fencing"):
+        lists["powered_off"] = names([*lists["powered_off"], node])
     if lists["powered_off"] and node.lower() not in map(str.lower, lists["powered_off"]):
         raise Invalid(f"powered_off must name the node that has died. If {node} is off, set powered_off={node}.")
     return requested(RecoveryRequest, options, node=node, offsite=facts_by_host("offsite", options), **lists)

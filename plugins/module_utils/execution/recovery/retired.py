@@ -4,20 +4,22 @@
 
 from __future__ import annotations
 
+import shlex
+from collections.abc import Iterator
 from dataclasses import replace
 from functools import partial
 
 from ...api import read
 from ...api.errors import ApiError, Blocked
-from ...model.quantity import count
+from ...model.quantity import count, few
 from ...model.recovery import held_jobs, unsaved_copies
-from ...planning.recovery.leftovers import leftovers
+from ...planning.recovery.leftovers import leftovers, without_reserve
 from ...work.engine import wait
 from ..node.ceph import read_ceph_of
 from . import holds
 from .context import Recovery
 from .redundancy import restore_redundancy
-from .starts import Starter, owed_starts
+from .starts import Starter, owed_starts, unsettled_starts
 
 REMOVAL_S = 300.0
 """Time for the nodes to remove jobs, which they do at a full minute."""
@@ -26,8 +28,10 @@ REMOVAL_S = 300.0
 def retired(run: Recovery) -> None:
     """Move replica sets to other nodes, and list what still names the node. Its disks are not touched."""
     node, session, result = run.node, run.session, run.result
-    if run.state.node(node) is not None and node not in run.state.offline and run.state.guests_on(node):
+    member = run.state.node(node) is not None
+    if member and node not in run.state.offline and run.state.guests_on(node):
         raise Blocked(f"{node} is online and has guests. Move them with pve.mobility.evacuate_node first.")
+    run.save()
     starter = Starter(run)
     starter.start(owed_starts(run, run.chosen()))
     starter.finish()
@@ -47,8 +51,8 @@ def retired(run: Recovery) -> None:
     run.save(
         held=held_jobs(run.record) & {job.id for job in run.state.replication_jobs if job.removing is None},
         unsaved=[copy for copy in unsaved_copies(run.record) if (copy.vmid, copy.node) in copies],
-        away=(),
-        stopped=[debt for debt in run.record.stopped if (one := run.state.guest(debt.vmid)) and one.node != node],
+        away=set(run.record.away) & set(unsettled_starts(run)),
+        stopped=unsettled_starts(run),
     )
     done = f"{'Would remove' if run.check else 'Removed'} {count(len(removed), 'replication job')} to {node}."
     result.headline = done if removed else f"No replication job to {node} was removed."
@@ -61,5 +65,26 @@ def retired(run: Recovery) -> None:
         ceph = None
         result.warnings.append(f"It is unknown whether {node} has Ceph daemons: {error.message}")
     result.leftovers += leftovers(run.state, node, run.shell.api("/access/acl") or (), mappings, ceph)
+    result.leftovers += _files(run)
+    if not member:
+        nodes = few([item.name for item in run.state.nodes])
+        result.notes.append(f"{node} is not a member of the cluster ({nodes}).")
+    if warning := without_reserve(run.state, node):
+        result.warnings.append(warning)
+        result.notes.append(warning)
     if removed:
         result.notes.append(f"If the rules of the role replication name {node}, change them too.")
+
+
+def _files(run: Recovery) -> Iterator[tuple[str, str]]:
+    """``pvecm delnode`` leaves them. They are listed unless they are known to be gone."""
+    node, keys, folder = run.node, "/etc/pve/priv/authorized_keys", f"/etc/pve/nodes/{run.node}"
+    has_key = has_folder = True
+    if run.state.node(node) is None:
+        listed, found = run.shell.run(run.shell.here, ("cat", keys), ("realpath", "-e", folder))
+        has_key = any(line.endswith(f" root@{node}") for line in listed.text.splitlines())
+        has_folder = "No such file" not in found.text
+    if has_key:
+        yield "its SSH key", shlex.join(["sed", "-i", f"/ root@{node}$/d", keys])
+    if has_folder and not run.state.guests_on(node):
+        yield "its folder", shlex.join(["rm", "-r", folder])

@@ -19,7 +19,7 @@ from ..move.request import MoveRequest
 from ..move.several import migrate_all
 from . import holds
 from .context import Recovery
-from .starts import Starter, owed_starts
+from .starts import Starter, owed_starts, unsettled_starts
 
 _ENDED_BY_RELEASE = frozenset(kind.id for kind in (CORDONED, HELD, CLOUDINIT_NAME))
 """Findings that only check mode sees, because it leaves the holds and the old disks in place."""
@@ -65,7 +65,7 @@ def returned(run: Recovery) -> None:
     left = {guest.vmid for guest in away if guest.vmid not in chosen or run.result.of(guest).problem}
     run.save(
         away=[debt for debt in run.record.away if debt.vmid in left],
-        stopped=[debt for debt in run.record.stopped if run.state.guest(debt.vmid) and run.request.start != "none"],
+        stopped=unsettled_starts(run) if run.request.start != "none" else (),
     )
     if any(row["kept_as"] for row in run.result.old_disks):
         run.result.notes.append(

@@ -10,11 +10,12 @@ from typing import Any
 
 from ...api.errors import Invalid, MobilityError, TaskFailed
 from ...api.session import Session
-from ...model.cluster import Resources
+from ...model.cluster import Node, Resources
 from ...model.meant import spelled
 from ...model.quantity import and_more, few
 from ...model.record import WorkRecord
 from ...model.recovery import KIND, held_jobs, holder, with_holder
+from ...model.state import ClusterState
 from ...planning.replication.replica_set import JobChange
 from ...work.record import Records
 from ...work.report import SILENT, Report
@@ -25,10 +26,12 @@ from ..replication.writes import write
 from ..rights import read_rights, require
 from .context import Recovery, read_state
 from .recover import recover
+from .reminders import update_reminders
 from .request import RecoveryRequest
 from .retired import retired
 from .returned import returned
 from .shell import ClusterShell
+from .viewpoint import with_believable_hosts
 
 
 def run(
@@ -37,21 +40,40 @@ def run(
     """Return the module's result, also if some guests have failed. :param host: any surviving node."""
     if host is None:
         raise Invalid("recover_node needs api_host (or PROXMOX_HOST), also when it runs on a node.")
+    if request.fencing == "planned" and not check:
+        raise Invalid("fencing=planned is only for check mode. Once the power is cut, set fencing=done.")
+    if request.fencing != "done":
+        return _run(session, request, host, report, check)
+    session.written.made = not check
+    cut = f"The power of {request.node} was cut."
+    try:
+        result = _run(session, request, host, report, check)
+    except MobilityError as error:
+        error.message += f" {cut} Run this again, or switch it on to go on without a recovery."
+        raise
+    result |= {"changed": True, "summary": f"{cut} {result['summary']}", "lines": [cut, *result["lines"]]}
+    return result | ({"msg": f"{result['msg']} {cut}"} if result.get("failed") else {})
+
+
+def _run(session: Session, request: RecoveryRequest, host: Host, report: Report, check: bool) -> dict[str, Any]:
     uses = ["recover_node", *(["recover_node.returned"] if request.state == "returned" and request.move_home else [])]
     require(read_rights(session), uses, "to recover a node")
+    session = with_believable_hosts(session, request.node, said_dead=request.state == "recovered")
     state = read_state(session, *(["backup"] if request.state == "retired" else []))
+    if request.state == "recovered":
+        state = _with_removed_nodes(state)
     seen, records = Resources(state.guests, state.nodes), Records(session, place=request.record)
     node = spelled(request.node, [item.name for item in state.nodes])
     record = session.insist(lambda: records.find(KIND, node))
     jobs = [job for job in state.replication_jobs if node in (job.source, job.target)]
     # The administrator may have removed it from the cluster already.
-    if request.state in ("recovered", "returned") or not (record or jobs):
+    if request.state in ("recovered", "returned") or (request.state == "abandoned" and not (record or jobs)):
         find_node(seen, node)
     request = replace(
         request,
         node=node,
         to=tuple(find_node(seen, name).name for name in request.to),
-        powered_off=tuple(find_node(seen, name).name for name in request.powered_off),
+        powered_off=tuple(node if name == node else find_node(seen, name).name for name in request.powered_off),
     )
     records.require_available(record, take_over=request.take_over, discard=request.state == "abandoned")
     if replicated := list(filter(None, {state.guest(job.guest) for job in jobs})):
@@ -60,7 +82,7 @@ def run(
         recovery = Recovery(
             session=session,
             request=request,
-            shell=ClusterShell(session, host),
+            shell=ClusterShell(session, host, tuple(item.name for item in state.nodes if item.online)),
             report=report,
             check=check,
             state=state,
@@ -75,6 +97,7 @@ def run(
             if record is not None and recovery.record.settled and not check and request.state != "abandoned":
                 # Releasing removes an empty record that an interrupted run has left.
                 recovery.own()
+            update_reminders(recovery)
         except MobilityError as error:
             if recovery.result.changed and not check:
                 error.details |= {"changed": True, "guests": recovery.result.as_dict(check)["guests"]}
@@ -88,6 +111,12 @@ def run(
             "failure": TaskFailed(first).failure(),
         }
     return result
+
+
+def _with_removed_nodes(state: ClusterState) -> ClusterState:
+    """``pvecm delnode`` does not look at guests. They can still be recovered afterwards."""
+    removed = sorted({guest.node for guest in state.guests} - {node.name for node in state.nodes})
+    return replace(state, nodes=(*state.nodes, *(Node(name, "offline") for name in removed)))
 
 
 def _abandon(recovery: Recovery) -> None:

@@ -17,22 +17,32 @@ from ...checks.replication import ZFS
 from ...model.state import ClusterState
 from ...planning.recovery.datasets import Dataset, listing, parse_datasets
 from ..node.host import Argv, Host, Output
+from ..node.processes import LIST_GUESTS, running_guests
 from ..node.shell import between_nodes
 
 BATCH = 20
 """Commands in one round trip. A script has to fit into one argument."""
-_GUEST_PROCESS = "(kvm -id |lxc-start -F -n |:qmstart:|:vzstart:)([0-9]+)"
 
 
 @dataclass(frozen=True, slots=True)
 class ClusterShell:
-    """The host has to prove that it is a node of the cluster before anything runs. Nodes know each other's keys."""
+    """The host has to prove that it is a node of the cluster before anything runs. Nodes know each other's keys.
+
+    :ivar members: the nodes that are online. Only their /etc/pve is current.
+    """
 
     session: Session
     host: Host
+    members: tuple[str, ...] = ()
 
     @property
     def here(self) -> str:
+        """The member for commands that any of them can run."""
+        return self.entry if self.entry in self.members or not self.members else self.members[0]
+
+    @property
+    def entry(self) -> str:
+        """The node to which Ansible connects."""
         try:
             return self.host.prove(self.session, None)
         except MobilityError as error:
@@ -40,7 +50,7 @@ class ClusterShell:
             raise
 
     def run(self, node: str, *commands: Argv) -> list[Output]:
-        if commands and node != self.here:
+        if commands and node != self.entry:
             commands = tuple(between_nodes(self.session, node, shlex.join(command)) for command in commands)
         batches = (commands[start : start + BATCH] for start in range(0, len(commands), BATCH))
         return [output for batch in batches for output in self.host.run(*batch)]
@@ -57,12 +67,9 @@ class ClusterShell:
         outputs = self.run(node, *(command for pool in pools for command in listing(pool)))
         for output in outputs[::2]:
             if output.rc and not re.search("does not exist|not found", output.text):
-                raise Lost(f"The datasets of {node} cannot be read from {self.here}: {output.reason}.")
+                raise Lost(f"The datasets of {node} cannot be read from {self.entry}: {output.reason}.")
         return parse_datasets("\n".join(output.text for output in outputs))
 
     def running_on(self, node: str, vmids: Iterable[int]) -> set[int]:
         """Return those of the guests that run or start on a node. The API only shows guests that belong there."""
-        (output,) = self.run(node, ("pgrep", "-af", _GUEST_PROCESS))
-        if output.rc not in (0, 1):
-            raise Lost(f"It is unknown which guests run on {node}: {output.reason}. Run this again when it answers.")
-        return {int(vmid) for _program, vmid in re.findall(_GUEST_PROCESS, output.text)} & set(vmids)
+        return running_guests(node, self.run(node, LIST_GUESTS)[0]) & set(vmids)

@@ -6,10 +6,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 
 from ...api import read
 from ...api.errors import MaybeSent, MobilityError, PermissionDenied, TaskFailed
 from ...model.cluster import Guest
+from ...model.record import RecordedGuest
 from ...planning.recovery.plan import Casualty
 from ...work.engine import Group, drive, wait
 from ...work.report import Row
@@ -130,6 +132,7 @@ class Starter:
                 yield LOST_ANSWER_S if isinstance(error, MaybeSent) else 0.0
                 if not (yield from cluster.ask(read.is_running, session, guest)):
                     raise
+            self.run.result.changed = True
         row.state, row.proof = "started", "not checked"
         self.started[guest.vmid] = item, began
 
@@ -163,8 +166,36 @@ class Starter:
             row.state, row.proof, row.problem, row.boot_s = seen.state, seen.proof, seen.problem, seen.seconds
 
 
+def unsettled_starts(run: Recovery) -> list[RecordedGuest]:
+    """Return the recorded starts, without those of guests that the operator has removed, restored or moved."""
+    found = []
+    for debt in run.record.stopped:
+        guest = run.state.guest(debt.vmid)
+        if guest is not None and (guest.node == run.node or debt in run.record.away):
+            found.append(debt)
+    return found
+
+
 def owed_starts(run: Recovery, chosen: frozenset[int]) -> list[Casualty]:
-    """Return the guests that an earlier run was to start, as far as their nodes are online."""
-    guests = filter(None, (run.state.guest(debt.vmid) for debt in run.record.stopped if debt.vmid in chosen))
-    wanted = [guest for guest in guests if guest.node not in run.state.offline and run.request.start != "none"]
+    """Return the guests that an earlier run was to start, as far as their nodes are online.
+
+    With ``start=all``, also those that it has left off.
+    """
+    if run.request.start == "none":
+        return []
+    owed = {debt.vmid for debt in unsettled_starts(run)}
+    taken = {debt.vmid for debt in run.record.away} if run.request.start == "all" else set()
+    online = {node.name for node in run.state.nodes if node.online}
+    wanted = []
+    for guest in run.state.guests:
+        if guest.vmid not in chosen or guest.node not in online:
+            continue
+        if guest.vmid in owed or (guest.vmid in taken and _is_left_off(run, guest)):
+            wanted.append(guest)
     return [replace(item, start=True) for item in run.read_configs(wanted)]
+
+
+def _is_left_off(run: Recovery, guest: Guest) -> bool:
+    """One that is locked may run in another cluster."""
+    status = run.session.insist(partial(read.current, run.session, guest))
+    return status.get("status") == "stopped" and status.get("lock") != "migrate" and not status.get("template")

@@ -14,6 +14,7 @@ from ...model.backup import backup_job
 from ...model.cluster import Guest
 from ...model.ha import HaStatus, ha_status, sees_quorum
 from ...model.ha_config import HaResource, HaRule, group_rules, ha_resource, ha_rule
+from ...model.left_behind import recorded
 from ...model.mapping import resource_mapping
 from ...model.network import vnet, zone
 from ...model.options import cluster_options
@@ -126,6 +127,7 @@ class ClusterReading:
             "quorate": self._quorate if "name" in self._fields else None,
             "votes": counted if counted.nodes else None,
             "work": summaries(self.records),
+            "left_behind": recorded(self.records),
             "ha": self.ha,
             "ha_resources": self._resources,
             "replication_jobs": tuple(jobs.get(job.id, job) for job in self.jobs if job.guest in chosen),

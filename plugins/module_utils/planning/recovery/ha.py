@@ -7,7 +7,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from ...checks.ha import stuck
-from ...model.quantity import few
+from ...model.cluster import Guest
+from ...model.ha_config import HaRule
 from ...model.state import ClusterState
 
 
@@ -20,19 +21,13 @@ def standstills(state: ClusterState) -> Iterator[str]:
             yield f"HA recovers nothing, because {found.message}; {found.remedy}."
 
 
-def failbacks(state: ClusterState, node: str, vmids: Iterable[int]) -> Iterator[str]:
-    """Say which of the guests it would move onto their old disks. A migration runs even a disabled job."""
+def failbacks(state: ClusterState, node: str, vmids: Iterable[int]) -> list[tuple[Guest, HaRule]]:
+    """Return the guests that it would move onto their old disks, and by which rule. That runs even a disabled job."""
     wanted = set(vmids) & {resource.vmid for resource in state.ha_resources if resource.failback}
-    labels, commands = [], []
+    found = []
     for rule in (rule for rule in state.ha_rules if rule.active and rule.failback):
         for guest in filter(None, map(state.guest_of, rule.sids)):
             places = state.replicas_of(guest) if guest.node == node else {guest.node}
             if guest.vmid in wanted and state.managed(guest) and any(rule.prefers(node, place) for place in places):
-                labels.append(guest.label)
-                change = f"groupset {rule.id} --nofailback 1" if rule.group else f"set {guest.sid} --failback 0"
-                commands.append(f"ha-manager {change}")
-    if labels:
-        yield (
-            f"HA moves {few(labels)} back as soon as {node} returns, which overwrites what {node} wrote last. To keep"
-            f" that, turn failback off until the recovery has ended: {' && '.join(dict.fromkeys(commands))}"
-        )
+                found.append((guest, rule))
+    return found

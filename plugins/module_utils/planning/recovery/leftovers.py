@@ -11,6 +11,7 @@ from typing import Any
 from ...model.ceph import Ceph
 from ...model.ha_config import HaRule
 from ...model.propstring import properties
+from ...model.quantity import joined
 from ...model.recovery import command
 from ...model.state import ClusterState
 
@@ -55,15 +56,26 @@ def leftovers(
             yield f"permission of {row['ugid']}", _line("pveum acl delete", *words)
     yield from _ceph(ceph, node)
     yield from _membership(state, node)
-    yield "its SSH key", _line("sed -i", f"/ root@{node}$/d", "/etc/pve/priv/authorized_keys")
-    if not state.guests_on(node):
-        yield "its folder", _line("rm -r", f"/etc/pve/nodes/{node}")
+
+
+def without_reserve(state: ClusterState, node: str) -> str:
+    """Return a warning if two nodes remain that have no QDevice."""
+    remaining = [item.name for item in state.nodes if item.name != node]
+    # That of a cluster which still has the node has to be set up again.
+    has_qdevice = state.voting.qdevice is not None and state.node(node) is None
+    if len(remaining) != 2 or has_qdevice:
+        return ""
+    return (
+        f"Only {joined(remaining)} remain: if one of them fails or restarts, the other has no quorum, and with HA it"
+        f" resets itself. Once {node} is removed, add a QDevice (pvecm qdevice setup ADDRESS) or a third node."
+    )
 
 
 def _membership(state: ClusterState, node: str) -> list[Leftover]:
     """The QDevice should go first, but ``pvecm`` only removes it while all members are online."""
     steps = []
-    if state.voting.qdevice is not None:
+    # Once the node is removed, a QDevice for an even number of nodes is right.
+    if state.voting.qdevice is not None and (state.node(node) is not None or len(state.nodes) % 2):
         steps.append(("the QDevice (set it up again for an even number of nodes)", "pvecm qdevice remove"))
     if state.node(node) is not None:
         steps.append(("its membership (it must be off, and may only return reinstalled)", _line("pvecm delnode", node)))

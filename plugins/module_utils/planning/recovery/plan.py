@@ -14,11 +14,14 @@ from ...model.guest_config import GuestConfig, guest_config
 from ...model.propstring import natural, properties, whole
 from ...model.quantity import gib, joined, several
 from ...model.recovery import KIND
+from ...model.schedule import DEFAULT
 from ...model.state import ClusterState
 from ...model.thresholds import Thresholds
 from ..failover.copies import Starts
 from ..failover.drill import LAST
 from ..placement.capacity import Ledger, ResourceNeed
+from ..replication.replica_set import effective
+from .age import why_too_old
 from .datasets import Dataset, DatasetSnapshot, NodeDatasets, lacking_space, newest_common
 
 RISKS = ("missing-disk", "missing-device", "mixed-times", "no-room", "may-not-start", "moved-away")
@@ -32,7 +35,7 @@ _UNFINISHED = {"create": "created", "destroyed": "destroyed"}
 class Casualty:
     """A guest of the dead node.
 
-    :ivar ran: it is known to have run when the node died.
+    :ivar ran: it is known to have run when the node died. :ivar missed: it ran, or probably did.
     :ivar elsewhere: it may run in another cluster.
     :ivar start: it is to run. :ivar turn: lower ones start first. :ivar delay_s: until the next turn.
     """
@@ -40,6 +43,7 @@ class Casualty:
     guest: Guest
     config: GuestConfig
     ran: bool = False
+    missed: bool = False
     elsewhere: bool = False
     start: bool = False
     turn: tuple[int, int] = (0, LAST)
@@ -70,6 +74,7 @@ class Rescue:
     :ivar snapshot: to which ``disks`` are set back; None on shared storage. :ivar keep: disks to copy before that.
     :ivar missing: keys of the configuration that it has to do without. :ivar create: cloud-init datasets.
     :ivar newer_on: other nodes that have, or may have, data that the target lacks.
+    :ivar too_old: why its copy is, if it is.
     """
 
     item: Casualty
@@ -82,6 +87,7 @@ class Rescue:
     missing: tuple[str, ...] = ()
     create: tuple[str, ...] = ()
     newer_on: tuple[str, ...] = ()
+    too_old: str = ""
 
     @property
     def guest(self) -> Guest:
@@ -98,11 +104,15 @@ class Rescue:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RescuePolicy:
-    """:ivar to: the only targets; empty for all. :ivar discard: guests whose newer, incomplete data may be lost."""
+    """:ivar to: the only targets; empty for all. :ivar discard: guests whose newer, incomplete data may be lost.
+
+    :ivar old_copy: guests that may start from a copy that is too old.
+    """
 
     to: tuple[str, ...] = ()
     accept: frozenset[str] = frozenset()
     discard: frozenset[int] = frozenset()
+    old_copy: frozenset[int] = frozenset()
 
 
 def dataset_name(state: ClusterState, disk: Disk) -> str:
@@ -126,6 +136,7 @@ class RescuePlanner:
     datasets: Mapping[str, NodeDatasets]
     unread: Mapping[str, str] = field(default_factory=dict)
     policy: RescuePolicy = field(default_factory=RescuePolicy)
+    died_at: int | None = None
 
     def plan(self, casualties: Iterable[Casualty], chosen: frozenset[int]) -> list[Rescue]:
         """Return the plans in the order of their start. Those that start first get memory first."""
@@ -184,14 +195,17 @@ class RescuePlanner:
             return Rescue(item=item, state="blocked", problem=problem)
         jobs = [job for job in self.state.jobs_of(guest.vmid) if job.removing is None]
         holders = {name for job in jobs for name in (job.source, job.target)} - {"", guest.node}
-        offers, reasons = [], []
+        offers, reasons, times = [], [], {}
         for node in self.state.nodes:
             useful = node.name in holders or not data or any(is_shared(self.state, disk) for disk in data)
             if node.name == guest.node or not useful:
                 continue
+            offer = self._offer(item, node.name, data, copied=node.name in holders)
+            if offer is not None and offer.snapshot is not None:
+                times[node.name] = offer.snapshot.time
             if why := self._unavailable(node):
                 reasons.append(why)
-            elif offer := self._offer(item, node.name, data, copied=node.name in holders):
+            elif offer is not None:
                 offers.append(offer)
         if not offers:
             absent = (
@@ -200,11 +214,13 @@ class RescuePlanner:
                 else "it has no replica"
             )
             return Rescue(item=item, state="blocked" if reasons else "no_copy", problem=several(reasons) or absent)
+        offers = [self._with_age(offer, times) for offer in offers]
         offers.sort(
             key=lambda offer: (
+                bool(offer.too_old),
                 len(offer.missing),
+                -times.get(offer.target, 0),
                 not ledger.fits(offer.target, need),
-                -(offer.snapshot.time if offer.snapshot else 0),
                 ledger.load(offer.target, need),
             )
         )
@@ -214,7 +230,16 @@ class RescuePlanner:
             if not problems[-1]:
                 others = sorted(holders - {offer.target}, key=natural)
                 return replace(offer, newer_on=tuple(name for name in others if self._has_newer(name, offer)))
-        return replace(offers[0], state="blocked", problem=several([problems[0], *reasons]))
+        # The operator may prefer an older copy to the risks of the best one.
+        older = [problem for offer, problem in zip(offers[1:], problems[1:], strict=True) if offer.too_old]
+        return replace(offers[0], state="blocked", problem="; ".join([several([problems[0], *reasons]), *older[:1]]))
+
+    def _with_age(self, offer: Rescue, times: Mapping[str, int]) -> Rescue:
+        if offer.target not in times:
+            return offer
+        jobs = effective(self.state.jobs_of(offer.guest.vmid), offer.guest.node)
+        schedule = next((job.schedule for job in jobs if job.target == offer.target), DEFAULT)
+        return replace(offer, too_old=why_too_old(offer.target, times, schedule, self.died_at))
 
     def _unavailable(self, node: Node) -> str:
         if not node.online:
@@ -273,6 +298,8 @@ class RescuePlanner:
         for risk, text in self._risks(offer, data, starts, ledger):
             if risk not in self.policy.accept:
                 yield f"{text} (to recover it anyway: accept={risk})"
+        if offer.too_old and offer.guest.vmid not in self.policy.old_copy:
+            yield f"{offer.too_old} (to start from it anyway: accept_old_copy={offer.guest.vmid})"
         if lack := lacking_space(offer.keep, self.datasets.get(offer.target, {})):
             yield (
                 f"{offer.target} lacks {gib(lack)} to keep the data of an interrupted replication (to drop that data:"

@@ -1,0 +1,90 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What recoveries and moves to other clusters have left, until the operator has dealt with it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+
+from ..model.cluster import Guest
+from ..model.left_behind import DATASET, FAILBACK, GUEST, SOURCE, LeftBehind, failback_command, kept_datasets
+from ..model.recovery import KIND, command
+from ..model.state import ClusterState
+from .finding import Finding, Kind, Severity
+from .scope import Scope
+
+LEFT_BEHIND = Kind("left-behind", Severity.WARN)
+
+
+def left_behind(scope: Scope) -> Iterator[Finding]:
+    """When the whole cluster is checked."""
+    if scope.only_nodes is None and scope.only_guests is None:
+        yield from outstanding(scope.state, {node: facts.datasets for node, facts in scope.zfs.items()})
+
+
+def outstanding(state: ClusterState, datasets: Mapping[str, Iterable[str]]) -> Iterator[Finding]:
+    """:param datasets: the names on the nodes that were asked. For the others, the record is believed."""
+    for item in state.left_behind:
+        guest = state.guest(item.vmid)
+        if item.kind == GUEST and guest is not None:
+            yield from _not_recovered(state, item, guest)
+        elif item.kind == FAILBACK and guest is not None:
+            yield from _failback(state, item, guest)
+        elif item.kind == DATASET and item.node not in datasets and state.node(item.node) is not None:
+            yield _dataset(item, seen=False)
+    for node, names in datasets.items():
+        yield from (_dataset(item, seen=True) for item in kept_datasets(node, names))
+    yield from _kept_sources(state)
+
+
+def how_to_turn_on(state: ClusterState, guest: Guest) -> str:
+    """Return the command for a guest whose failback is off, otherwise nothing."""
+    group = next((rule for rule in state.ha_rules if guest.sid in rule.sids and not rule.failback), None)
+    resource = state.ha_resource(guest.sid)
+    if group is None and (resource is None or resource.failback):
+        return ""
+    return failback_command(guest, group, on=True)
+
+
+def _found(item: LeftBehind, message: str, remedy: str) -> Finding:
+    return LEFT_BEHIND.found(message, remedy, guest=item.vmid, node=item.node, what=item.kind, dataset=item.dataset)
+
+
+def _not_recovered(state: ClusterState, item: LeftBehind, guest: Guest) -> Iterator[Finding]:
+    node = state.node(item.node)
+    online = node is not None and node.online
+    if guest.node != item.node or (online and guest.running):
+        return
+    remedy = f"{command(item.node)} shows why, and its newest backup"
+    if online:
+        remedy = f"start it, or run {command(item.node, 'returned')}"
+    yield _found(item, f"{guest.label} ran until {item.node} failed, and was not recovered", remedy)
+
+
+def _failback(state: ClusterState, item: LeftBehind, guest: Guest) -> Iterator[Finding]:
+    if turn_on := how_to_turn_on(state, guest):
+        recovering = any((work.kind, work.subject) == (KIND, item.node) for work in state.work)
+        remedy = f"when that has ended, run {turn_on}"
+        if not recovering:
+            remedy = f"run {turn_on}, or to leave it off: {command(item.node, 'abandoned')}"
+        yield _found(item, f"the failback of {guest.label} is off for the recovery of {item.node}", remedy)
+
+
+def _dataset(item: LeftBehind, *, seen: bool) -> Finding:
+    message = f"{item.dataset} on {item.node} holds data of guest {item.vmid} that a recovery has kept"
+    remedy = f"read what you need from it, then run there: zfs destroy -r {item.dataset}"
+    if not seen:
+        message += f", unless it was removed ({item.node} could not be asked by SSH)"
+    return _found(item, message, remedy)
+
+
+def _kept_sources(state: ClusterState) -> Iterator[Finding]:
+    """The lock is all that marks them. A guest that moves at this moment looks the same, but has a task."""
+    busy = {task.vmid for task in state.tasks}
+    for guest in state.guests:
+        if guest.maybe_moved_away and guest.vmid not in busy:
+            yield _found(
+                LeftBehind(SOURCE, guest.vmid, guest.node),
+                f"{guest.label} on {guest.node} is off and locked, like the kept source of a move to another cluster",
+                "if it runs there, never unlock it, and delete it with remote_migrate and delete=true",
+            )

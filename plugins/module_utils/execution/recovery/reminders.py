@@ -1,0 +1,62 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Keeps the list of kept datasets and of advised settings current, for ``status`` and the audit."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from contextlib import suppress
+
+from ...api.errors import Conflict, Lost
+from ...checks.left_behind import how_to_turn_on
+from ...model.left_behind import DATASET, FAILBACK, LeftBehind, kept_datasets, recorded
+from ...model.record import REMINDER, printable
+from .context import Recovery
+
+MOST = 500
+"""Entries that fit into the record beside other work. The audit finds more on the nodes."""
+
+
+def update_reminders(run: Recovery) -> None:
+    """Call this at the end of a run. The nodes are asked, so that nothing is missed after an interruption."""
+    if run.check or (run.state.quorate is False and not run.result.needs_proof):
+        return
+    record = run.session.insist(lambda: run.records.find(REMINDER))
+    before = recorded([record] if record else [])
+    after = sorted({*_failbacks(run, before), *_datasets(run, before)}, reverse=True)[:MOST]
+    if set(after) == set(before):
+        return
+    flags = tuple(item.flag for item in after if item.flag.subject == printable(item.flag.subject))
+    try:
+        with run.records.acquire(REMINDER, take_over=run.request.take_over, discard=True) as lease:
+            lease.save(step="waiting for the administrator", flags=flags)
+    except Conflict as error:
+        run.result.warnings.append(f"pve.mobility.status may not name what this run has left: {error.message}")
+    else:
+        run.result.changed = True
+
+
+def _failbacks(run: Recovery, before: Collection[LeftBehind]) -> list[LeftBehind]:
+    """Until the recovery has ended, the operator may still follow the advice."""
+    found = [LeftBehind(FAILBACK, vmid, run.node) for vmid in run.advised]
+    for item in (item for item in before if item.kind == FAILBACK):
+        guest = run.state.guest(item.vmid)
+        if item.node != run.node or run.request.state == "recovered" or not run.record.settled:
+            found.append(item)
+        elif guest and run.request.state != "abandoned" and (turn_on := how_to_turn_on(run.state, guest)):
+            found.append(item)
+            run.result.notes.append(f"Turn the failback of {guest.label} on again: {turn_on}")
+    return found
+
+
+def _datasets(run: Recovery, before: Collection[LeftBehind]) -> list[LeftBehind]:
+    gone = run.node if run.request.state == "retired" else ""
+    found = [item for item in before if item.kind == DATASET and item.node != gone]
+    asked = {row["node"] for row in run.result.old_disks if row["kept_as"]}
+    if run.request.state in ("returned", "retired"):
+        asked = {node.name for node in run.state.nodes if node.online} - {gone}
+    for node in sorted(asked):
+        with suppress(Lost):
+            seen = kept_datasets(node, run.shell.datasets(run.state, node))
+            found = [item for item in found if item.node != node] + seen
+    return found

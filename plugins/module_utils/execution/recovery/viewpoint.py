@@ -1,0 +1,76 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Which API hosts are believed. One that is cut off reports itself as online and all others as dead."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+from ...api.errors import ApiError, Blocked
+from ...api.session import Session
+from ..node.quorum import has_quorum
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Viewpoint:
+    """What the API host at an address sees. :ivar node: the node that it is."""
+
+    address: str
+    node: str
+    quorate: bool
+    members: frozenset[str]
+
+
+def with_believable_hosts(session: Session, node: str, *, said_dead: bool) -> Session:
+    """Return a session with the hosts that have a quorum, or else with those of the largest part of the cluster.
+
+    :param said_dead: the node is not asked about itself. :raises Blocked: no other host can say that it is dead.
+    """
+    views = _viewpoints(session)
+    own = [view for view in views if said_dead and view.node.lower() == node.lower()]
+    others = [view for view in views if view not in own]
+    if not any(view.quorate for view in others) and any(view.quorate for view in own):
+        if not others:
+            return session
+        raise Blocked(
+            f"{own[0].node} is online and has a quorum, so there is nothing to recover. It is {others[0].node} that has"
+            " lost the cluster: see pvecm status there."
+        )
+    if own and not others:
+        raise Blocked(
+            f"Only {own[0].node} itself answers, and it has no quorum. Add a surviving node to api_host"
+            " (PVE_MOBILITY_HOSTS)."
+        )
+    best = max(others, key=lambda view: (view.quorate, len(view.members)))
+    hosts = tuple(view.address for view in others if view.members == best.members)
+    return session if hosts == session.connection.hosts else _with_hosts(session, hosts)
+
+
+def _with_hosts(session: Session, hosts: tuple[str, ...]) -> Session:
+    return session.to(replace(session.connection, hosts=hosts))
+
+
+def _viewpoints(session: Session) -> list[Viewpoint]:
+    """Ask each host by itself. :raises ApiError: none answers."""
+    hosts = session.connection.hosts
+    if len(hosts) == 1:
+        return [session.insist(lambda: _viewpoint(session))]
+    views, errors = [], []
+    for host in hosts:
+        try:
+            views.append(_viewpoint(_with_hosts(session, (host,))))
+        except ApiError as error:
+            errors.append(error)
+    if not views:
+        raise errors[0]
+    return views
+
+
+def _viewpoint(session: Session) -> Viewpoint:
+    nodes = [row for row in session.get("/cluster/status") if row["type"] == "node"]
+    return Viewpoint(
+        address=session.host,
+        node=next((str(row["name"]) for row in nodes if row.get("local")), ""),
+        quorate=has_quorum(session),
+        members=frozenset(str(row["name"]) for row in nodes if row.get("online")),
+    )

@@ -1,0 +1,65 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What a recovery leaves for the operator to deal with, as far as the cluster cannot tell by itself.
+
+Kept datasets and advice outlast their recovery, so they have a record of their own, which holds up no other work.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from dataclasses import dataclass
+
+from .cluster import Guest
+from .ha_config import HaRule
+from .names import NodeName, Path
+from .record import REMINDER, RecordFlag, WorkRecord
+from .recovery import KIND
+
+GUEST, DATASET, FAILBACK, SOURCE = "guest", "dataset", "failback", "source"
+_KEPT = re.compile(r"[A-Za-z][\w.:/-]*/kept-\d{8}-\d{6}-(?:vm|base|subvol|basevol)-(\d{1,9})-[\w.-]+", re.ASCII)
+_SUBJECT = re.compile(r"([A-Za-z0-9][A-Za-z0-9-]*) (\S+)")
+
+
+@dataclass(frozen=True, slots=True, order=True)
+class LeftBehind:
+    """:ivar node: that has the guest or the dataset, or to which a failback would lead."""
+
+    kind: str
+    vmid: int
+    node: NodeName
+    dataset: Path = ""
+
+    @property
+    def flag(self) -> RecordFlag:
+        return RecordFlag(self.kind, f"{self.node} {self.dataset or self.vmid}")
+
+
+def kept_datasets(node: str, names: Iterable[str]) -> list[LeftBehind]:
+    """Return those of the datasets that a recovery has set aside."""
+    return [
+        LeftBehind(DATASET, int(match[1]), node, dataset=name) for name in names if (match := _KEPT.fullmatch(name))
+    ]
+
+
+def recorded(records: Iterable[WorkRecord]) -> tuple[LeftBehind, ...]:
+    """Some of it may have been dealt with since. Edited entries are ignored, because commands are made from them."""
+    found = []
+    for record in records:
+        if record.kind == KIND:
+            found += [LeftBehind(GUEST, debt.vmid, debt.node) for debt in set(record.stopped) - set(record.away)]
+        for flag in record.flags if record.kind == REMINDER else ():
+            match = _SUBJECT.fullmatch(flag.subject)
+            if match and flag.kind == DATASET:
+                found += kept_datasets(match[1], [match[2]])
+            elif match and flag.kind == FAILBACK and match[2].isdecimal():
+                found.append(LeftBehind(FAILBACK, int(match[2]), match[1]))
+    return tuple(sorted(found))
+
+
+def failback_command(guest: Guest, rule: HaRule | None, *, on: bool) -> str:
+    """Before 9.0, failback is a setting of the group."""
+    if rule is not None and rule.group:
+        return f"ha-manager groupset {rule.id} --nofailback {int(not on)}"
+    return f"ha-manager set {guest.sid} --failback {int(on)}"

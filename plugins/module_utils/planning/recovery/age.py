@@ -1,0 +1,33 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""When a copy is too old to be started without a question."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from ...model.quantity import duration
+from ...model.schedule import DAY, longest_gap
+from ..replication.freshness import MISSED_RUNS
+
+SLACK_S = 1800
+"""By so much a copy may be older than another one, or than its schedule and some missed runs explain."""
+
+
+def why_too_old(node: str, times: Mapping[str, int], schedule: str, died_at: int | None) -> str:
+    """Return nothing if the copy on a node is recent enough.
+
+    :param times: of the guest's copies by node. :param schedule: of the job to that node.
+    """
+    newest = max(times, key=lambda name: times[name])
+    behind = times[newest] - times[node]
+    if behind > SLACK_S:
+        return f"the copy on {node} is {duration(behind)} older than that on {newest}"
+    if died_at is None:
+        return ""
+    age = died_at - times[node]
+    gap = longest_gap(schedule, died_at)
+    interval = gap[1] if gap is not None else DAY
+    if age > (1 + MISSED_RUNS) * interval + SLACK_S:
+        return f"the copy on {node} lacks the last {duration(age)}, although its schedule is {schedule}"
+    return ""

@@ -1,0 +1,100 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""``fence``: the power is only cut on the word of a quorate other node, and when the recovery can follow."""
+
+from __future__ import annotations
+
+import pytest
+
+from ansible_collections.pve.mobility.plugins.module_utils.api.connection import from_options
+from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Invalid, MobilityError
+from ansible_collections.pve.mobility.plugins.module_utils.api.session import Session
+from ansible_collections.pve.mobility.plugins.module_utils.execution.recovery import request, run
+from tests.chaos.wire import ACCESS, connected
+from tests.integration.lab_host import LabHost
+from tests.integration.recovery_case import alive, kill, running, vm
+
+SHARED = {"disks": {"scsi0": "nas:8G"}, "replicate": []}
+GUESTS = {100: vm(**SHARED), 200: vm(node="pve2", **SHARED)}
+TWO = {"nodes": ["pve1", "pve2"]}
+FIVE = {"nodes": [f"pve{number}" for number in range(1, 6)]}
+
+
+def split(node="pve1", **more):
+    """Corosync stops on a node, whose API and SSH go on answering."""
+    lab = alive(GUESTS, **more)
+    lab.cluster.leave(lab.cluster.nodes[node])
+    lab.advance(20)
+    return lab
+
+
+def module(lab, node, *, check=False, hosts=None, shell=None, **options):
+    shell = shell or next(name for name in lab.cluster.nodes if name != node)
+    with connected(lab):
+        session = Session(from_options(ACCESS | {"api_host": hosts or list(lab.cluster.nodes)}))
+        return run.run(
+            session, request.from_options({"node": node} | options), LabHost(lab.cluster, shell), check=check
+        )
+
+
+def playbook(lab, node, **options):
+    if not module(lab, node, check=True, fencing="planned", **options)["needs_proof"]:
+        return module(lab, node, **options)
+    kill(lab, node, 5)
+    return module(lab, node, fencing="done", **options)
+
+
+@pytest.mark.parametrize(
+    ("cluster", "node", "options", "message"),
+    [
+        ({}, "pve2", {}, "pve2 is online"),
+        ({}, "pve2", {"lower_expected_votes": True}, "pve2 is online"),
+        ({}, "pve2", {"hosts": ["pve1"], "lower_expected_votes": True}, "pve3 is missing too"),
+        ({}, "pve2", {"hosts": ["pve1"], "powered_off": ["pve3"], "lower_expected_votes": True}, "pve3 is not off"),
+        ({}, "pve2", {"hosts": ["pve1", "pve2"]}, "pve2 is online and has a quorum"),
+        ({}, "pve1", {"hosts": ["pve1"]}, "Only pve1 itself answers"),
+        ({}, "pve1", {"shell": "pve1"}, "would lose its shell"),
+        (TWO, "pve2", {}, "lower_expected_votes=true"),
+        (TWO, "pve1", {}, "lower_expected_votes=true"),
+        (TWO, "pve2", {"lower_expected_votes": True}, "Corosync does not run on pve1"),
+        (TWO | {"qdevice": True}, "pve2", {"lower_expected_votes": True}, "pve2 is online and has a quorum"),
+        (TWO | {"qdevice": True}, "pve2", {"hosts": ["pve1"], "lower_expected_votes": True}, "may vote for pve2"),
+    ],
+)
+def test_no_power_is_cut_for_a_recovery_that_is_refused(cluster, node, options, message):
+    lab = split(**cluster)
+    with pytest.raises(MobilityError, match=message):
+        playbook(lab, node, **options)
+    assert all(one.powered for one in lab.cluster.nodes.values())
+
+
+@pytest.mark.parametrize(("cluster", "options"), [({}, {}), (TWO, {"lower_expected_votes": True})])
+def test_the_first_api_host_is_fenced_against_its_own_word(cluster, options):
+    lab = split(**cluster)
+    result = playbook(lab, "pve1", **options)
+    assert (result["lines"][0], result["problems"]) == ("The power of pve1 was cut.", [])
+    assert [vmid for vmid, _node in running(lab)] == [100, 200]
+
+
+def test_a_node_outside_the_cluster_only_passes_commands_on():
+    lab = kill(split(**FIVE), "pve2")
+    assert playbook(lab, "pve2")["problems"] == []
+    assert dict(running(lab))[200] in ("pve3", "pve4", "pve5")
+
+
+def test_no_power_is_cut_if_no_guest_can_be_recovered():
+    lab = alive({100: vm(replicate=[])}, **TWO)
+    lab.cluster.leave(lab.cluster.nodes["pve1"])
+    assert "no replica" in playbook(lab, "pve1", lower_expected_votes=True)["msg"]
+    assert lab.cluster.nodes["pve1"].powered
+
+
+def test_a_refusal_after_the_fence_says_that_the_power_was_cut():
+    with pytest.raises(MobilityError) as refusal:
+        module(kill(alive(GUESTS, **TWO)), "pve1", fencing="done")
+    assert "lower_expected_votes=true. The power of pve1 was cut" in refusal.value.message
+
+
+def test_a_planned_fence_is_no_proof():
+    with pytest.raises(Invalid, match="only for check mode"):
+        module(split(), "pve1", fencing="planned")
