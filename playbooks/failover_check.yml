@@ -21,8 +21,8 @@
 #   guests (all): IDs, ranges or names, or conditions such as tags=web
 #   report: a file, .html, .md or .json
 #   previous: output of replication_audit, for a node that has already failed
-#   zfs_nodes (the group pve_nodes, if it exists): inventory hosts to ask for copies and for guests of offline nodes,
-#     over SSH as root. They must have the names of the nodes.
+#   zfs_nodes (the group pve_nodes, if it exists): inventory hosts to ask for copies, for guests of offline nodes and
+#     for waiting receivers, over SSH as root. They must have the names of the nodes.
 #   offsite_hosts (the group pve_offsite, if it exists): inventory hosts with offsite copies, to list them, over SSH as root
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Check the effects of a failover
@@ -71,17 +71,14 @@
     - name: Find the nodes that can be reached
       pve.mobility.node_identity:
       delegate_to: "{{ item }}"
-      loop: "{{ failover_witnesses | select('match', '^(' ~ (failover_targets | join('|')) ~ ')(\\.|$)') | list }}"
+      loop: "{{ variables.given.zfs_nodes | select('match', '^(' ~ failover_targets ~ ')(\\.|$)') | list }}"
       register: failover_hosts
       failed_when: false
       vars:
-        failover_witnesses: "{{ variables.given.zfs_nodes }}"
-        failover_targets: >-
-          {{ failover_first.guests | rejectattr('node_online') | map(attribute='copies') | flatten
-             | selectattr('online') | map(attribute='node') | unique | list }}
-      when: failover_first.guests | rejectattr('node_online') | list | length > 0
+        failover_targets: "{{ failover_first.ask_nodes | join('|') }}"
+      when: failover_first.ask_nodes | length > 0
 
-    - name: Ask the nodes with copies about guests of offline nodes
+    - name: Ask the nodes about guests of offline nodes, and about waiting receivers
       pve.mobility.zfs_info:
         snapshots: all
         guests_of: "{{ failover_first.guests | rejectattr('node_online') | map(attribute='node') | unique | list }}"

@@ -173,6 +173,14 @@ offsite:
   type: list
   elements: dict
   sample: []
+ask_nodes:
+  description:
+    - Nodes whose O(node_facts) would add to the result. They have copies of the guests of an offline node, or a
+      receiver may wait there for a stream that has ended, and would later roll its disk back.
+  returned: success
+  type: list
+  elements: str
+  sample: [pve2]
 unread:
   description: What could not be read, with the reason.
   returned: success

@@ -90,6 +90,8 @@ options:
     description:
       - Guests, written like O(guests), or V(all), whose data beyond the recovered copy is not kept.
       - That is what the node wrote last, and what an interrupted replication has left on the others.
+      - An old disk is always kept if it has no snapshot in common with the guest's disk, or if a hold or a clone keeps
+        replication from overwriting it.
     type: raw
   start:
     description: Which guests to start. V(auto) means those that ran until the node died or was shut down, or if that is

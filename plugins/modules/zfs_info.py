@@ -126,6 +126,14 @@ pve_zsync_jobs:
   sample:
     [{name: default, source: "104", destination: "10.0.0.9:backup/vm", schedule: "*/15 * * * *", enabled: true,
     maxsnap: 7, dest_maxsnap: 14, limit: null, state: ok, last_sync: "2026-11-23_20:00:01"}]
+receivers:
+  description:
+    - Streams that the node receives into disks of guests, or waits for; null if its processes cannot be read.
+      C(pids) are those of C(pvesm import) and C(zfs recv), C(age_s) is how long they have run.
+  returned: success
+  type: list
+  elements: dict
+  sample: [{disk: vm-104-disk-0, dataset: rpool/data/vm-104-disk-0, pids: [2616, 2638], age_s: 412}]
 guests:
   description: Guests of O(guests_of), with the configuration lines that decide where they can start.
   returned: success

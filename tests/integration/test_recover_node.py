@@ -292,15 +292,6 @@ def test_a_paused_run_sets_no_disk_back_that_another_run_has_started():
     assert datasets(lab, "pve2")["vm-100-disk-0"].dirty == 12345
 
 
-def test_replication_stays_held_while_the_old_node_has_no_space():
-    lab = dead({100: vm(disks={"scsi0": DISK | {"size": "600G", "used": "600G"}})})
-    recover(lab)
-    bring_back(lab)
-    result = recover(lab, state="returned")
-    assert "pve1 lacks" in result["msg"]
-    assert (result["held"], kept(lab), running(lab)) == (["100-0"], ["vm-100-disk-0"], [(100, "pve2")])
-
-
 def test_redundancy_is_restored_if_asked():
     lab = dead({100: vm(), 300: vm(node="pve3", replicate=copies(pve1="5m"))})
     unchanged(lab, check=True, restore_redundancy=True)

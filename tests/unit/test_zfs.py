@@ -232,6 +232,23 @@ def test_snapshots_of_a_guests_configuration() -> None:
     assert config_snapshots(text) == {"before"}
 
 
+PROCESSES = """\
+    PID    PPID ELAPSED COMMAND
+   2616    2601     413 /usr/bin/perl /usr/sbin/pvesm import tank:vm-104-disk-0 zfs - -with-snapshots 1 -base b
+   2638    2616     412 zfs recv -F -x encryption -- rpool/data/vm-104-disk-0
+   2700    2690      30 /usr/bin/perl /usr/sbin/pvesm import tank:base-9-disk-0/vm-105-disk-1 zfs tcp://10.0.0.0/24
+   2800    2790       9 zfs receive -u rpool/data/vm-106-disk-0
+   2900    2890       9 /usr/bin/ssh -e none root@10.0.0.13 -- pvesm import tank:vm-107-disk-0 zfs - -with-snapshots 1
+"""
+
+
+def test_receivers_come_with_the_parent_that_would_roll_back(root):
+    assert read_zfs(Commands(), root)["receivers"] == [
+        {"disk": "vm-104-disk-0", "dataset": "rpool/data/vm-104-disk-0", "pids": [2616, 2638], "age_s": 412},
+        {"disk": "vm-105-disk-1", "dataset": "", "pids": [2700], "age_s": 30},
+    ]
+
+
 class Commands:
     """A node's zpool and zfs. ``old``: without exact numbers, newer columns and bookmarks."""
 
@@ -251,6 +268,8 @@ class Commands:
                 return 0, POOL_STATUS, ""
             case ["zfs", "holds"]:
                 return 0, "".join(f"{name}\tkeep\tMon Nov 23  3:00 2026\n" for name in command[3:]), ""
+            case ["sh", "-c"]:
+                return 0, PROCESSES, ""
             case ["zfs", "get"]:
                 return 0, "rpool/data\tcom.sun:auto-snapshot\ttrue\n", ""
             case ["zfs", "list"] if "snapshot" in command:
@@ -362,6 +381,8 @@ def test_the_shell_gives_the_same_as_the_module(root, old):
     for name in ("zfs", "zpool"):
         (root / name).write_text(script + "esac\n")
         (root / name).chmod(0o755)
+    (root / "ps").write_text(f"#!/bin/sh\nprintf %s {shlex.quote(PROCESSES)}\n")
+    (root / "ps").chmod(0o755)
     sent = []
 
     def send(line):

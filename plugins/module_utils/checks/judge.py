@@ -32,6 +32,7 @@ from . import (
     nodes,
     partners,
     pinned,
+    receivers,
     releases,
     replication,
     replication_jobs,
@@ -106,6 +107,7 @@ SCOPE_CHECKS: tuple[ScopeCheck, ...] = (
     shared_flag.mounts,
     storage.twice,
     zfs.zfs,
+    receivers.receivers,
     unjudged.not_judged,
 )
 """Checks of the cluster, its nodes, and guests, whatever their target."""

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from .codec import read
+from .streams import StreamReceiver, reported_receivers
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,6 +36,7 @@ class ZfsFacts:
     tools: tuple[str, ...] = ()
     zsync_jobs: frozenset[tuple[str, str]] = frozenset()
     datasets: tuple[str, ...] = ()
+    receivers: tuple[StreamReceiver, ...] = ()
 
 
 def zfs_facts(result: Mapping[str, Any]) -> ZfsFacts:
@@ -48,4 +50,5 @@ def zfs_facts(result: Mapping[str, Any]) -> ZfsFacts:
         tuple(sorted({str(row["tool"]) for row in result.get("tools") or () if row.get("tool")})),
         zsync_jobs=frozenset((str(row["source"]), str(row["name"])) for row in result.get("pve_zsync_jobs") or ()),
         datasets=tuple(owners),
+        receivers=reported_receivers(result),
     )

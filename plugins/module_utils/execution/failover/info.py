@@ -15,9 +15,13 @@ from typing import Any
 
 from ...api.errors import Invalid
 from ...api.session import Session
+from ...checks.receivers import waiting_receivers
+from ...model.grouped import grouped
 from ...model.guest_config import guest_config
-from ...model.quantity import count, duration
+from ...model.quantity import count, duration, few
+from ...model.recovery import holder
 from ...model.state import ClusterState
+from ...model.streams import reported_receivers
 from ...planning.failover.copies import Starts
 from ...planning.failover.loss import Copy, Demands, Outlook, Outlooks, newest_snapshots
 from ...planning.replication.freshness import AgeLimits
@@ -96,6 +100,11 @@ def run(session: Session, request: FailoverRequest) -> dict[str, Any]:
         for guest in state.guests
         if not guest.template and request.node in (None, guest.node)
     ]
+    _warn_of_receivers(state, request.node_facts, rows)
+    ask = _nodes_to_ask(state, rows)
+    unasked = [node for node in ask if request.node_facts.get(node, {}).get("receivers") is None]
+    if unasked and state.offline:
+        missing.append(f"whether a receiver waits for an offline node on {few(unasked)}: that needs SSH (node_facts)")
     return {
         "changed": False,
         "collected_at": look.now,
@@ -104,8 +113,32 @@ def run(session: Session, request: FailoverRequest) -> dict[str, Any]:
         "blocked": [row["vmid"] for row in rows if row["blocks"]],
         "summary": _summary(request, rows),
         "offsite": offsite_rows(replace(look, state=state), request.offsite, AgeLimits()),
+        "ask_nodes": ask,
         "unread": missing,
     }
+
+
+def _warn_of_receivers(state: ClusterState, node_facts: Mapping[str, Any], rows: list[dict[str, Any]]) -> None:
+    warnings = grouped(
+        (finding.guest, f"{finding.message}; {finding.remedy}")
+        for node, facts in node_facts.items()
+        for finding in waiting_receivers(state, node, reported_receivers(facts))
+    )
+    for row in rows:
+        row["warnings"] = [*warnings.get(row["vmid"], ()), *row["warnings"]]
+
+
+def _nodes_to_ask(state: ClusterState, rows: list[dict[str, Any]]) -> list[str]:
+    """Once a job has worked again, the snapshot to which an old receiver would roll back has gone."""
+    found = set()
+    for row in rows:
+        jobs = state.jobs_of(row["vmid"])
+        ends = {row["node"], *(node for job in jobs for node in (job.source, job.target))}
+        if not row["node_online"]:
+            found |= {copy["node"] for copy in row["copies"]}
+        if any(job.fail_count or holder(job) for job in jobs) or (jobs and ends & state.offline):
+            found |= ends
+    return [node.name for node in state.nodes if node.online and node.name in found]
 
 
 def _with_configs(state: ClusterState, node_facts: Mapping[str, Any]) -> ClusterState:

@@ -12,12 +12,10 @@ from functools import cache, partial
 from ...api import read
 from ...api.errors import ApiError, Lost, TaskFailed
 from ...model.cluster import Guest
-from ...model.ha import MOVING
-from ...model.quantity import count, few, gib
+from ...model.quantity import count, few
 from ...model.record import RecordedGuest
 from ...model.recovery import held_jobs, holder, unsaved_copies, with_holder
 from ...model.replication import ReplicationJob
-from ...planning.recovery.datasets import Dataset, NodeDatasets, lacking_space, set_aside
 from ...planning.recovery.plan import Rescue
 from ...planning.replication.replica_set import JobChange, effective
 from ...work.engine import wait
@@ -25,6 +23,7 @@ from ..move import sync
 from ..replication.log import cause
 from ..replication.writes import write
 from .context import Recovery
+from .old_disks import NodeDisks, make_way
 
 Hold = tuple[ReplicationJob, str]
 """A job, and the node on which it would overwrite data."""
@@ -84,55 +83,21 @@ def change_job(run: Recovery, before: ReplicationJob | None, after: ReplicationJ
 
 def release(run: Recovery, nodes: Collection[str]) -> list[ReplicationJob]:
     """Keep what only these nodes have, and enable the held jobs to them. Return those jobs."""
-    datasets = cache(partial(run.shell.datasets, run.state))
-    unsaved, discard, now = set(unsaved_copies(run.record)), run.discarded(), run.records.now()
-    gone: set[tuple[str, str]] = set()
-    for copy in unsaved_copies(run.record):
-        guest = run.state.guest(copy.vmid)
-        if copy.node not in nodes:
-            continue
-        if guest is not None and guest.node != copy.node:
-            try:
-                if guest.lock == "migrate" or guest.hastate in MOVING:
-                    raise TaskFailed("It is migrating, perhaps onto these disks. Run this again afterwards.")
-                old, live = datasets(copy.node), datasets(guest.node)
-                gone |= _keep_old_disks(run, copy, old=old, live=live, discard=guest.vmid in discard, now=now)
-            except (Lost, TaskFailed) as error:
-                run.result.failures.append(f"Replication of {guest.label} to {copy.node} stays held. {error.message}")
-                continue
-        elif guest is not None:
-            run.result.notes.append(
-                f"{guest.label} is on {copy.node} already. If it ran elsewhere meanwhile, the move has overwritten its"
-                " old disks."
-            )
-        unsaved.remove(copy)
-    run.save(unsaved=unsaved)
-
     held, resumed = held_jobs(run.record) & {job.id for job in run.state.replication_jobs}, []
-    arriving: dict[str, list[Dataset]] = {node: [] for node in nodes}
-    jobs = (job for guest in run.state.guests for job in jobs_of(run, guest))
-    for job in [job for job in jobs if job.id in held or holder(job) == run.node]:
-        # The job of a guest that is still on the dead node will lead there once the guest is recovered.
-        if job.target not in nodes or job.source not in nodes or RecordedGuest(job.guest, job.target) in unsaved:
+    every = (job for guest in run.state.guests for job in jobs_of(run, guest))
+    # The job of a guest that is still on the dead node will lead there once the guest is recovered.
+    jobs = [job for job in every if job.target in nodes and job.source in nodes]
+    blocked = _make_way(run, nodes, jobs)
+    run.save(unsaved=[copy for copy in unsaved_copies(run.record) if copy.node not in nodes or copy in blocked])
+    for job in jobs:
+        if RecordedGuest(job.guest, job.target) in blocked:
             continue
-        if job.id not in held:
+        if job.id in held:
+            if job.disabled or holder(job):
+                change_job(run, job, replace(with_holder(job, ""), disabled=False))
+            resumed.append(job)
+        elif holder(job) == run.node:
             change_job(run, job, with_holder(job, ""))
-            continue
-        there = datasets(job.target)
-        own = [disk for disk in datasets(job.source).values() if disk.owner == job.guest]
-        full = [
-            disk for disk in own if disk.parent in there and (disk.name not in there or (job.target, disk.name) in gone)
-        ]
-        if full and (lack := lacking_space([*arriving[job.target], *full], there)):
-            run.result.failures.append(
-                f"Replication job {job.id} stays held: {job.target} lacks {gib(lack)} for a new copy beside the kept"
-                " data. Free that space, for example with zfs destroy -r on a kept dataset, and run this again."
-            )
-            continue
-        arriving[job.target] += full
-        if job.disabled or holder(job):
-            change_job(run, job, replace(with_holder(job, ""), disabled=False))
-        resumed.append(job)
     run.save(held=held - {job.id for job in resumed})
     if resumed:
         ids = few([job.id for job in resumed])
@@ -142,28 +107,35 @@ def release(run: Recovery, nodes: Collection[str]) -> list[ReplicationJob]:
     return resumed
 
 
-def _keep_old_disks(
-    run: Recovery, copy: RecordedGuest, *, old: NodeDatasets, live: NodeDatasets, discard: bool, now: int
-) -> set[tuple[str, str]]:
-    """Return the node and name of each dataset that is out of the way. :raises TaskFailed: one is not."""
-    for disk in live.values():
-        if disk.owner == copy.vmid and disk.parent not in old:
-            # Its data would be overwritten as soon as the pool is imported.
-            raise TaskFailed(f"{copy.node} does not have {disk.parent}: import or create it, and run this again.")
-    pools, gone = {item.where for item in run.state.storages}, set()
-    for dataset in (item for item in old.values() if item.owner == copy.vmid and item.parent in pools):
-        plan = set_aside(dataset, live.get(dataset.name), discard=discard, now=now)
-        if plan.command and not run.check:
-            run.own()
-            (output,) = run.shell.run(copy.node, plan.command)
-            if output.rc:
-                raise TaskFailed(f"{' '.join(plan.command)} failed there: {output.reason}.")
-            run.result.changed = True
-        if plan.command:
-            gone.add((copy.node, dataset.name))
-        if not dataset.name.endswith("-cloudinit"):
-            run.result.add_disk(copy.vmid, copy.node, plan)
-    return gone
+def _make_way(run: Recovery, nodes: Collection[str], jobs: Collection[ReplicationJob]) -> set[RecordedGuest]:
+    """Prepare the nodes for the guests that have old disks there, or a held job to them. Return where that failed."""
+    unsaved = {copy for copy in unsaved_copies(run.record) if copy.node in nodes}
+    held, discard = held_jobs(run.record), run.discarded()
+    replicated = {RecordedGuest(job.guest, job.target) for job in jobs}
+    waiting = {RecordedGuest(job.guest, job.target) for job in jobs if job.id in held}
+
+    @cache
+    def disks_on(node: str) -> NodeDisks:
+        return NodeDisks(run, node, {copy.vmid for copy in unsaved if copy.node == node})
+
+    blocked = set()
+    for copy in sorted(unsaved | waiting, key=lambda item: (item.vmid, item.node)):
+        guest = run.state.guest(copy.vmid)
+        if guest is None:
+            continue
+        if guest.node == copy.node:
+            run.result.notes.append(
+                f"{guest.label} is on {copy.node} already. If it ran elsewhere meanwhile, the move has overwritten its"
+                " old disks."
+            )
+            continue
+        try:
+            old, live = disks_on(copy.node), disks_on(guest.node)
+            make_way(run, guest, old=old, live=live, discard=guest.vmid in discard, replicated=copy in replicated)
+        except (Lost, TaskFailed) as error:
+            run.result.failures.append(f"Replication of {guest.label} to {copy.node} stays held. {error.message}")
+            blocked.add(copy)
+    return blocked
 
 
 def await_copies(run: Recovery, jobs: Iterable[ReplicationJob]) -> set[int]:

@@ -9,7 +9,7 @@ So a guest that has left the node has disks of one time, and replication cannot 
 from __future__ import annotations
 
 import shlex
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from ...api.errors import Blocked, Conflict, Lost
@@ -18,16 +18,19 @@ from ...model.left_behind import failback_command
 from ...model.quantity import count, few, gib, joined
 from ...model.record import RecordedGuest, utc
 from ...model.recovery import command, held_jobs, unsaved_copies
-from ...planning.recovery.datasets import OldDisk, align_commands
 from ...planning.recovery.ha import failbacks, standstills
+from ...planning.recovery.old_disks import OldDisk
 from ...planning.recovery.plan import Casualty, Rescue, RescuePlanner, RescuePolicy
+from ...planning.recovery.set_back import align_commands
 from ..failover.last_seen import died_at, were_running
 from ..locate import read_resources
 from ..offsite.hosts import config_path
 from . import holds
 from .backups import name_backups
 from .context import Recovery
+from .details import with_details
 from .proof import require_fit_to_fence, require_off, require_quorum
+from .receivers import WaitingReceivers
 from .redundancy import restore_redundancy
 from .starts import Starter, owed_starts, unsettled_starts
 
@@ -49,26 +52,25 @@ def recover(run: Recovery) -> None:
     result.headline = f"{node} {since}." if dead else f"{node} is online again."
     result.failures += standstills(run.state)
     items = _with_starts(run, run.read_configs(run.state.guests_on(node) if dead else ()))
-    rescues, owed = _plan(run, items)
+    receivers = WaitingReceivers(run)
+    rescues, owed = _plan(run, items, receivers.unsafe)
     if not rescues and not owed:
         result.headline += f" No {'selected ' * bool(run.request.guests)}guest is left to recover."
-    planned = [rescue for rescue in rescues if rescue.state == "planned"]
-    # Without a quorum, the HA manager waits too.
-    waiting = [rescue for rescue in rescues if rescue.state == "ha"] if run.state.quorate is False else []
-    # Restoring a backup needs a quorum too, but that is no reason to fence.
-    stated = bool(rescues and run.state.quorate is False and run.request.powered_off and not run.request.fencing)
-    result.needs_proof = dead and bool(planned or owed or waiting or stated)
-    if result.needs_proof:
-        require_off(run)
-        require_quorum(run)
+    _prove(run, rescues, owed)
     if run.request.fencing == "planned":
         if result.needs_proof:
-            require_fit_to_fence(run, (rescue.target for rescue in planned))
+            require_fit_to_fence(run, (rescue.target for rescue in rescues if rescue.state == "planned"))
         return
+    # A node that is only cut off may still finish its stream. HA does not wait for that.
+    off = result.needs_proof or bool(run.request.powered_off)
+    if receivers.end(spare={item.guest.vmid for item in items if not (off or run.state.managed(item.guest))}):
+        rescues, owed = _plan(run, items, receivers.unsafe)
+        _prove(run, rescues, owed)
+    planned = [rescue for rescue in rescues if rescue.state == "planned"]
     _record(run, planned, items, owed)
     if dead:
         holds.hold(run, [hold for rescue in rescues for hold in holds.holds_for(run, rescue)])
-    _start_in_rounds(run, planned, owed)
+    _start_in_rounds(run, planned, receivers.safe(owed))
     if dead:
         _refresh(run, planned)
         holds.hold(run, holds.holds_for_others(run))
@@ -80,8 +82,22 @@ def recover(run: Recovery) -> None:
     _say_what_is_next(run)
 
 
-def _plan(run: Recovery, items: list[Casualty]) -> tuple[list[Rescue], list[Casualty]]:
-    """Return the plans, and the guests that only have to be started."""
+def _prove(run: Recovery, rescues: Sequence[Rescue], owed: Sequence[Casualty]) -> None:
+    """:raises MobilityError: the plan needs the node to be off and a quorum, and one of them is not proven."""
+    planned = [rescue for rescue in rescues if rescue.state == "planned"]
+    # Without a quorum, the HA manager waits too.
+    waiting = [rescue for rescue in rescues if rescue.state == "ha"] if run.state.quorate is False else []
+    # Restoring a backup needs a quorum too, but that is no reason to fence.
+    stated = bool(rescues and run.state.quorate is False and run.request.powered_off and not run.request.fencing)
+    if not run.result.needs_proof and run.node in run.state.offline and (planned or owed or waiting or stated):
+        run.result.needs_proof = True
+        require_off(run)
+        require_quorum(run)
+
+
+def _plan(run: Recovery, items: list[Casualty], unsafe: Mapping[str, str]) -> tuple[list[Rescue], list[Casualty]]:
+    """Return the plans, and the guests that only have to be started. :param unsafe: nodes to avoid, with the reason."""
+    run.result.guests.clear()
     named = {item.guest.vmid: item.guest for item in items}
     state = run.state = replace(run.state, guests=tuple(named.get(one.vmid, one) for one in run.state.guests))
     chosen = run.chosen()
@@ -89,10 +105,10 @@ def _plan(run: Recovery, items: list[Casualty]) -> tuple[list[Rescue], list[Casu
     holders = {name for vmid in named for job in state.jobs_of(vmid) for name in (job.source, job.target)}
     # A cloud-init drive may have to be created on any node.
     everywhere = any(disk.volid.endswith("-cloudinit") for item in items for disk in item.config.disks)
-    datasets, unread = {}, {}
+    datasets, unread = {}, dict(unsafe)
     for name in (node.name for node in state.nodes if node.online and (everywhere or node.name in holders)):
         try:
-            datasets[name] = run.shell.datasets(state, name)
+            datasets[name] = with_details(run.shell, name, run.shell.datasets(state, name), named)
         except Lost as error:
             unread[name] = error.message.rstrip(".")
     starting = {item.guest.vmid: replace(item.guest, status="running") for item in (*owed, *_waiting_for_quorum(run))}
@@ -150,8 +166,8 @@ def _describe(run: Recovery, rescue: Rescue) -> None:
         row.notes.append(f"its stale lock ({rescue.stale_lock}) {'would be' if run.check else 'is'} removed")
     elif rescue.item.elsewhere:
         row.notes.append("it stays locked (migrate), because it may run in another cluster")
-    if rescue.keep and run.check:
-        size = gib(sum(disk.used for disk in rescue.keep))
+    if any(step.size for step in rescue.keep) and run.check:
+        size = gib(sum(step.size for step in rescue.keep))
         row.notes.append(
             f"it waits for a copy of {size}, which keeps newer but incomplete data; discard={row.vmid} skips it"
         )
@@ -204,10 +220,10 @@ def _take(run: Recovery, rescues: Sequence[Rescue]) -> list[Casualty]:
         now = run.records.now()
         for rescue in group if run.check else _move(run, target, group, now):
             taken.append(replace(rescue.item, guest=replace(rescue.guest, node=target)))
-            for disk in rescue.disks:
-                if rescue.snapshot and (beyond := disk.beyond(rescue.snapshot.name)) != 0:
-                    name = disk.kept_name(now) if disk in rescue.keep else None
-                    old = OldDisk(dataset=disk.name, beyond=beyond, since=rescue.snapshot.time, kept_as=name)
+            for step in rescue.steps:
+                if rescue.snapshot and (beyond := step.disk.beyond(step.to)) != 0:
+                    name = step.kept_as(now)
+                    old = OldDisk(dataset=step.disk.name, beyond=beyond, since=rescue.snapshot.time, kept_as=name)
                     run.result.add_disk(rescue.guest.vmid, target, old)
     return taken
 
@@ -242,11 +258,7 @@ def takeover_line(rescue: Rescue, now: int) -> str:
     guest = rescue.guest
     old, new = (config_path(node, guest.type, guest.vmid) for node in (guest.node, rescue.target))
     untaken = shlex.join(["realpath", "-e", old])
-    lines = []
-    if rescue.snapshot is not None:
-        lines += [
-            f"{untaken} && {line}" for line in align_commands(rescue.disks, rescue.snapshot.name, rescue.keep, now)
-        ]
+    lines = [f"{untaken} && {line}" for line in align_commands(rescue.steps, now)]
     # Proxmox VE would create them too, but only after it has waited 300 s for their devices.
     lines += [shlex.join(["zfs", "create", "-V", "4M", name]) for name in rescue.create]
     lines.append(shlex.join(["mv", old, new]))

@@ -13,7 +13,7 @@ from ...api import read
 from ...model.quantity import few
 from ...model.recovery import held_jobs, with_holder
 from ...model.replication import ReplicationJob
-from ...planning.recovery.datasets import Dataset, lacking_space
+from ...planning.recovery.datasets import Dataset, lacking_space, locked_roots
 from . import holds
 from .context import Recovery
 
@@ -49,6 +49,7 @@ def restore_redundancy(run: Recovery) -> list[ReplicationJob]:
             if node.name not in taken and not node.cordon and node.name in (run.request.to or names)
             # A dataset of the same name is somebody's data, and would make the job fail.
             if all(disk.parent in datasets(node.name) and disk.name not in datasets(node.name) for disk in disks)
+            if not locked_roots((disk.name for disk in disks), datasets(node.name))
             if not lacking_space([*arriving[node.name], *disks], datasets(node.name))
         ]
         if not free:

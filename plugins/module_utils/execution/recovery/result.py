@@ -12,7 +12,7 @@ from typing import Any
 from ...model.cluster import Guest
 from ...model.quantity import count, duration, gib, joined
 from ...model.record import utc
-from ...planning.recovery.datasets import OldDisk
+from ...planning.recovery.old_disks import OldDisk
 
 _COUNTED = {
     "planned": "can be recovered",

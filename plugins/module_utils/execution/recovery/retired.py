@@ -18,6 +18,7 @@ from ...work.engine import wait
 from ..node.ceph import read_ceph_of
 from . import holds
 from .context import Recovery
+from .receivers import WaitingReceivers
 from .redundancy import restore_redundancy
 from .starts import Starter, owed_starts, unsettled_starts
 
@@ -32,8 +33,10 @@ def retired(run: Recovery) -> None:
     if member and node not in run.state.offline and run.state.guests_on(node):
         raise Blocked(f"{node} is online and has guests. Move them with pve.mobility.evacuate_node first.")
     run.save()
+    receivers = WaitingReceivers(run)
+    receivers.end()
     starter = Starter(run)
-    starter.start(owed_starts(run, run.chosen()))
+    starter.start(receivers.safe(owed_starts(run, run.chosen())))
     starter.finish()
     removed = restore_redundancy(run)
     for job in removed:

@@ -13,15 +13,17 @@ from ...checks.nodes import CORDONED
 from ...checks.replication import HELD
 from ...model.cluster import Guest
 from ...model.quantity import are, few
-from ...model.recovery import held_jobs, holder
+from ...model.record import cordons
+from ...model.recovery import held_jobs, holder, unsaved_copies
 from ...work.report import SILENT
 from ..move.request import MoveRequest
 from ..move.several import migrate_all
 from . import holds
 from .context import Recovery
+from .receivers import WaitingReceivers
 from .starts import Starter, owed_starts, unsettled_starts
 
-_ENDED_BY_RELEASE = frozenset(kind.id for kind in (CORDONED, HELD, CLOUDINIT_NAME))
+_ENDED_BY_RELEASE = frozenset(kind.id for kind in (HELD, CLOUDINIT_NAME))
 """Findings that only check mode sees, because it leaves the holds and the old disks in place."""
 
 
@@ -36,12 +38,14 @@ def returned(run: Recovery) -> None:
             f"A recovery of {node} holds replication ({few(marked)}), but its record cannot be seen from here. Run this"
             " with the token and on the controller that started it, or give it up with state=abandoned."
         )
+    receivers = WaitingReceivers(run)
+    receivers.end()
     if run.record.settled:
         run.result.headline = f"No recovery of {node} is recorded, so nothing is known to be held or away."
         return
     run.result.headline = f"{node} is back."
     starter = Starter(run)
-    starter.start(sorted(owed_starts(run, chosen), key=lambda item: item.turn))
+    starter.start(sorted(receivers.safe(owed_starts(run, chosen)), key=lambda item: item.turn))
     starter.finish()
     guests = list(filter(None, (run.state.guest(debt.vmid) for debt in run.record.away)))
     away = [guest for guest in guests if guest.node != node]
@@ -54,23 +58,25 @@ def returned(run: Recovery) -> None:
     going = [guest for guest in away if guest.vmid in chosen]
     jobs = [job for guest in going for job in holds.jobs_of(run, guest) if job.target == node]
     held = {job.guest for job in jobs if job.id in held_jobs(run.record)}
-    waiting = held | holds.await_copies(run, [*resumed, *jobs])
+    unsaved = {copy.vmid for copy in unsaved_copies(run.record) if copy.node == node}
+    waiting = held | unsaved | holds.await_copies(run, [*resumed, *jobs])
     for guest in going:
         row = run.result.of(guest)
         row.state = "away"
-        if run.request.move_home and (run.record.cordoned or guest.vmid in waiting):
+        if run.request.move_home and guest.vmid in waiting:
             row.problem = f"replication to {node} has to work first"
     if run.request.move_home:
-        _move_home(run, [guest for guest in going if not run.record.cordoned and guest.vmid not in waiting])
+        _move_home(run, [guest for guest in going if guest.vmid not in waiting])
     left = {guest.vmid for guest in away if guest.vmid not in chosen or run.result.of(guest).problem}
     run.save(
         away=[debt for debt in run.record.away if debt.vmid in left],
         stopped=unsettled_starts(run) if run.request.start != "none" else (),
     )
-    if any(row["kept_as"] for row in run.result.old_disks):
+    if kept := [row for row in run.result.old_disks if row["kept_as"]]:
+        choice = any(row["since"] and row["beyond_bytes"] != 0 for row in kept)
         run.result.notes.append(
             "Kept datasets stay until you remove them (zfs destroy -r), and their disks are replicated in full."
-            + (" With discard=all, only changes are sent, and that data is lost." if run.check else "")
+            + (" With discard=all, only changes are sent, and that data is lost." if run.check and choice else "")
         )
     run.say_what_is_held()
 
@@ -79,9 +85,11 @@ def _move_home(run: Recovery, guests: Sequence[Guest]) -> None:
     if not guests:
         return
     request = MoveRequest("", (run.node,), sync_first=False, timeout=run.request.timeout)
-    if run.check:
-        request = replace(request, accept=_ENDED_BY_RELEASE)
-    else:
+    # The cordon of this recovery is for the guests whose old disks are still in the way, and those are not among these.
+    others = (record for record in run.session.insist(run.records.all) if record.title != run.record.title)
+    accept = frozenset() if run.node in cordons(others) else frozenset({CORDONED.id})
+    request = replace(request, accept=accept | _ENDED_BY_RELEASE if run.check else accept)
+    if not run.check:
         run.own()
     vmids = [str(guest.vmid) for guest in guests]
     moves = migrate_all(run.session, request, SILENT if run.check else run, vmids, run.request.parallel, run.check)

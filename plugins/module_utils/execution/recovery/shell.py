@@ -64,8 +64,8 @@ class ClusterShell:
     def datasets(self, state: ClusterState, node: str) -> dict[str, Dataset]:
         """Return the datasets of the node's ZFS storages, without pools that it lacks. :raises Lost: no answer."""
         pools = sorted({item.where for item in state.storages if item.type == ZFS and item.where and item.on(node)})
-        outputs = self.run(node, *(command for pool in pools for command in listing(pool)))
-        for output in outputs[::2]:
+        outputs = self.run(node, *map(listing, pools))
+        for output in outputs:
             if output.rc and not re.search("does not exist|not found", output.text):
                 raise Lost(f"The datasets of {node} cannot be read from {self.entry}: {output.reason}.")
         return parse_datasets("\n".join(output.text for output in outputs))

@@ -13,6 +13,7 @@ from typing import Any
 
 from ...api.errors import Invalid
 from ...model.codec import plain
+from ...model.streams import LIST_STREAMS, receivers
 from ...model.zfs_owner import Owner
 from . import output as zfs_output
 from .other_tools import (
@@ -33,7 +34,10 @@ Run = Callable[[Sequence[str]], tuple[int, str, str]]
 """Runs a command: exit code, output, errors."""
 Files = Callable[[Sequence[str], str], dict[str, str]]
 """Takes patterns below the root, and the first character of the lines that matter, if any. Returns texts by path."""
-NO_ZFS = {"available": False, **dict.fromkeys(("pools", "datasets", "snapshots", "tools", "pve_zsync_jobs"), ())}
+NO_ZFS = {
+    "available": False,
+    **dict.fromkeys(("pools", "datasets", "snapshots", "tools", "pve_zsync_jobs", "receivers"), ()),
+}
 
 _LIST = ("zfs", "list", "-H", "-p", "-r", "-t")
 _ALL_COLUMNS = (*zfs_output.DATASET_COLUMNS, *zfs_output.MORE_COLUMNS)
@@ -43,7 +47,7 @@ _PROPERTIES = ("zfs", "get", "-H", "-r", "-s", "local,received", "-o", "name,pro
 _BOOKMARKS = ("zfs", "list", "-H", "-r", "-t", "bookmark", "-o", "name")
 _SNAPSHOTS = (*_LIST, "snapshot", "-s", "creation", "-o", ",".join(zfs_output.SNAPSHOT_COLUMNS))
 _DATASETS = (*_LIST, "filesystem,volume", "-o", ",".join(_ALL_COLUMNS))
-USUAL_COMMANDS = (_POOLS, _STATUS, _PROPERTIES, _BOOKMARKS, _SNAPSHOTS, _DATASETS)
+USUAL_COMMANDS = (_POOLS, _STATUS, _PROPERTIES, _BOOKMARKS, _SNAPSHOTS, _DATASETS, LIST_STREAMS)
 _TOOL_FILES = ((*FILES, ZSYNC_CRON, ZSYNC_STATE), "")
 # Those of all nodes, because replicas belong to guests that are elsewhere.
 _GUEST_FILES = (("etc/pve/nodes/*/qemu-server/*.conf", "etc/pve/nodes/*/lxc/*.conf"), "[")
@@ -73,6 +77,7 @@ def read_zfs(run: Run, root: Path | Files, pools: Sequence[str] = (), listed: st
         "pools": zfs_output.pools(listing, run([*_STATUS, *pools])[1]),
         "datasets": [],
         "snapshots": [],
+        "receivers": _receivers(run),
         "pve_zsync_jobs": zsync_jobs(texts.get(ZSYNC_CRON, ""), texts.get(ZSYNC_STATE, "")),
     }
     if result["pools"]:
@@ -87,6 +92,11 @@ def read_zfs(run: Run, root: Path | Files, pools: Sequence[str] = (), listed: st
     if listed == "none":
         del result["snapshots"]
     return result | {"tools": plain(sorted(markers))}
+
+
+def _receivers(run: Run) -> list[dict[str, Any]] | None:
+    code, output, _errors = run(list(LIST_STREAMS))
+    return None if code else [plain(item) for item in receivers(output)]
 
 
 def _stands_out(snapshot: Mapping[str, Any]) -> bool:

@@ -1,32 +1,47 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The ZFS datasets of a node: which snapshot the disks of a guest share, and the commands that keep newer data.
+"""The ZFS datasets of a node, the snapshots that they share, and the space that is left beside them.
 
 Data is kept in a dataset of its own, under a name that Proxmox VE ignores. A snapshot would not survive the next run of
-replication, and a clone would keep replication from deleting its snapshots.
+replication, and a clone would make replication fail.
 """
 
 from __future__ import annotations
 
 import re
 import shlex
-from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
 from datetime import datetime, timezone
 
 from ...model.grouped import grouped
 
 _REPLICATED = re.compile(r"__replicate_\d+-\d+_(\d+)__")
 _OWNER = re.compile(r"(?:vm|base|subvol|basevol)-(\d+)-\S+")
+_KEPT = re.compile(r"(?<=/)kept-\d{8}-\d{6}-(?=[^/]+$)")
+_COLUMNS = (
+    *("name", "type", "guid", "clones", "userrefs", "keystatus", "encryptionroot", "written", "used", "available"),
+    *("referenced", "refreservation", "usedbyrefreservation", "createtxg"),
+)
 
 
 @dataclass(frozen=True, slots=True)
 class DatasetSnapshot:
-    """:ivar written: bytes since the snapshot before, None if unknown."""
+    """:ivar written: bytes since the snapshot before, None if unknown. :ivar holds: their tags, once they are read."""
 
     name: str
     guid: int
     written: int | None = 0
+    referenced: int = 0
+    held: bool = False
+    holds: tuple[str, ...] = ()
+    clones: tuple[str, ...] = ()
+
+    @property
+    def pinned(self) -> bool:
+        """Whether ZFS refuses to destroy it."""
+        return self.held or bool(self.clones)
 
     @property
     def time(self) -> int:
@@ -37,13 +52,23 @@ class DatasetSnapshot:
 
 @dataclass(frozen=True, slots=True)
 class Dataset:
-    """Sizes in bytes. :ivar snapshots: oldest first. :ivar written: since the last one, None if unknown."""
+    """Sizes in bytes.
+
+    :ivar snapshots: oldest first. :ivar written: since the last one, None if unknown.
+    :ivar unused_reservation: the part of ``used`` that is only reserved.
+    :ivar locked_by: the encryption root whose key is not loaded.
+    """
 
     name: str
     snapshots: tuple[DatasetSnapshot, ...] = ()
     written: int | None = 0
     used: int = 0
     available: int = 0
+    referenced: int = 0
+    reservation: int = 0
+    unused_reservation: int = 0
+    filesystem: bool = False
+    locked_by: str = ""
 
     @property
     def parent(self) -> str:
@@ -53,6 +78,17 @@ class Dataset:
     def owner(self) -> int | None:
         match = _OWNER.fullmatch(self.name.rpartition("/")[2])
         return int(match[1]) if match else None
+
+    @property
+    def kept_from(self) -> str | None:
+        """The dataset whose data it keeps, if a recovery has made it."""
+        name, found = _KEPT.subn("", self.name)
+        return name if found else None
+
+    @property
+    def replica_size(self) -> int:
+        """Bytes that a new replica takes: the data of all snapshots, and the whole reservation on top."""
+        return self.used - self.unused_reservation + self.reservation
 
     def after(self, snapshot: str) -> tuple[DatasetSnapshot, ...]:
         return self.snapshots[[item.name for item in self.snapshots].index(snapshot) + 1 :]
@@ -75,29 +111,47 @@ class Dataset:
 NodeDatasets = Mapping[str, Dataset]
 
 
-def listing(pool: str) -> list[list[str]]:
-    """Return the two commands whose output :func:`parse_datasets` reads. Only the first one has to succeed."""
-    words = ["zfs", "get", "-Hp", "-d", "2", "-o", "name,property,value"]
-    return [[*words, "guid,createtxg,used,available", pool], [*words, "written", pool]]
+def listing(pool: str) -> list[str]:
+    """Return the command whose output :func:`parse_datasets` reads."""
+    return ["zfs", "list", "-Hp", "-d", "2", "-t", "filesystem,volume,snapshot", "-o", ",".join(_COLUMNS), pool]
 
 
 def parse_datasets(text: str) -> dict[str, Dataset]:
-    values: dict[str, dict[str, int]] = {}
-    for name, key, value in re.findall(r"^([^\t\n#]+)\t(\w+)\t(\d+)$", text, re.M):
-        values.setdefault(name, {})[key] = int(value)
-    rows = sorted((item for item in values.items() if "guid" in item[1]), key=lambda item: item[1]["createtxg"])
-    snapshots = grouped(
-        (name.partition("@")[0], DatasetSnapshot(name.partition("@")[2], row["guid"], row.get("written")))
-        for name, row in rows
-        if "@" in name
+    lines = (line.split("\t") for line in text.splitlines())
+    rows = {words[0]: dict(zip(_COLUMNS, words, strict=True)) for words in lines if len(words) == len(_COLUMNS)}
+    ordered = sorted(rows.items(), key=lambda item: _number(item[1]["createtxg"]))
+    snapshots = grouped((name.partition("@")[0], _snapshot(row)) for name, row in ordered if "@" in name)
+    return {name: _dataset(row, snapshots.get(name, ())) for name, row in ordered if "@" not in name}
+
+
+def _number(text: str) -> int:
+    return int(text) if text.isdigit() else 0
+
+
+def _snapshot(row: Mapping[str, str]) -> DatasetSnapshot:
+    return DatasetSnapshot(
+        name=row["name"].partition("@")[2],
+        guid=int(row["guid"]),
+        written=int(row["written"]) if row["written"].isdigit() else None,
+        referenced=_number(row["referenced"]),
+        held=_number(row["userrefs"]) > 0,
+        clones=tuple(name for name in row["clones"].split(",") if name not in ("", "-")),
     )
-    return {
-        name: Dataset(
-            name, tuple(snapshots.get(name, ())), row.get("written"), used=row["used"], available=row["available"]
-        )
-        for name, row in rows
-        if "@" not in name
-    }
+
+
+def _dataset(row: Mapping[str, str], snapshots: Iterable[DatasetSnapshot]) -> Dataset:
+    return Dataset(
+        name=row["name"],
+        snapshots=tuple(snapshots),
+        written=int(row["written"]) if row["written"].isdigit() else None,
+        used=_number(row["used"]),
+        available=_number(row["available"]),
+        referenced=_number(row["referenced"]),
+        reservation=_number(row["refreservation"]),
+        unused_reservation=_number(row["usedbyrefreservation"]),
+        filesystem=row["type"] == "filesystem",
+        locked_by=row["encryptionroot"] if row["keystatus"] == "unavailable" else "",
+    )
 
 
 def newest_common(disks: Sequence[Dataset]) -> DatasetSnapshot | None:
@@ -106,52 +160,48 @@ def newest_common(disks: Sequence[Dataset]) -> DatasetSnapshot | None:
     return next((item for item in reversed(disks[0].snapshots) if item.time and item.name in names), None)
 
 
+def locked_roots(names: Iterable[str], there: NodeDatasets) -> list[str]:
+    """Return the encryption roots whose keys a node has to load before it can use, or create, these datasets."""
+    found = (there.get(name) or there.get(name.rpartition("/")[0]) for name in names)
+    return sorted({dataset.locked_by for dataset in found if dataset and dataset.locked_by})
+
+
+def unpin_commands(disk: Dataset, snapshots: Iterable[DatasetSnapshot]) -> list[str]:
+    """Return what the operator can type to remove the holds and the clones of these snapshots."""
+    commands = []
+    for item in snapshots:
+        name = f"{disk.name}@{item.name}"
+        commands += [shlex.join(["zfs", "release", tag, name]) for tag in item.holds or ["TAG"] * item.held]
+        commands += [shlex.join(["zfs", "destroy", "-r", clone]) for clone in item.clones]
+    return commands
+
+
+SpaceNeed = tuple[str, int]
+"""A dataset, and the bytes that appear beside it. They are negative if space becomes free."""
+
+
+@dataclass(slots=True)
+class PoolRoom:
+    """The free space of a node's pools, less what earlier steps of a plan will take."""
+
+    there: NodeDatasets
+    taken: Counter[str] = field(default_factory=Counter)
+
+    def lacking(self, needs: Iterable[SpaceNeed]) -> int:
+        """Return the bytes that are missing for all of these."""
+        lack = 0
+        for pool, group in grouped((need[0].partition("/")[0], need) for need in needs).items():
+            parents = (self.there.get(name.rpartition("/")[0]) for name, _size in group)
+            free = min(parent.available if parent else 0 for parent in parents) - self.taken[pool]
+            if any(size > 0 for _name, size in group):
+                lack += max(0, sum(size for _name, size in group) - free)
+        return lack
+
+    def take(self, needs: Iterable[SpaceNeed]) -> None:
+        for name, size in needs:
+            self.taken[name.partition("/")[0]] += size
+
+
 def lacking_space(disks: Iterable[Dataset], there: NodeDatasets) -> int:
-    """Return the bytes that a node lacks for a full copy of each of these."""
-    return sum(
-        max(0, sum(disk.used for disk in group) - there.get(group[0].parent, Dataset("")).available)
-        for group in grouped((disk.name.partition("/")[0], disk) for disk in disks).values()
-    )
-
-
-def align_commands(disks: Iterable[Dataset], snapshot: str, keep: Collection[Dataset], now: int) -> list[str]:
-    """Return shell commands that copy the disks in ``keep``, and then set all disks back to the snapshot."""
-    lines = []
-    for disk in keep:
-        last = shlex.quote(f"{disk.name}@kept-{now}")
-        # -R includes snapshots of the guest, but ZFS refuses it for encrypted datasets.
-        whole = any(not item.time and not item.name.startswith("kept-") for item in disk.after(snapshot))
-        copy = f"zfs send {'-R ' * whole}{last} | zfs receive -u {shlex.quote(disk.kept_name(now))}"
-        lines += [f"zfs snapshot {last}", copy]
-    return lines + [shlex.join(["zfs", "rollback", "-r", f"{disk.name}@{snapshot}"]) for disk in disks]
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class OldDisk:
-    """A dataset that its guest has left behind.
-
-    :ivar beyond: bytes that the guest does not have, None if unknown. :ivar since: time of the last copy that both
-        have, None without one. :ivar command: makes way for replication; empty if nothing is in the way.
-    """
-
-    dataset: str
-    beyond: int | None
-    since: int | None
-    kept_as: str | None = None
-    command: tuple[str, ...] = ()
-
-
-def set_aside(old: Dataset, live: Dataset | None, *, discard: bool, now: int) -> OldDisk:
-    """Decide what happens to an old disk. One that the guest no longer has is never discarded."""
-    base = old.shared_with(live)
-    beyond, since = (old.beyond(base.name), base.time) if base else (old.used, None)
-    destroy = ("zfs", "destroy", "-r", old.name)
-    if old.name.endswith("-cloudinit"):
-        # It is generated at each start, and would be in the way of a migration.
-        return OldDisk(dataset=old.name, beyond=0, since=None, command=destroy)
-    if (base and beyond == 0) or (discard and live is not None):
-        return OldDisk(dataset=old.name, beyond=beyond, since=since, command=() if base else destroy)
-    name = old.kept_name(now)
-    return OldDisk(
-        dataset=old.name, beyond=beyond, since=since, kept_as=name, command=("zfs", "rename", old.name, name)
-    )
+    """Return the bytes that a node lacks for a new replica of each of these."""
+    return PoolRoom(there).lacking((disk.name, disk.replica_size) for disk in disks)

@@ -22,7 +22,8 @@ from ..failover.drill import LAST
 from ..placement.capacity import Ledger, ResourceNeed
 from ..replication.replica_set import effective
 from .age import why_too_old
-from .datasets import Dataset, DatasetSnapshot, NodeDatasets, lacking_space, newest_common
+from .datasets import Dataset, DatasetSnapshot, NodeDatasets, PoolRoom, locked_roots, newest_common
+from .set_back import SetBack, set_back
 
 RISKS = ("missing-disk", "missing-device", "mixed-times", "no-room", "may-not-start", "moved-away")
 """What keeps a guest from being recovered until the user accepts it."""
@@ -71,7 +72,7 @@ class Rescue:
     """The plan for a guest.
 
     :ivar state: ``planned``, ``blocked``, ``no_copy``, or ``ha`` if it is left to the HA manager.
-    :ivar snapshot: to which ``disks`` are set back; None on shared storage. :ivar keep: disks to copy before that.
+    :ivar snapshot: to which ``disks`` are set back; None on shared storage. :ivar steps: how, disk by disk.
     :ivar missing: keys of the configuration that it has to do without. :ivar create: cloud-init datasets.
     :ivar newer_on: other nodes that have, or may have, data that the target lacks.
     :ivar too_old: why its copy is, if it is.
@@ -82,8 +83,7 @@ class Rescue:
     problem: str | None = None
     target: str = ""
     snapshot: DatasetSnapshot | None = None
-    disks: tuple[Dataset, ...] = ()
-    keep: tuple[Dataset, ...] = ()
+    steps: tuple[SetBack, ...] = ()
     missing: tuple[str, ...] = ()
     create: tuple[str, ...] = ()
     newer_on: tuple[str, ...] = ()
@@ -92,6 +92,15 @@ class Rescue:
     @property
     def guest(self) -> Guest:
         return self.item.guest
+
+    @property
+    def disks(self) -> list[Dataset]:
+        return [step.disk for step in self.steps]
+
+    @property
+    def keep(self) -> list[SetBack]:
+        """The steps that copy a disk first."""
+        return [step for step in self.steps if step.keep]
 
     @property
     def stale_lock(self) -> str | None:
@@ -137,6 +146,7 @@ class RescuePlanner:
     unread: Mapping[str, str] = field(default_factory=dict)
     policy: RescuePolicy = field(default_factory=RescuePolicy)
     died_at: int | None = None
+    rooms: dict[str, PoolRoom] = field(default_factory=dict, init=False)
 
     def plan(self, casualties: Iterable[Casualty], chosen: frozenset[int]) -> list[Rescue]:
         """Return the plans in the order of their start. Those that start first get memory first."""
@@ -152,9 +162,14 @@ class RescuePlanner:
             # Guests of the HA manager need memory too, wherever it puts them.
             if rescue.state == "planned" and item.start:
                 ledger.take(rescue.target, ResourceNeed(item.guest.maxmem))
+            if rescue.state == "planned" and not managed:
+                self._room(rescue.target).take(step.need for step in rescue.keep)
             if item.guest.vmid in chosen:
                 found.append(self._left_to_ha(rescue) if managed else rescue)
         return sorted(found, key=lambda rescue: (rescue.item.turn, rescue.guest.vmid))
+
+    def _room(self, node: str) -> PoolRoom:
+        return self.rooms.setdefault(node, PoolRoom(self.datasets.get(node, {})))
 
     def _with_doubt(self, item: Casualty) -> Casualty:
         """Only guests without HA and replication change clusters. One that ran may have been handed over just then."""
@@ -275,14 +290,13 @@ class RescuePlanner:
             if disk.kind is DiskKind.CDROM and not disk.empty and not is_shared(state, disk)
         ]
         drives = (dataset_name(state, disk) for disk in config.disks if disk.kind is DiskKind.CLOUDINIT)
-        newer = [dataset for dataset in held.values() if snapshot and dataset.beyond(snapshot.name) != 0]
+        discard = config.vmid in self.policy.discard
         return Rescue(
             item=item,
             state="planned",
             target=node,
             snapshot=snapshot,
-            disks=tuple(held.values()),
-            keep=() if config.vmid in self.policy.discard else tuple(newer),
+            steps=tuple(set_back(disk, snapshot.name, there, discard=discard) for disk in held.values() if snapshot),
             missing=(*lacking, *self._missing_devices(config, node), *media),
             create=tuple(name for name in drives if name and name not in there),
         )
@@ -300,7 +314,12 @@ class RescuePlanner:
                 yield f"{text} (to recover it anyway: accept={risk})"
         if offer.too_old and offer.guest.vmid not in self.policy.old_copy:
             yield f"{offer.too_old} (to start from it anyway: accept_old_copy={offer.guest.vmid})"
-        if lack := lacking_space(offer.keep, self.datasets.get(offer.target, {})):
+        yield from filter(None, (step.obstacle(offer.target) for step in offer.steps))
+        used = (disk for disk in offer.item.config.disks if disk.key not in offer.missing)
+        names = [dataset_name(self.state, disk) for disk in used if disk.kind is not DiskKind.UNUSED]
+        for root in locked_roots(names, self.datasets.get(offer.target, {})):
+            yield f"the key of {root} is not loaded (run on {offer.target}: zfs load-key {root})"
+        if lack := self._room(offer.target).lacking(step.need for step in offer.keep):
             yield (
                 f"{offer.target} lacks {gib(lack)} to keep the data of an interrupted replication (to drop that data:"
                 f" discard={offer.guest.vmid})"

@@ -1,0 +1,142 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Making way on a node for the replicas of a guest, and keeping what only its old disks have.
+
+Everything that could refuse is checked before a disk is renamed: after that, ``discard`` is no choice any more.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+
+from ...api.errors import TaskFailed
+from ...model.cluster import Guest
+from ...model.grouped import grouped
+from ...model.ha import MOVING
+from ...model.quantity import few, gib
+from ...planning.recovery.datasets import Dataset, NodeDatasets, PoolRoom, SpaceNeed, locked_roots, unpin_commands
+from ...planning.recovery.old_disks import Command, OldDisk, set_aside, unreserve
+from ...planning.recovery.plan import dataset_name
+from .context import Recovery
+from .details import with_details
+
+
+@dataclass
+class NodeDisks:
+    """The datasets of a node, read when they are first needed. :ivar unsaved: guests that have old disks there."""
+
+    run: Recovery
+    node: str
+    unsaved: Collection[int]
+
+    @cached_property
+    def datasets(self) -> NodeDatasets:
+        """:raises Lost: the node does not answer."""
+        return with_details(self.run.shell, self.node, self.run.shell.datasets(self.run.state, self.node), self.unsaved)
+
+    @cached_property
+    def room(self) -> PoolRoom:
+        return PoolRoom(self.datasets)
+
+    @cached_property
+    def _by_guest(self) -> dict[int | None, list[Dataset]]:
+        pools = {item.where for item in self.run.state.storages}
+        found = (item for item in self.datasets.values() if item.parent in pools)
+        return grouped((Dataset(item.kept_from or item.name).owner, item) for item in found)
+
+    def disks_of(self, vmid: int) -> list[Dataset]:
+        return [item for item in self._by_guest.get(vmid, ()) if not item.kept_from]
+
+    def kept_of(self, vmid: int) -> list[Dataset]:
+        return [item for item in self._by_guest.get(vmid, ()) if item.kept_from]
+
+
+def make_way(run: Recovery, guest: Guest, *, old: NodeDisks, live: NodeDisks, discard: bool, replicated: bool) -> None:
+    """Set the old disks of a guest aside, if the node can then take its replicas.
+
+    :param replicated: a job leads to the node. :raises Lost, TaskFailed: the way is not free.
+    """
+    if guest.lock == "migrate" or guest.hastate in MOVING:
+        raise TaskFailed("It is migrating, perhaps onto these disks. Run this again afterwards.")
+    sources, now = live.disks_of(guest.vmid), run.records.now()
+    disks = old.disks_of(guest.vmid) if guest.vmid in old.unsaved else []
+    _require_pools(old, [*disks, *sources])
+    plans = [set_aside(disk, live.datasets.get(disk.name), discard=discard, now=now) for disk in disks]
+    # An interrupted run may have left the reservation of a kept volume.
+    kept = old.kept_of(guest.vmid)
+    freed = [(plan.dataset, -plan.freed) for plan in plans] + [(item.name, -item.unused_reservation) for item in kept]
+    gone = {plan.dataset for plan in plans if plan.commands}
+    whole = [disk for disk in sources if replicated and (disk.name in gone or disk.name not in old.datasets)]
+    if old.room.lacking(_needs(whole, freed)):
+        whole = _replicable(run, guest, whole)
+    if lack := old.room.lacking(_needs(whole, freed)):
+        raise TaskFailed(f"{old.node} lacks {gib(lack)} for a new copy. {_ways_to_space(guest, old, plans)}")
+    for item in kept:
+        _execute(run, old.node, unreserve(item))
+    for plan in plans:
+        _execute(run, old.node, plan.commands)
+        if not plan.generated:
+            run.result.add_disk(guest.vmid, old.node, plan)
+            run.result.notes += _why_kept(plan, old.node, discard=discard)
+    old.room.take(_needs(whole, freed))
+
+
+def _needs(whole: Sequence[Dataset], freed: Sequence[SpaceNeed]) -> list[SpaceNeed]:
+    return [*((disk.name, disk.replica_size) for disk in whole), *freed]
+
+
+def _require_pools(old: NodeDisks, disks: Sequence[Dataset]) -> None:
+    for disk in disks:
+        if disk.parent not in old.datasets:
+            # Its data would be overwritten as soon as the pool is imported.
+            raise TaskFailed(f"{old.node} does not have {disk.parent}: import or create it, and run this again.")
+    # ZFS has not replayed the last writes of an encrypted disk before its key is loaded.
+    if roots := locked_roots((disk.name for disk in disks), old.datasets):
+        commands = " && ".join(f"zfs load-key {root}" for root in roots)
+        raise TaskFailed(f"The key of {few(roots)} is not loaded on {old.node}. Run {commands} there, and this again.")
+
+
+def _replicable(run: Recovery, guest: Guest, disks: Sequence[Dataset]) -> list[Dataset]:
+    """Leave out those that replication does not send."""
+    drives = (disk for item in run.read_configs([guest]) for disk in item.config.disks)
+    excluded = {dataset_name(run.state, disk) for disk in drives if not disk.replicable}
+    return [disk for disk in disks if disk.name not in excluded]
+
+
+def _ways_to_space(guest: Guest, old: NodeDisks, plans: Sequence[OldDisk]) -> str:
+    ways = "Its old disks are unchanged. " if any(plan.kept_as for plan in plans) else ""
+    ways += "Free that space, and run this again."
+    choice = [plan for plan in plans if plan.kept_as and plan.since]
+    if not choice:
+        return ways
+    steps = [command for plan in choice for command in unpin_commands(old.datasets[plan.dataset], plan.pinned)]
+    steps = [f"run {' && '.join(steps)} on {old.node}"] if steps else []
+    if any(plan.beyond != 0 for plan in choice):
+        size = gib(max(2**20, sum(plan.beyond or 0 for plan in choice)))
+        steps.append(f"give up the {size} that {old.node} wrote after the last copy (discard={guest.vmid})")
+    return f"{ways} Or, so that only changes are sent, {' and '.join(steps)}."
+
+
+def _why_kept(plan: OldDisk, node: str, *, discard: bool) -> list[str]:
+    """Return the reason for a disk that the operator would not expect to be kept."""
+    where = f"{plan.dataset} on {node}"
+    if plan.pinned and (discard or plan.beyond == 0):
+        return [f"{where} cannot be overwritten: its snapshot {plan.pinned[0].name} has a hold or a clone."]
+    if discard and plan.since is None:
+        return [f"{where} is not discarded: it has no snapshot in common with a disk of the guest."]
+    return []
+
+
+def _execute(run: Recovery, node: str, commands: Sequence[Command]) -> None:
+    for command in commands:
+        if not run.check:
+            run.own()
+            (output,) = run.shell.run(node, command)
+            if output.rc:
+                busy = re.search(r"cannot unmount '(/[^']*)'", output.text)
+                advice = f" End the processes that fuser -vm {busy[1]} lists, and run this again." if busy else ""
+                raise TaskFailed(f"{' '.join(command)} failed there: {output.reason}.{advice}")
+        run.result.changed = True

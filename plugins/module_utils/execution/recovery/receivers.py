@@ -1,0 +1,129 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Ending the receivers that a dead node has left on the others.
+
+One waits until TCP gives up, for up to two hours. Proxmox VE then rolls its disk back, also under a running guest.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable
+from functools import cache
+
+from ...api.errors import Lost
+from ...checks.replication import ZFS
+from ...model.quantity import count, few
+from ...model.streams import LIST_STREAMS, StreamReceiver, is_fed, process_ids, receivers
+from ...planning.recovery.plan import Casualty
+from ...work.engine import wait
+from .context import Recovery
+
+END_S = 120.0
+"""Time for ZFS to throw away what has arrived."""
+
+
+class WaitingReceivers:
+    """:ivar found: by node. :ivar unsafe: why no guest may start from the replicas of a node."""
+
+    def __init__(self, run: Recovery) -> None:
+        self._run = run
+        self.found: dict[str, list[StreamReceiver]] = {}
+        self.unsafe: dict[str, str] = {}
+        state = run.state
+        jobs = [job for job in state.replication_jobs if run.node in (job.source, job.target)]
+        self._guests = {job.guest for job in jobs} | {guest.vmid for guest in state.guests_on(run.node)}
+        self._pools = {item.where for item in state.storages if item.type == ZFS}
+        holders = {name for vmid in self._guests for job in state.jobs_of(vmid) for name in (job.source, job.target)}
+        for node in state.nodes:
+            if node.online and node.name in holders - {run.node}:
+                self._look(node.name)
+
+    def safe(self, items: Iterable[Casualty]) -> list[Casualty]:
+        """Return those of the guests that can be started where they are."""
+        return [item for item in items if item.guest.node not in self.unsafe]
+
+    def _processes(self, node: str) -> str:
+        (output,) = self._run.shell.run(node, LIST_STREAMS)
+        if output.rc:
+            raise Lost(f"The processes of {node} cannot be read: {output.reason}")
+        return output.text
+
+    def _look(self, node: str) -> None:
+        try:
+            here = receivers(self._processes(node))
+            senders = cache(self._processes)
+            waiting = [item for item in here if self._is_ours(item) and not self._has_sender(item, node, senders)]
+        except Lost as error:
+            self.unsafe[node] = f"{error.message.rstrip('.')}, so a receiver may wait there"
+            return
+        if waiting:
+            self.found[node] = waiting
+
+    def _is_ours(self, item: StreamReceiver) -> bool:
+        return item.vmid in self._guests and (not item.dataset or item.dataset.rpartition("/")[0] in self._pools)
+
+    def _has_sender(self, item: StreamReceiver, node: str, processes: Callable[[str], str]) -> bool:
+        """Only the guest's own node sends its disks, unless it arrives from another cluster."""
+        guest = self._run.state.guest(item.vmid)
+        if guest is None or (guest.node == node and guest.lock == "create"):
+            return True
+        if guest.node in self._run.state.offline:
+            # Of another node that is offline, it is not known that it is off.
+            return guest.node != self._run.node
+        return is_fed(item, processes(guest.node))
+
+    def end(self, *, spare: Collection[int] = ()) -> bool:
+        """End them, and wait until they have gone. Return whether the datasets have to be read again.
+
+        :param spare: guests whose node may still be sending.
+        """
+        run, ended = self._run, False
+        for node, found in self.found.items():
+            waiting = [item for item in found if item.vmid not in spare]
+            try:
+                if waiting and not run.check:
+                    ended = True
+                    waiting = self._end_on(node, waiting)
+            except Lost as error:
+                self.unsafe[node] = error.message.rstrip(".")
+                continue
+            if waiting:
+                run.result.changed = True
+                run.result.notes.append(
+                    f"{'Would end' if run.check else 'Ended'} {count(len(waiting), 'receiver')} on {node} that waited"
+                    f" for {run.node}, and would have set {few([item.dataset or item.disk for item in waiting])} back."
+                )
+        self._report()
+        return ended
+
+    def _end_on(self, node: str, waiting: list[StreamReceiver]) -> list[StreamReceiver]:
+        """Return those that were still there. :raises Lost: one has not gone."""
+        run = self._run
+        # The plan has taken its time: the IDs of processes are read again.
+        again = [(item, old) for item in receivers(self._processes(node)) for old in waiting if item.disk == old.disk]
+        alive = [item for item, old in again if item.pids[0] in old.pids]
+        pids = [pid for item in alive for pid in item.pids]
+        if not pids:
+            return []
+        # The parent goes first, and has no time to roll back: HA may have started the guest already.
+        run.shell.run(node, ("kill", "-KILL", *map(str, pids)))
+        run.result.changed = True
+
+        def gone() -> bool:
+            run.show(())
+            text = self._processes(node)
+            left = {item.disk for item in receivers(text)} & {item.disk for item in alive}
+            return process_ids(text).isdisjoint(pids) and not left
+
+        clock = run.session.clock
+        if not wait(gone, clock, clock.monotonic() + END_S, 0.5, f"receivers on {node} to end"):
+            raise Lost(f"The receiver of {few([item.disk for item in alive])} on {node} does not end: check its pool")
+        return alive
+
+    def _report(self) -> None:
+        """Guests that are there already are in danger, whatever the plan says."""
+        run = self._run
+        for node, why in self.unsafe.items():
+            taken = [job.guest for job in run.state.replication_jobs if run.node in (job.source, job.target)]
+            if there := [guest.label for guest in run.state.guests_on(node) if guest.vmid in taken]:
+                run.result.failures.append(f"{why}. A disk of {few(there)} could be set back: run this again.")

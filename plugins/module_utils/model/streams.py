@@ -1,0 +1,84 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Processes that receive ZFS streams into the disks of guests, and those that send them (docs/proxmox-ve.md §13)."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from .codec import read
+
+LIST_STREAMS = ("sh", "-c", "ps -e -ww -o pid,ppid,etimes,args | grep -E '^ *PID |[ /]zfs |import '")
+"""Other command lines may have passwords. The heading shows that ``ps`` has worked."""
+
+_DISK = r"(?:vm|base|subvol|basevol)-\d+-[^\s@/'\"]+"
+_PROCESS = re.compile(r"^ *(\d+) +(\d+) +(\d+) +(.*)$", re.M)
+_RECEIVE = re.compile(rf"(?:\S*/)?zfs (?:recv|receive) -F .*?(\S+/({_DISK}))")
+_CLEAN_UP = re.compile(rf"(?:\S*/)?zfs (?:rollback|destroy) -r -- (\S+/({_DISK}))(?:@\S+)?")
+_IMPORT = re.compile(rf"\S*perl\S* (?:-\w+ )*\S*(?:pvesm |-)import .*?[ :/]({_DISK}) .*")
+_SEND = re.compile(rf"(?:\S*/)?(?:zfs send|ssh .*? pvesm import) (?:.*?[ :/])?({_DISK})[@ ].*")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StreamReceiver:
+    """``zfs recv -F``, with the ``pvesm import`` that rolls the disk back if the stream fails.
+
+    :ivar disk: such as ``vm-100-disk-0``. :ivar dataset: empty while only ``pvesm import`` runs.
+    :ivar pids: the parent first.
+    """
+
+    disk: str
+    dataset: str = ""
+    pids: tuple[int, ...] = ()
+    age_s: int = 0
+
+    @property
+    def vmid(self) -> int:
+        return int(self.disk.split("-")[1])
+
+
+def receivers(text: str) -> list[StreamReceiver]:
+    """Read the output of :data:`LIST_STREAMS`."""
+    rows = [(int(pid), int(parent), int(age), line.strip()) for pid, parent, age, line in _PROCESS.findall(text)]
+    imports = {}
+    for pid, _parent, age, line in rows:
+        if match := _IMPORT.fullmatch(line):
+            imports[pid] = StreamReceiver(disk=match[1], pids=(pid,), age_s=age)
+    found = []
+    for pid, parent, age, line in rows:
+        match = _RECEIVE.fullmatch(line) or (_CLEAN_UP.fullmatch(line) if parent in imports else None)
+        if match:
+            pids = (parent, pid) if imports.pop(parent, None) else (pid,)
+            found.append(StreamReceiver(disk=match[2], dataset=match[1], pids=pids, age_s=age))
+    return [*found, *imports.values()]
+
+
+def reported_receivers(result: Mapping[str, Any]) -> tuple[StreamReceiver, ...]:
+    """Read a result of ``zfs_info``."""
+    rows = (row for row in result.get("receivers") or () if re.fullmatch(_DISK, str(row.get("disk"))))
+    return tuple(read(StreamReceiver, row) for row in rows)
+
+
+def is_fed(receiver: StreamReceiver, text: str) -> bool:
+    """Return whether a node sends to the receiver. :param text: its :data:`LIST_STREAMS`, read after the receiver's.
+
+    A sender starts before its receiver. A younger one is a new attempt, which fails because the disk is busy.
+    """
+    for _pid, _parent, age, line in _PROCESS.findall(text):
+        match = _SEND.fullmatch(line.strip())
+        if match and match[1] == receiver.disk and int(age) + 1 >= receiver.age_s:
+            return True
+    return False
+
+
+def process_ids(text: str) -> set[int]:
+    return {int(row[0]) for row in _PROCESS.findall(text)}
+
+
+def end_command(disk: str) -> str:
+    """Return what the operator can type. The parent goes first, or it would roll the disk back."""
+    name = re.escape(disk).replace("\\-", "-")
+    return f"pkill -KILL -f '^[^ ]*perl.*import .*[:/]{name} '; pkill -f '^zfs recv .*/{name}$'"

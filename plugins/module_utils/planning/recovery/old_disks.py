@@ -1,0 +1,73 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What happens to the disks that a guest has left on a node, before replication may go there again."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+from .datasets import Dataset, DatasetSnapshot
+
+CLOUDINIT_MOST = 16 * 2**20
+"""Bytes. A cloud-init drive has 4 MiB, and takes more on raidz."""
+
+Command = tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class OldDisk:
+    """A dataset that its guest has left behind.
+
+    :ivar beyond: bytes that the guest does not have, None if unknown. :ivar since: time of the last copy that both
+        have, None without one. :ivar commands: make way for replication; empty if nothing is in the way.
+    :ivar freed: bytes that those make free. :ivar pinned: snapshots whose holds or clones would fail replication.
+    """
+
+    dataset: str
+    beyond: int | None
+    since: int | None
+    kept_as: str | None = None
+    commands: tuple[Command, ...] = ()
+    freed: int = 0
+    pinned: tuple[DatasetSnapshot, ...] = ()
+
+    @property
+    def generated(self) -> bool:
+        """Whether it is a cloud-init drive, which is destroyed."""
+        return bool(self.commands) and self.kept_as is None
+
+
+def set_aside(old: Dataset, live: Dataset | None, *, discard: bool, now: int) -> OldDisk:
+    """Decide what happens to an old disk. :param live: the dataset of that name on the guest's node.
+
+    A name proves nothing: a new disk gets that of one that was never replicated. So ``discard`` only applies to a disk
+    that has a snapshot in common with the live one, by GUID, and replication then sets it back to that snapshot.
+    """
+    if old.name.endswith(f"/vm-{old.owner}-cloudinit") and _only_generated(old):
+        # It is generated at each start, and would be in the way of a migration.
+        destroy = ("zfs", "destroy", "-r", old.name)
+        return OldDisk(dataset=old.name, beyond=0, since=None, commands=(destroy,), freed=old.used)
+    base = old.shared_with(live)
+    if base is None or live is None:
+        return _renamed(old, OldDisk(dataset=old.name, beyond=old.referenced, since=None), now)
+    # Replication destroys its own snapshots, and those that the guest does not have.
+    lasting = {item.guid for item in live.snapshots if not item.time}
+    pinned = tuple(item for item in old.snapshots if item.pinned and item.guid not in lasting)
+    plan = OldDisk(dataset=old.name, beyond=old.beyond(base.name), since=base.time, pinned=pinned)
+    return plan if (discard or plan.beyond == 0) and not pinned else _renamed(old, plan, now)
+
+
+def _only_generated(drive: Dataset) -> bool:
+    return drive.referenced <= CLOUDINIT_MOST and not any(item.pinned for item in drive.snapshots)
+
+
+def _renamed(old: Dataset, plan: OldDisk, now: int) -> OldDisk:
+    """Holds and clones follow the new name."""
+    name = old.kept_name(now)
+    commands = (("zfs", "rename", old.name, name), *unreserve(replace(old, name=name)))
+    return replace(plan, kept_as=name, commands=commands, freed=old.unused_reservation)
+
+
+def unreserve(kept: Dataset) -> tuple[Command, ...]:
+    """Nobody writes to a kept volume, so it needs no reservation."""
+    return (("zfs", "set", "refreservation=none", kept.name),) if kept.reservation else ()

@@ -1,0 +1,116 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Setting the replicas of a guest back to one snapshot: what is in the way, and how newer data is copied first."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+
+from .datasets import Dataset, DatasetSnapshot, NodeDatasets, SpaceNeed, unpin_commands
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SetBack:
+    """What happens to one disk.
+
+    :ivar to: the snapshot that all disks share, or a later one with the same data that ZFS would not destroy.
+    :ivar keep: newer data is copied first. :ivar copy: a copy that an earlier run has begun or finished.
+    """
+
+    disk: Dataset
+    to: str
+    keep: bool
+    copy: Dataset | None = None
+
+    @property
+    def pinned(self) -> list[DatasetSnapshot]:
+        """The snapshots that would make the rollback fail."""
+        return [item for item in self.disk.after(self.to) if item.pinned]
+
+    @property
+    def uncopied(self) -> tuple[DatasetSnapshot, ...]:
+        return self.disk.after(self.copy.snapshots[-1].name if self.copy else self.to)
+
+    @property
+    def size(self) -> int:
+        """Bytes of the copy that are still to be written. Its first stream has all that a snapshot refers to."""
+        if not self.keep:
+            return 0
+        steps = [(item.referenced, item.written) for item in self.uncopied]
+        steps.append((self.disk.referenced, self.disk.written))
+        sizes = [referenced if written is None else written for referenced, written in steps]
+        return sum(sizes) if self.copy else steps[0][0] + sum(sizes[1:])
+
+    @property
+    def need(self) -> SpaceNeed:
+        """The snapshot of a thick volume makes its reservation whole again."""
+        return self.disk.name, self.size + self.keep * (self.disk.reservation - self.disk.unused_reservation)
+
+    def kept_as(self, now: int) -> str | None:
+        if not self.keep:
+            return None
+        return self.copy.name if self.copy else self.disk.kept_name(now)
+
+    def obstacle(self, node: str) -> str:
+        """Return why the disk cannot be set back; empty if it can."""
+        if not self.pinned:
+            return ""
+        first = self.pinned[0]
+        what = f"the clone {first.clones[0]}" if first.clones else "a hold"
+        return (
+            f"{self.disk.name}@{first.name} has {what}, so the disk cannot be set back (if that is not needed, run on"
+            f" {node}: {' && '.join(unpin_commands(self.disk, self.pinned))})"
+        )
+
+    def copy_commands(self, now: int) -> Iterator[str]:
+        """The streams have no properties: ZFS refuses those for encrypted datasets, and a copy needs no reservation."""
+        target = self.kept_as(now)
+        if target is None:
+            return
+        names = [item.name for item in self.uncopied]
+        if self.disk.written != 0:
+            names.append(f"kept-{now}")
+            yield shlex.join(["zfs", "snapshot", f"{self.disk.name}@{names[-1]}"])
+        receive = shlex.join(["zfs", "receive", "-u", target])
+        newest = self.copy.snapshots[-1].name if self.copy else names.pop(0)
+        if self.copy is None:
+            yield f"{shlex.join(['zfs', 'send', '-Lc', f'{self.disk.name}@{newest}'])} | {receive}"
+        if names:
+            changes = ["-I", f"@{newest}", f"{self.disk.name}@{names[-1]}"]
+            yield f"{shlex.join(['zfs', 'send', '-Lc', *changes])} | {receive}"
+        # A pipe only has the status of its receiver, which is content with a stream that ends between two snapshots.
+        yield shlex.join(["zfs", "list", "-H", "-o", "name", f"{target}@{names[-1] if names else newest}"])
+
+
+def set_back(disk: Dataset, snapshot: str, there: NodeDatasets, *, discard: bool) -> SetBack:
+    """Plan the rollback of a disk. :param discard: newer data may be lost."""
+    to = snapshot
+    for item in disk.after(snapshot):
+        if item.written != 0:
+            break
+        if item.pinned:
+            to = item.name
+    keep = not discard and disk.beyond(to) != 0
+    return SetBack(disk=disk, to=to, keep=keep, copy=_earlier_copy(disk, to, there) if keep else None)
+
+
+def _earlier_copy(disk: Dataset, snapshot: str, there: NodeDatasets) -> Dataset | None:
+    """Return a kept dataset that has the first of the newer snapshots, by GUID, and can take the rest."""
+    wanted = [(item.name, item.guid) for item in disk.after(snapshot)]
+    for copy in reversed([item for item in there.values() if item.kept_from == disk.name]):
+        own = [(item.name, item.guid) for item in copy.snapshots]
+        if not own or own[-1] not in wanted:
+            continue
+        copied = wanted[: wanted.index(own[-1]) + 1]
+        complete = copied == wanted and disk.written == 0
+        if set(copied) <= set(own) and (complete or copy.written == 0):
+            return copy
+    return None
+
+
+def align_commands(steps: Sequence[SetBack], now: int) -> list[str]:
+    """Return shell commands that copy what is to be kept, and only then set all disks back."""
+    copies = [line for step in steps for line in step.copy_commands(now)]
+    return copies + [shlex.join(["zfs", "rollback", "-r", f"{step.disk.name}@{step.to}"]) for step in steps]
