@@ -5,3 +5,6 @@ bugfixes:
   - A task that fails returns ``changed`` as true if it has written anything, or may have. A bug in the collection has the
     kind ``internal`` and a traceback, and is no longer blamed on a proxy.
   - move_disk - ``progress`` always has ``number``, ``count``, ``size`` and ``progress``.
+  - The record of work no longer keeps nested pools, with which the inventory of community.proxmox lists no host. Update all
+    controllers of a cluster together, because earlier releases do not see records of the new format 2.
+  - Leases are no longer an hour off when daylight saving time ends.

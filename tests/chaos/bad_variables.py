@@ -46,7 +46,8 @@ GOOD: dict[str, dict[str, Any]] = {
 }
 """Variables that work, of roles without their prefix."""
 ANSIBLE = re.compile(
-    r"Traceback|report a bug|has no attribute|is undefined|Error while|Error rendering|Finalization of task|Unexpected"
+    r"Traceback|Internal error|has no attribute|is undefined|Error while|Error rendering|Finalization of task"
+    r"|Unexpected"
     r"|not a valid boolean|Task failed: expected"
 )
 """Words that tell what went wrong inside, not what to do."""

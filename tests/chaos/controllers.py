@@ -80,7 +80,7 @@ class Controllers:
         policy = {"pinned": "stop", "parallel": self.dice.choice((1, 4))}
         result = self.task("drain", event, node=node, state=state, policy=policy, take_over=take_over)
         self.story.append(f"{self.lab.now:6.0f} s {node} {state} {take_over=}: {result.get('msg', 'ok')}")
-        assert "report a bug" not in result.get("msg", ""), self.story
+        assert "Internal error" not in result.get("msg", ""), self.story
         if state == "drained" and result.get("empty"):
             # A VM on its way has a process there too.
             self.require_empty(node)
@@ -122,7 +122,7 @@ class Controllers:
         self.both(partial(self.drain, state, event=partial(self.sleep, self.dice.choice((40, 100, 600)))), second)
 
     def answer_lost(self, state):
-        for method in ("POST", "DELETE"):
+        for method in ("POST", "PUT", "DELETE"):
             fault = {"effect": {"cut": self.dice.choice(("before", "after"))}, "nth": self.dice.randint(1, 4)}
             self.lab.cluster.faults.add({"match": {"method": method, "path": "/pools"}, **fault})
         if self.drain(state).get("failed"):
@@ -133,11 +133,11 @@ class Controllers:
             lambda text: text[:-9],
             lambda text: "do not touch",
             lambda text: "Ask the night shift. " + text.replace("\n", ""),
-            lambda text: text.replace("[format 1]", "[format 2]"),
+            lambda text: text.replace("[format 2]", "[format 3]"),
         )
 
         def edit():
-            for row in self.lab.get("/pools")[1:]:
+            for row in self.lab.get("/pools"):
                 self.lab.put("/pools", {"poolid": row["poolid"], "comment": self.dice.choice(edits)(row["comment"])})
 
         if self.dice.random() < 0.5:
@@ -148,7 +148,10 @@ class Controllers:
 
     def follow_status(self):
         for _attempt in range(8):
-            if not (work := self.task("status")["work"]):
+            status = self.task("status")
+            if any("replaced the comment" in line for line in status["lines"]):
+                self.abandon("pve1")
+            if not (work := status["work"]):
                 return
             row = self.dice.choice(work)
             if row["state"] == "unreadable":

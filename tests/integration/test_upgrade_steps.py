@@ -399,7 +399,7 @@ def test_an_edited_record_can_only_be_given_up(start, edit):
     lab = start()
     first = job(lab, install=refuse).run()
     if edit == "text":
-        lab.put("/pools", {"poolid": next(iter(records(lab))), "comment": "what is this?"})
+        lab.put("/pools", {"poolid": "pve-mobility", "comment": lab.get("/pools")[0]["comment"][:-9]})
     else:
         with Records(first.session()).acquire("upgrade") as lease:
             lease.save(data={**lease.record.data, "id": "../x"})

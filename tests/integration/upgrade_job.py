@@ -154,8 +154,10 @@ def operator_state(lab):
 
 
 def records(lab):
-    """Return the comments of the pools that stand for work."""
-    return {row["poolid"]: row.get("comment", "") for row in lab.get("/pools") if row["poolid"] != "pve-mobility"}
+    """Return the texts that stand for work: other pools, and what follows the first line in the pool of the records."""
+    comments = {row["poolid"]: row.get("comment", "") for row in lab.get("/pools")}
+    resting = comments.pop("pve-mobility", "").partition("\n")[2]
+    return comments | ({"pve-mobility": resting} if resting else {})
 
 
 def outdated(lab):

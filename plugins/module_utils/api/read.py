@@ -84,12 +84,12 @@ def cluster_time(session: Session, node: str | None) -> int | None:
     """Unix time in the cluster, None when it cannot be found out.
 
     The clock of a node needs Sys.Audit, and fails while the node is shut down, when all else still answers. That of the
-    API host everybody learns from the next second of a calendar.
+    API host everybody learns from the next second of a calendar in UTC: local time repeats an hour in autumn.
     """
     if node is not None:
         with contextlib.suppress(ApiError):
             return int(session.get(f"/nodes/{node}/time")["time"])
     with contextlib.suppress(ApiError):
-        rows = session.get(ANALYZE, {"schedule": "*:*:*", "iterations": 1})
+        rows = session.get(ANALYZE, {"schedule": "*:*:* UTC", "iterations": 1})
         return int(rows[0]["timestamp"]) - 1 if rows else None
     return None

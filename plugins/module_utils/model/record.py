@@ -19,7 +19,8 @@ from .cluster import Node
 from .codec import Malformed, built, plain
 from .names import TaskSubject
 
-FORMAT = 1
+FORMAT = 2
+"""Records of format 1 are only in nested pools, and are removed without a last revision."""
 PARENT_POOL = "pve-mobility"
 MAX_UNPACKED_BYTES = 2_000_000
 MAX_TEXT = 200
@@ -40,6 +41,10 @@ RESTORED = "restored"
 
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,99}")
 _POOL = re.compile(rf"{PARENT_POOL}/([a-z]+)(?:-({_NAME.pattern}))?-r([1-9][0-9]{{0,17}})")
+_RESTING = re.compile(rf"\[([a-z]+(?:-{_NAME.pattern})?-r[0-9]+)\]")
+"""In the comment of the parent, this precedes the text of each record."""
+_HEADING = "pve.mobility records its work in progress"
+PARENT_COMMENT = f"{_HEADING} in this comment. Do not edit it, and keep the pool: permissions depend on it."
 # The web interface drops the line break when a comment is saved.
 _BODY = re.compile(r"\[format ([0-9]{1,9})\] ?([A-Za-z0-9+/=]*)")
 
@@ -118,6 +123,11 @@ class WorkRecord:
         """Whether nothing is owed, and nothing is left to resume."""
         return not (self.cordoned or self.away or self.stopped or self.flags or self.data or self.problem)
 
+    @property
+    def removed(self) -> bool:
+        """Whether this is the last revision of a record, which only says that it is gone."""
+        return self.format > 1 and self.settled and not self.lease_until
+
 
 @dataclass(frozen=True, slots=True)
 class WorkSummary:
@@ -167,12 +177,20 @@ def with_cordons(nodes: Iterable[Node], kinds: Mapping[str, str]) -> tuple[Node,
 
 @dataclass(frozen=True, slots=True)
 class Revision:
-    """One pool. The highest ``number`` of a kind and subject is the record."""
+    """The highest ``number`` of a kind and subject is the record.
+
+    :ivar resting: it is in the comment of the parent, not in a pool of its own.
+    """
 
     kind: str
     subject: str
     number: int
     text: str
+    resting: bool = field(default=False, compare=False)
+
+    @property
+    def key(self) -> tuple[str, str]:
+        return self.kind, self.subject
 
     @property
     def pool(self) -> str:
@@ -180,19 +198,38 @@ class Revision:
 
 
 def revisions(comments: Mapping[str, str]) -> list[Revision]:
-    """Return the pools that hold records, lowest number first."""
+    """Return the revisions in the comments of pools, the newest last. A number that is resting is taken."""
+    _preamble, *parts = _RESTING.split(comments.get(PARENT_POOL, ""))
+    texts = [(pool, text, False) for pool, text in comments.items()]
+    texts += [(f"{PARENT_POOL}/{name}", text.strip(), True) for name, text in zip(parts[::2], parts[1::2], strict=True)]
     found = [
-        Revision(match[1], match[2] or "", number=int(match[3]), text=text)
-        for pool, text in comments.items()
+        Revision(match[1], match[2] or "", number=int(match[3]), text=text, resting=resting)
+        for pool, text, resting in texts
         if (match := _POOL.fullmatch(pool))
     ]
-    return sorted(found, key=lambda revision: revision.number)
+    return sorted(found, key=lambda revision: (revision.number, revision.resting))
+
+
+def parent_comment(before: str, resting: Iterable[Revision]) -> str:
+    """Return the comment of the parent with these revisions. What an administrator has written above them stays."""
+    lines = [line for line in _RESTING.split(before)[0].splitlines() if line.strip()]
+    lines = [PARENT_COMMENT if line.startswith(f"{_HEADING} below") else line for line in lines]
+    if _HEADING not in "".join(lines):
+        lines.append(PARENT_COMMENT)
+    lines += [f"[{revision.pool.partition('/')[2]}] {revision.text}" for revision in resting]
+    return "\n".join(lines)
+
+
+def was_overwritten(comments: Mapping[str, str]) -> bool:
+    """Whether somebody has replaced the comment of the parent, and with it any records."""
+    return _HEADING not in comments.get(PARENT_POOL, _HEADING)
 
 
 def current_records(comments: Mapping[str, str]) -> list[WorkRecord]:
     """Return the records in the comments of pools, including those that cannot be read."""
-    newest = {(revision.kind, revision.subject): revision for revision in revisions(comments)}
-    return [decode(newest[key]) for key in sorted(newest)]
+    newest = {revision.key: revision for revision in revisions(comments)}
+    records = [decode(newest[key]) for key in sorted(newest)]
+    return [record for record in records if not record.removed]
 
 
 def utc(time: int) -> str:

@@ -2,13 +2,15 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Reads records of work in progress, and lets one run at a time own and change each.
 
-A write creates the next revision, which only one run can do, reads it back, and deletes the one before.
+A write creates the next revision, which only one run can do, reads it back, and deletes the one before. In the
+cluster, it is then moved into the comment of the parent pool.
 """
 
 from __future__ import annotations
 
 import contextlib
 import os
+import shlex
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
@@ -29,8 +31,10 @@ from ..model.record import (
     printable,
     revisions,
     utc,
+    was_overwritten,
 )
 from .owner import ENDED_RUNS, NotOwner, is_dead, require_controller, task_owner
+from .resting import BUSY_S, LOCK_PREFIX, locks, put_to_rest
 from .stores import FileStore, PoolStore, state_folder
 
 LEASE_S = 300
@@ -67,6 +71,30 @@ class Records:
     def find(self, kind: str, subject: str = "") -> WorkRecord | None:
         """Return a record without owning it. It may have a ``problem``."""
         return next((record for record in self.all() if (record.kind, record.subject) == (kind, subject)), None)
+
+    def were_overwritten(self) -> bool:
+        """Return whether somebody has replaced the comment that holds the records."""
+        return was_overwritten(self.pools.read(fresh=2.0))
+
+    def problems(self) -> list[str]:
+        """Return a sentence for each thing that is wrong with the place of the records."""
+        found = []
+        if self.were_overwritten():
+            found.append(
+                f"Somebody has replaced the comment of the pool {PARENT_POOL}, which holds the records. Work that was"
+                " unfinished then is unknown: state=abandoned of its playbook lists what to check."
+            )
+        comments = self.pools.read(fresh=2.0)
+        if any(pool.startswith(LOCK_PREFIX) for pool in comments):
+            now = self.now()
+            found += [
+                f"{lock.who} was interrupted while writing a record, at {utc(lock.updated)}. Until the pool {pool} has"
+                " gone, other tools may fail to list pools. If that run is dead, remove it: pvesh delete /pools"
+                f" --poolid {shlex.quote(pool)}"
+                for pool, lock in locks(comments, now).items()
+                if now - lock.updated > BUSY_S
+            ]
+        return found
 
     def now(self) -> int:
         """Return the Unix time of the cluster. The clocks of controllers may differ."""
@@ -134,16 +162,16 @@ class Records:
                 return lease
         for _attempt in range(3):
             store, head = self.session.insist(lambda: self._locate(kind, subject))
-            previous = decode(head) if head is not None else None
+            previous = _record_in(head)
             own = previous is not None and previous.owner == owner
             self.require_available(previous, take_over=take_over or own, discard=discard)
             record = previous if previous is not None and not previous.problem else WorkRecord(kind, subject)
             lease = Lease(self, store, owner, record=record, head=head, previous=previous, lease_s=lease_s)
             if store is self.pools and not self.session.insist(self.pools.writable):
-                if head is not None:
+                if previous is not None:
                     raise PermissionDenied(f"The {record.title} is recorded in the cluster. To resume it, {_GRANT}.")
-                lease.store = self._files[0]
-            if head is None and isinstance(lease.store, FileStore):
+                lease.store, lease.head = self._files[0], None
+            if previous is None and isinstance(lease.store, FileStore):
                 lease.warnings = (
                     (
                         f"The {record.title} is only recorded on this machine, in {lease.store.base.parent}: other"
@@ -164,10 +192,14 @@ class Records:
 
     def _locate(self, kind: str, subject: str) -> tuple[PoolStore | FileStore, Revision | None]:
         """Return where the record is, or is to be, and its newest revision."""
+        heads = {}
         for store in self._stores:
-            if found := _revisions_of(store.read(), kind, subject):
-                return store, found[-1]
-        return (self.pools if self.place == "cluster" else self._files[0]), None
+            found = _revisions_of(store.read(), kind, subject)
+            heads[store] = found[-1] if found else None
+            if _record_in(heads[store]) is not None:
+                return store, heads[store]
+        store = self.pools if self.place == "cluster" else self._files[0]
+        return store, heads[store]
 
 
 @dataclass(slots=True)
@@ -240,32 +272,39 @@ class Lease:
 
     def close(self) -> None:
         """Remove the record, whatever it holds."""
-        for revision in self.records.session.insist(self._refresh):
-            self.store.delete(revision.pool)
+        self.records.session.insist(self._refresh)
+        self.write(WorkRecord(self.record.kind, self.record.subject, step="finished"), lease_s=0)
         self.head, self.record = None, WorkRecord(self.record.kind, self.record.subject)
 
     def write(self, record: WorkRecord, lease_s: int) -> bool:
         """Replace the revision that was last read. Return False if another run was faster."""
         session, now = self.records.session, self.records.now()
         record = replace(record, owner=self.owner, since=record.since or now, updated=now, step=printable(record.step))
-        record = replace(record, lease_until=now + int(lease_s) if lease_s else 0)
+        record = replace(record, lease_until=now + int(lease_s) if lease_s else 0, format=FORMAT)
         # Numbers jump to the start time, so that a paused run cannot delete or outrank revisions of later work.
         number = max(self.head.number + 1, self.record.since) if self.head is not None else 1
         mine = Revision(record.kind, record.subject, number=number, text=encode(record))
-        self._require_room(mine)
+        if not record.removed:
+            self._require_room(mine)
         self.store.create(mine.pool, mine.text)
-        found = _revisions_of(session.insist(self.store.read), record.kind, record.subject)
+        comments = session.insist(self.store.read)
+        found = _revisions_of(comments, record.kind, record.subject)
         # A deleted name can be created again: then there is a higher one, or the one before is gone.
         if found[-1:] != [mine] or (self.head is not None and self.head not in found):
-            if mine in found:
+            if comments.get(mine.pool) == mine.text:
                 self.store.delete(mine.pool)
             return False
         self.head, self.record = mine, record
         self._renew_at = session.clock.monotonic() + lease_s - self.lease_s / 2
         # The next write deletes what is left.
-        with contextlib.suppress(ApiError):
+        with contextlib.suppress(ApiError, Conflict):
             for older in found[:-1]:
-                self.store.delete(older.pool)
+                if not older.resting:
+                    self.store.delete(older.pool)
+            if isinstance(self.store, PoolStore):
+                put_to_rest(self.store, mine, comments, now)
+            elif record.removed:
+                self.store.delete(mine.pool)
         return True
 
     def _require_room(self, revision: Revision) -> None:
@@ -277,24 +316,28 @@ class Lease:
                 " pve.mobility.status lists, or take fewer guests at once."
             )
 
-    def _refresh(self, fresh: float = 0.0) -> list[Revision]:
-        """Read the record again, and return its revisions. :raises NotOwner: it is gone, or another run's."""
+    def _refresh(self, fresh: float = 0.0) -> None:
+        """Read the record again. :raises NotOwner: it is gone, or another run's."""
         require_controller()
         comments = self.store.read(fresh)
         found = _revisions_of(comments, self.record.kind, self.record.subject)
         self._others_bytes = sum(len(other.text) for other in revisions(comments) if other not in found)
         if found and found[-1] == self.head:
-            return found
-        record = decode(found[-1]) if found else None
+            return
+        if not found and self.head is not None and was_overwritten(comments):
+            self.head = None
+            if self.write(self.record, self.lease_s):
+                return
+        record = _record_in(found[-1] if found else None)
         if record is None:
             cause = "was finished or abandoned by another run"
         elif record.problem and self.head is not None and found[-1].number == self.head.number:
             # Our own revision was edited. The next write repairs it.
             self.head, self._renew_at = found[-1], 0.0
-            return found
+            return
         elif record.owner is not None and record.owner.run == self.owner.run:
             self.head, self.record = found[-1], record
-            return found
+            return
         elif record.problem:
             cause = f"has a record that cannot be read ({record.problem})"
         else:
@@ -302,5 +345,10 @@ class Lease:
         raise NotOwner(f"The {self.record.title} {cause}. This run starts nothing more; see pve.mobility.status.")
 
 
+def _record_in(revision: Revision | None) -> WorkRecord | None:
+    record = decode(revision) if revision is not None else None
+    return None if record is None or record.removed else record
+
+
 def _revisions_of(comments: dict[str, str], kind: str, subject: str) -> list[Revision]:
-    return [revision for revision in revisions(comments) if (revision.kind, revision.subject) == (kind, subject)]
+    return [revision for revision in revisions(comments) if revision.key == (kind, subject)]

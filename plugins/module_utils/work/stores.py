@@ -15,9 +15,7 @@ from pathlib import Path
 
 from ..api.errors import ApiError, Conflict, Invalid, Locked, MaybeSent, NodeUnreachable, NotFound, TransientError
 from ..api.session import Session
-from ..model.record import PARENT_POOL
-
-_PARENT_COMMENT = "pve.mobility records its work in progress below this pool. Permissions for that depend on it."
+from ..model.record import PARENT_COMMENT, PARENT_POOL
 
 
 def state_folder() -> Path:
@@ -43,8 +41,12 @@ class PoolStore:
         try:
             self._write(self.session.post, poolid=pool, comment=text)
         except NotFound:
-            self._write(self.session.post, poolid=PARENT_POOL, comment=_PARENT_COMMENT)
+            self._write(self.session.post, poolid=PARENT_POOL, comment=PARENT_COMMENT)
             self._write(self.session.post, poolid=pool, comment=text)
+
+    def rewrite_parent(self, text: str) -> None:
+        """Only under a lock: see ``resting.py``."""
+        self._write(self.session.put, poolid=PARENT_POOL, comment=text)
 
     def delete(self, pool: str) -> None:
         with contextlib.suppress(NotFound):

@@ -93,7 +93,8 @@ def abandon(session: Session, request: DrainRequest, report: Report = SILENT, *,
             if damaged and not check:
                 Journal(work.path, []).renew()
             report.say(f"No drain of {work.subject} is recorded")
-            return result | {"changed": damaged, "warnings": [_unreadable(work, seen, "journal")] if damaged else []}
+            lost = "journal" if damaged else "record" if work.records.were_overwritten() else ""
+            return result | {"changed": damaged, "warnings": [_unreadable(work, seen, lost)] if lost else []}
         warnings = []
         try:
             result["started"] = _start(work, seen, report, check)
@@ -240,6 +241,8 @@ def _unknown(work: DrainRecord, what: str) -> str:
 def _nothing_recorded(work: DrainRecord) -> str:
     """Return the warning for a return without a record. :raises NotFound: guests have left, and nobody knows why."""
     node, seen = work.subject, read_resources(work.session)
+    if work.records.were_overwritten() and _departed(work, seen):
+        raise NotFound(_unreadable(work, seen, "record"))
     finished_here = work.path.with_name(f"{work.path.name}.old").exists()
     if not finished_here and not _would_know(work) and _departed(work, seen):
         raise NotFound(_unknown(work, "have to return"))
