@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import sys
 
+from tests.chaos import remote_operator
 from tests.chaos.remote import campaign
 from tests.chaos.two_clusters import TwoClusters, shipped
 
@@ -35,6 +36,8 @@ def requests_per_guest(number: int) -> float:
 def measure(tiny: bool = False) -> dict[str, float]:
     """``remote_unfinished``: runs whose last result still names something for a person to fix."""
     counts, lines = campaign(0, 3 if tiny else 200)
+    meddled, more_lines = campaign(0, 3 if tiny else 500, remote_operator.run)
+    counts, lines = counts + meddled, lines + more_lines
     sys.stderr.writelines(f"{line}\n" for line in lines)
     figures = {f"remote_{name}": counts[name] for name in ("runs", "guests", "blocked", "unfinished", *_VIOLATIONS)}
     return {**figures, "remote_requests_per_guest": requests_per_guest(3 if tiny else 30)}

@@ -194,7 +194,9 @@ def _judge(
             yield "unprotected", f"{name} has no {what}"
 
 
-def campaign(first: int, runs: int) -> tuple[Counter[str], list[str]]:
+def campaign(
+    first: int, runs: int, run: Callable[[int], tuple[Counter[str], list[str]]] = run
+) -> tuple[Counter[str], list[str]]:
     """Try seeds until so many have moved guests; those whose guests are all blocked do not count."""
     total, lines, seed = Counter[str](), [], first
     while total["runs"] < runs:

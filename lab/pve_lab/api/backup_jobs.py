@@ -32,6 +32,14 @@ def update_job(call: Call) -> None:
 
 def _save(call: Call, name: str, values: dict[str, str]) -> None:
     values |= {key: str(value) for key, value in call.params.items() if key not in {"id", "delete"}}
+    for key in ("tmpdir", "dumpdir", "script", "job-id"):
+        if key in call.params and call.user.authuser != "root@pam":
+            raise BadParameters({key: "Only root may set this option."})
+    for key in ("type", "next-run", "digest"):
+        if key in call.params:
+            raise BadParameters(
+                {key: "property is not defined in schema and the schema does not allow additional properties"}
+            )
     call.require(f"/storage/{values.get('storage', 'local')}", "Datastore.Allocate")
     if not any(values.get(key) for key in ("all", "pool", "vmid")):
         raise BadParameters({"vmid": "property is missing"})

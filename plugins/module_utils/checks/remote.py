@@ -14,7 +14,7 @@ from ..model.propstring import properties, truth, words
 from ..model.quantity import few
 from ..model.release import parse_version
 from ..model.remote import ClusterFacts, Departure
-from ..model.storage import DISK_CONTENT, MOVABLE, Storage, same_volume, takes_disks
+from ..model.storage import BUILT_IN, DISK_CONTENT, MOVABLE, Storage, same_volume, takes_disks
 from ..model.travel import Travel
 from ..model.version import older
 from . import blocking, formats, media, network, releases, storage
@@ -119,13 +119,13 @@ def _volumes(departure: Departure, source: ClusterFacts) -> Iterator[Finding]:
                 "remove one of the lines from the configuration file, without deleting the volume",
             )
     for disk in volumes:
-        what, owner = f"{disk.key} of {guest.label} ({disk.volid})", _OWNER.search(disk.volid)
+        what = f"{disk.key} of {guest.label} ({disk.volid})"
         place, status = state.storage(disk.storage or ""), state.storage_on(disk.storage or "", guest.node)
         if place is None or not place.on(guest.node) or (status is not None and not status.active):
             yield storage.NOT_ON_SOURCE.found(f"{what} is on a storage that is not active on {guest.node}")
         elif guest.type == "lxc" and "rootdir" not in takes_disks(place.content):
             yield storage.CONTENT.found(f"{what} is on a storage without rootdir", "add that content type")
-        elif owner is None or int(owner[1] or owner[2]) != guest.vmid:
+        elif not _may_own(departure, disk, place):
             yield VOLUME.found(f"{what} does not belong to this guest", "detach it for the move")
         elif disk.base is not None:
             yield blocking.LINKED_CLONE.found(f"{what} is a linked clone")
@@ -135,6 +135,16 @@ def _volumes(departure: Departure, source: ClusterFacts) -> Iterator[Finding]:
             yield formats.SOURCE_TYPE.found(f"{what} cannot be copied from storage of type {place.type}")
         elif disk.volid not in departure.stored and source.may(f"/vms/{guest.vmid}", "VM.Config.Disk"):
             yield VOLUME.found(f"{what} does not exist on {guest.node}", "restore it, or remove it from the guest")
+
+
+def _may_own(departure: Departure, disk: Disk, place: Storage) -> bool:
+    """Proxmox VE asks the storage's plugin for the owner, and so does the list of its content."""
+    listed = departure.stored.get(disk.volid)
+    if listed is not None and listed.vmid is not None:
+        return listed.vmid == departure.guest.vmid
+    if named := _OWNER.search(disk.volid):
+        return int(named[1] or named[2]) == departure.guest.vmid
+    return listed is None and place.type not in BUILT_IN
 
 
 def _settings(departure: Departure) -> Iterator[Finding]:
@@ -237,7 +247,16 @@ def _storages(departure: Departure, source: ClusterFacts, target: ClusterFacts, 
         elif origin is not None:
             for disk in departure.copy.volumes:
                 mirrors = guest.type == "qemu" and Travel(disk, origin, new, copied=True).mirrored(live=True)
-                if disk.storage == old and not (mirrors and guest.running) and not _streams(disk, origin, usable[new]):
+                if disk.storage != old or (mirrors and guest.running):
+                    continue
+                if plugins := {origin.type, usable[new].type} - BUILT_IN:
+                    yield formats.FORMAT.found(
+                        f"{disk.key} of {guest.label} is copied offline, and it is unknown whether the storage plugin"
+                        f" {few(sorted(plugins))} can do that",
+                        "if the move fails, the guest stays where it is; a running VM needs no such copy for its disks",
+                        severity=Severity.WARN,
+                    )
+                elif not _streams(disk, origin, usable[new]):
                     yield formats.FORMAT.found(
                         f"{disk.key} of {guest.label} is on {old} ({origin.type}) as {disk.format}, which cannot be"
                         f" copied offline to {new} ({usable[new].type})",

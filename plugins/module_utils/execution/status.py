@@ -74,9 +74,11 @@ def run(session: Session, host_of: HostOf | None = None) -> dict[str, Any]:
         step = f"an older version of pve.mobility has noted: {printable(comment)}"
         work.append(_row(records, WorkRecord("upgrade", step=step), guests) | {"state": "unknown"})
     lines = [line for row in work for line in _lines(row)]
-    complete = read_rights(session).may(f"{RECORDS}/record", "Pool.Audit")
-    if not complete:
+    lines += records.problems()
+    may_read = read_rights(session).may(f"{RECORDS}/record", "Pool.Audit")
+    if not may_read:
         lines.append(f"The work of other controllers is unknown: that needs Pool.Audit on {RECORDS}.")
+    complete = may_read and not records.were_overwritten()
     lines = lines or ["No work is in progress."]
     if left:
         lines += ["Left to deal with:", *(f"  {item.message}; {item.remedy}" for item in left)]

@@ -18,6 +18,8 @@ ALWAYS_SHARED = frozenset(
 )
 MOVABLE = frozenset({"dir", "btrfs", "zfspool", "lvmthin", "lvm"})
 """Types whose local volumes Proxmox VE can carry to another node."""
+BUILT_IN = MOVABLE | (ALWAYS_SHARED - {"drbd"})
+"""Types that come with Proxmox VE. Of other plugins, it is unknown how they name volumes and what they can do."""
 DISK_CONTENT = {"qemu": "images", "lxc": "rootdir"}
 """Content type of the volumes of a guest, by its type."""
 DISKS = frozenset(DISK_CONTENT.values())

@@ -274,7 +274,7 @@ def test_abandoning_restores_what_was_detached(lab):
     assert ties(lab, 100) == before and not records(lab)
 
 
-@pytest.mark.parametrize("writes", range(1, 20))
+@pytest.mark.parametrize("writes", range(1, 30))
 def test_a_run_that_is_killed_after_any_write_is_finished_by_the_next(lab, writes):
     def step():
         if len(lab.writes) >= writes:

@@ -4,8 +4,11 @@
 
 from __future__ import annotations
 
+import json
+
 import pytest
 
+from ansible_collections.pve.mobility.plugins.module_utils.checks.formats import FORMAT
 from ansible_collections.pve.mobility.plugins.module_utils.checks.network import NIC_MTU
 from ansible_collections.pve.mobility.plugins.module_utils.model.privileges import needs_of
 from tests.chaos.remote import STORAGES
@@ -252,3 +255,24 @@ def test_wrong_input_is_named(options, words):
     lab = TwoClusters(shipped())
     result = lab.migrate(**{"guests": 100, **options})
     assert (result["failure"]["kind"], lab.writes) == ("invalid", []) and words in result["msg"]
+
+
+@pytest.mark.parametrize(
+    ("running", "owner", "expected"), [(True, 100, []), (False, 100, ["warn"]), (True, 101, ["block"])]
+)
+def test_the_owner_of_a_volume_of_a_plugin_is_what_the_storage_lists(monkeypatch, running, owner, expected):
+    """LINSTOR calls its volumes pm-HEX_VMID (linstor-proxmox 8.3.0, parse_volname)."""
+    lab, request = clusters({"disk": "ceph:1G", "running": running}), TwoClusters.request
+
+    def as_linstor(lab, method, path, *arguments, **more):
+        answer = request(lab, method, path, *arguments, **more)
+        if isinstance(answer.body, dict):
+            text = json.dumps(answer.body).replace('"rbd"', '"drbd"').replace("ceph:vm-100-disk-0", "ceph:pm-0a1b_100")
+            answer.body.update(
+                json.loads(text.replace('"vmid": 100', f'"vmid": {owner}') if "content" in path else text)
+            )
+        return answer
+
+    monkeypatch.setattr(TwoClusters, "request", as_linstor)
+    findings = lab.migrate(guests=100, check=True)["findings"]
+    assert [row["severity"] for row in findings if row["id"] in ("remote-volume", FORMAT.id)] == expected

@@ -19,8 +19,10 @@ from ...model.cluster import Guest
 _TUNNEL = re.compile(r"remote: started tunnel worker '(UPID:\S+)'")
 _SWITCH = re.compile(r'tunnel: -> sending command "(resume|unlock)"|stopping NBD|migration finished successfully')
 _COPIED = re.compile(r"volume '[^']+' is '([\w.-]+:[\w./-]+)' on the target")
+_ORIGINAL = re.compile(r"volume '([^']+)' is '[^']+' on the target")
 _SENT = re.compile(r"(?:full send of|send from \S+ to) (\w[\w./:-]*@__migration__) ")
 _ARGUMENTS = re.compile(r"""'?\{".*\}'|'?\{".*""")
+_RUNNING = ("start", "resume")
 _REPLACING = re.compile("create|restore|destroy|igrate|tunnel")
 
 
@@ -77,6 +79,11 @@ class Attempt:
         return [match[1] for match in self._matches(_COPIED)]
 
     @property
+    def originals(self) -> list[str]:
+        """The volumes of the source that it has copied."""
+        return [match[1] for match in self._matches(_ORIGINAL)]
+
+    @property
     def snapshot(self) -> str | None:
         """The ZFS snapshot of an unfinished copy, on which the next offline copy would fail."""
         last = self._matches(re.compile(f"{_SENT.pattern}|{_COPIED.pattern}"))[-1:]
@@ -105,7 +112,7 @@ class Reception:
     """The target's task of an attempt. Its exit status proves nothing: it is OK after an orderly abort too.
 
     :ivar later: types of newer tasks that may have created, removed or locked a guest with that number.
-    :ivar started: a task has started that guest since, or is doing so.
+    :ivar started: a task has started or resumed that guest since, or is doing so.
     """
 
     upid: Upid
@@ -131,6 +138,6 @@ def reception(session: Session, tunnel: Upid | None) -> Reception | None:
         and _REPLACING.search(row["type"])
         and not ("destroy" in row["type"] and tasks.listed_status(row).bad)
     )
-    starts = (row for row in rows.values() if int(row["starttime"]) >= tunnel.start and row["type"].endswith("start"))
+    starts = (row for row in rows.values() if int(row["starttime"]) >= tunnel.start and row["type"].endswith(_RUNNING))
     started = not all(tasks.listed_status(row).bad for row in starts)
     return Reception(tunnel, tasks.listed_status(own).running, later, started=started) if own is not None else None

@@ -5,13 +5,13 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
 from ...api import read
 from ...api.errors import ApiError, Modified, NotFound, TimedOut
-from ...model.backup import backup_job
+from ...model.backup import BackupJob
 from ...model.cluster import Guest
 from ...model.ha_config import HaRule, ha_rule
 from ...model.quantity import duration
@@ -22,15 +22,11 @@ from ...planning.replication.replica_set import JobChange
 from ...work.steps import Steps
 from ..replication.policy import RESOURCES, RULES
 from ..replication.writes import Raced, write
+from . import backup_jobs
 from .side import Side
 
-BACKUPS = "/cluster/backup"
 DETACH_S = 1800.0
 """A removal waits for the other replication jobs of its node."""
-_BACKUP_SETTINGS = """
-    id schedule storage mode compress comment notes-template prune-backups protected repeat-missed bwlimit mailto
-    mailnotification notification-mode exclude-path pbs-change-detection-mode
-""".split()
 
 _Change = tuple[str, Callable[..., object], Sequence[Any]]
 
@@ -55,8 +51,11 @@ def _until(side: Side, done: Callable[[], bool], every: float, problem: str) -> 
     raise TimedOut(f"{problem} within {duration(DETACH_S)}")
 
 
-def attach(side: Side, guest: Guest, wanted: Belongings, source: Side) -> Steps:
-    """Return the names of what was set up, and why the rest failed. :param source: has the backup jobs to copy."""
+def attach(side: Side, guest: Guest, wanted: Belongings, source: Side, notes: list[str]) -> Steps:
+    """Return the names of what was set up, and why the rest failed.
+
+    :param source: has the backup jobs to copy. :param notes: gets sentences for the user.
+    """
 
     def changes() -> Iterator[_Change]:
         yield from ((f"replication to {job.target}", _add_job, [job]) for job in wanted.jobs)
@@ -67,17 +66,24 @@ def attach(side: Side, guest: Guest, wanted: Belongings, source: Side) -> Steps:
                 yield f"HA rule {rule.id}", _join_rule, [rule, wanted.comments.get(rule.id)]
         if wanted.pool:
             yield f"pool {wanted.pool}", _join_pool, [wanted.pool]
-        yield from ((f"backup job {name}", _join_backup, [name, wanted.pool, source]) for name in wanted.backups)
+        for name in wanted.backups:
+            yield f"backup job {name}", backup_jobs.join, [name, wanted.pool, source, notes]
 
     return _apply(side, guest, list(changes()))
 
 
-def retire(side: Side, guest: Guest, had: Belongings) -> Steps:
+def retire(side: Side, guest: Guest, had: Belongings, notes: list[str]) -> Steps:
     """Take the kept source out of its pool and its backup jobs, which fail on a locked guest. Returns as ``attach``."""
-    changes: list[_Change] = [(f"backup job {name}", _leave_backup, [name]) for name in had.backups]
+    changes: list[_Change] = [(f"backup job {name}", backup_jobs.leave, [name, notes]) for name in had.backups]
     if had.pool:
         changes.append((f"pool {had.pool}", _leave_pool, [had.pool]))
     return _apply(side, guest, changes)
+
+
+def forget(side: Side, guest: Guest, jobs: Iterable[BackupJob]) -> Steps:
+    """Remove the exclusions of a deleted source from the backup jobs. Returns as ``attach``."""
+    names = [job.id for job in jobs if job.everything and guest.vmid in job.exclude]
+    return _apply(side, guest, [(f"backup job {name}", backup_jobs.end_exclusion, [name]) for name in names])
 
 
 def _apply(side: Side, guest: Guest, changes: list[_Change]) -> Steps:
@@ -203,35 +209,3 @@ def _create_pool(side: Side, pool: str) -> None:
 def _leave_pool(side: Side, guest: Guest, pool: str) -> None:
     with _unless("not a pool member"):
         side.write(side.session.put, "/pools", {"poolid": pool, "vms": guest.vmid, "delete": True})
-
-
-def _backup_row(side: Side, name: str) -> dict[str, Any]:
-    return next((row for row in side.session.get(BACKUPS) if row["id"] == name), {})
-
-
-def _listed(vmids: frozenset[int]) -> str:
-    return ",".join(map(str, sorted(vmids)))
-
-
-def _join_backup(side: Side, guest: Guest, name: str, pool: str | None, source: Side) -> None:
-    job = backup_job(_backup_row(side, name))
-    if job.covers(guest.vmid, guest.node, pool):
-        return
-    if job.vmids:
-        side.write(side.session.put, f"{BACKUPS}/{name}", {"vmid": _listed(job.vmids | {guest.vmid})})
-        return
-    if job.id or not (row := _backup_row(source, name)):
-        raise NotFound("The job was changed or removed during the move. Add the guest to a job.")
-    values = {key: row[key] for key in _BACKUP_SETTINGS if key in row}
-    if isinstance(keep := values.get("prune-backups"), dict):
-        values["prune-backups"] = ",".join(f"{key}={number}" for key, number in keep.items())
-    side.write(side.session.post, BACKUPS, {**values, "vmid": guest.vmid})
-
-
-def _leave_backup(side: Side, guest: Guest, name: str) -> None:
-    job = backup_job(_backup_row(side, name))
-    if job.covers(guest.vmid, guest.node, None):
-        # A job cannot have an empty list of guests.
-        listed = {"vmid": _listed(job.vmids - {guest.vmid})} if len(job.vmids) > 1 else {"enabled": "0"}
-        change = {"exclude": _listed(job.exclude | {guest.vmid})} if job.everything else listed
-        side.write(side.session.put, f"{BACKUPS}/{name}", change)

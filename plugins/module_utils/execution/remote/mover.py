@@ -44,7 +44,12 @@ class RemoteMover(Lane):
         self.survey, self.debts, self.transfer, self.source = survey, debts, transfer, survey.source
         self.result = TransferResult.of(transfer)
         self.settlement = Settlement(
-            source=survey.source, target=survey.target, transfer=transfer, result=self.result, delete=delete
+            source=survey.source,
+            target=survey.target,
+            transfer=transfer,
+            result=self.result,
+            delete=delete,
+            backup_jobs=survey.here.state.backup_jobs,
         )
         self.progress: Progress | None = None
         self.doing = ""
@@ -153,7 +158,7 @@ class RemoteMover(Lane):
         elif check:
             self.settlement.attempt = attempt
             yield from self.settlement.observe()
-            self._predict(recorded)
+            yield from self._predict(recorded)
         else:
             if result.adopted:
                 yield from self._follow(attempt)
@@ -161,7 +166,7 @@ class RemoteMover(Lane):
             if result.state == "moved" and not recorded and not result.adopted:
                 result.state = "there"
 
-    def _predict(self, recorded: bool) -> None:
+    def _predict(self, recorded: bool) -> Steps:
         result, old = self.result, self.settlement.old
         if result.current_disks == "source":
             result.state = "stayed" if self.survey.request.abandon else "planned"
@@ -170,8 +175,9 @@ class RemoteMover(Lane):
             result.state, result.source_copy = "there", "deleted" if old is None else "kept"
             if recorded:
                 result.notes.append("Its unfinished move would be completed.")
-            deletes = self.settlement.delete and old is not None and not old.config.protection
-            if deletes and not self.source.shell_problem(result.source):
+            if not self.settlement.delete or old is None or old.config.protection:
+                return
+            if (yield from self.settlement.may_delete(old)) and not self.source.shell_problem(result.source):
                 result.notes.append("The source would be deleted.")
 
     def _settle(self, attempt: Attempt | None) -> Steps:

@@ -96,7 +96,7 @@ class TransferResult:
             *lines,
             *(f"{verb} {joined(items)}." for verb, items in lists.items() if items),
             *(f"Not rebuilt: {text}." for text in self.not_rebuilt),
-            *self.notes,
+            *dict.fromkeys(self.notes),
             *("To {purpose}, run as root on {node} of {cluster}: {command}".format(**row) for row in self.commands),
         ]
 

@@ -72,7 +72,7 @@ class RemoteMoves:
         debts.bind(self.target.name, survey.there.state.ca_fingerprint or "")
         guests, gone = ([], {}) if request.abandon else session.insist(lambda: select(survey, bool(debts.rules)))
         for old, new in gone.items():
-            self._note_gone(old, new)
+            self._note_gone(survey, old, new)
         self._resume(survey, guests)
         waiting = [guest for guest in guests if self._has_to_move(guest)]
         if any(guest.vmid in self.results for guest in waiting):
@@ -107,7 +107,7 @@ class RemoteMoves:
         there = ((guest, row) for guest, row in rows if row.state in ("moved", "there"))
         return {guest.sid: Guest(row.target_vmid, guest.type, row.target) for guest, row in there}
 
-    def _note_gone(self, old: Guest, new: Guest) -> None:
+    def _note_gone(self, survey: Survey, old: Guest, new: Guest) -> None:
         status = self.target.session.insist(lambda: self.target.read_copy(new)).guest.status
         self.results[old.vmid] = TransferResult(
             vmid=abs(old.vmid),
@@ -120,6 +120,13 @@ class RemoteMoves:
             current_disks="target",
             source_copy="deleted",
         )
+        for job in survey.here.state.backup_jobs:
+            if job.everything and old.vmid in job.exclude:
+                self.report.say(
+                    f"  Backup job {job.id} of {self.source.name} still excludes ID {old.vmid}, so the next guest with"
+                    " this ID gets no backup. Remove the exclusion.",
+                    "yellow",
+                )
 
     def _note_split(self, rule: str, arrived: set[str]) -> None:
         if len(arrived) == 1:

@@ -10,14 +10,14 @@ from dataclasses import dataclass, replace
 
 from ...api import read, tasks
 from ...api.errors import ApiError, Lost, MaybeSent, MobilityError, TaskFailed
+from ...model.backup import BackupJob
 from ...model.cluster import Guest
 from ...model.propstring import words
-from ...model.quantity import few
 from ...model.remote import GuestCopy, Transfer
 from ...model.storage import takes_disks
 from ...work.owner import NotOwner
 from ...work.steps import ClusterSteps, Steps
-from . import belongings
+from . import belongings, deletion
 from .attempt import Attempt, Reception, reception
 from .result import TransferResult
 from .side import Side
@@ -28,6 +28,7 @@ class Settlement:
     """:ivar old, new: the guest in the source and in the target. :ivar stub: an empty guest with its number there.
 
     :ivar received: the target's task; only read if the move went wrong. :ivar owed: it has to stay in the record.
+    :ivar backup_jobs: of the source, as this run found them.
     """
 
     source: Side
@@ -35,6 +36,7 @@ class Settlement:
     transfer: Transfer
     result: TransferResult
     delete: bool
+    backup_jobs: tuple[BackupJob, ...] = ()
     attempt: Attempt | None = None
     old: GuestCopy | None = None
     new: GuestCopy | None = None
@@ -52,7 +54,9 @@ class Settlement:
     def observe(self) -> Steps:
         """Set ``runs_on`` and ``current_disks`` of the result. Changes nothing."""
         transfer, attempt, result = self.transfer, self.attempt, self.result
-        switched, silent = attempt is not None and attempt.switched, False
+        # A task that has ended well is proof enough when its log has been removed.
+        switched = attempt is not None and (attempt.switched or (attempt.good and not attempt.log.lines))
+        silent = False
         found = yield from self.source.ask(self.source.find, transfer.origin)
         old = self.old = found if found is not None and found.identity.matches(transfer.identity) else None
         try:
@@ -71,10 +75,12 @@ class Settlement:
         nowhere = "unknown" if silent else "nowhere"
         result.runs_on = "both" if here and there else "source" if here else "target" if there else nowhere
         released = old is not None and old.guest.lock != "migrate"
-        used = there or (new is not None and new.guest.lock not in ("create", "migrate"))
+        unlocked = new is not None and new.guest.lock not in ("create", "migrate")
+        untouched = self.received is not None and not self.received.started and not self.received.later
+        used = there or (unlocked and (switched or not untouched))
         if released and not used and (not switched or (new is None and not silent)):
             result.current_disks = "source"
-        elif new is not None and (switched or used) and not released and not here:
+        elif new is not None and (switched or (used and self._is_settled_long_ago())) and not released and not here:
             result.current_disks = "target"
         elif old is not None and self.received is not None and not switched and not used:
             result.current_disks = "source"
@@ -83,12 +89,23 @@ class Settlement:
                 f"It was handed over to a node called {transfer.target}, but is not in cluster {self.target.name}."
                 " Check target_cluster. Unlock the source only if the guest exists in no other cluster."
             )
+        elif not silent and new is not None and not switched:
+            result.problems.append(
+                f"In cluster {self.source.name} it is {_state(old)}, in cluster {self.target.name} {_state(new)}."
+                " No task has handed it over, so the disks in the target may be incomplete. Remove the copy there and"
+                " run this again. If you know that it is complete, give the move up with state=abandoned."
+            )
         elif not silent:
             result.problems.append(
                 f"In cluster {self.source.name} it is {_state(old)}, in cluster {self.target.name} {_state(new)}"
                 f"{', although it was handed over' if switched else ''}. Find out which copy is current, remove the"
                 " other one, unlock the current one, and run this again."
             )
+
+    def _is_settled_long_ago(self) -> bool:
+        """Whether it is a kept source whose task is forgotten. Then nothing is started, stopped or deleted."""
+        forgotten = self.attempt is None or self.attempt.tunnel is None
+        return forgotten and not self.transfer.status and self.old is not None and not self.old.guest.running
 
     def _command(self, side: Side, node: str, command: str, purpose: str) -> bool:
         """Run it as root on the node, or add it to the commands for the user. Return whether it ran."""
@@ -144,19 +161,33 @@ class Settlement:
             stop = f"qm stop {old.guest.vmid} --skiplock 1"
             if self._command(self.source, old.guest.node, stop, "end the frozen process of the source"):
                 old = replace(old, guest=replace(old.guest, status="stopped"))
+        if old is not None and (why := (yield from self._replaced(old, new))):
+            result.current_disks = "unknown"
+            result.problems.append(
+                f"It was not started, because {why}. Check it, start it yourself, and run this again."
+            )
+            return
         if not (yield from self._revive(self.target, guest, self.received is not None and not self.received.later)):
             if old is not None and not result.commands:
                 yield from self._go_back(old, guest)
             return
-        result.rebuilt, failed = yield from belongings.attach(self.target, guest, self.transfer.gets, self.source)
+        result.rebuilt, failed = yield from belongings.attach(
+            self.target, guest, self.transfer.gets, self.source, result.notes
+        )
         result.not_rebuilt = list(self.transfer.omitted)
         result.problems += [f"Setting up {name} failed: {why}." for name, why in failed.items()]
         result.state, result.source_copy, self.owed = "moved", "deleted" if old is None else "kept", bool(failed)
         if old is not None and self.delete and not failed:
-            yield from self._delete_source(old, new)
+            yield from self._delete_source(old)
         if old is not None and result.source_copy == "kept":
-            _done, stuck = yield from belongings.retire(self.source, old.guest, self.transfer.had)
+            _done, stuck = yield from belongings.retire(self.source, old.guest, self.transfer.had, result.notes)
             result.notes += [f"The locked source is still in {name}: {why}." for name, why in stuck.items()]
+
+    def _replaced(self, old: GuestCopy, new: GuestCopy) -> Steps:
+        """Return why a copy that would have to be started is perhaps not that of the move; empty if it is."""
+        if self.attempt is None or self.transfer.status != "running" or new.guest.status == "running":
+            return ""
+        return (yield from self.target.ask(deletion.replacement, self.target, old, new, self.attempt))
 
     def _go_back(self, old: GuestCopy, arrival: Guest) -> Steps:
         """Return to the source of a guest that does not start, if no data can be lost. Otherwise say how."""
@@ -187,27 +218,29 @@ class Settlement:
         received = yield from self.target.ask(reception, self.target.session, attempt.tunnel)
         return received is not None and not received.later and not received.started
 
-    def _delete_source(self, old: GuestCopy, new: GuestCopy) -> Steps:
+    def may_delete(self, old: GuestCopy) -> Steps:
+        """Return whether it is proven that the source is no longer needed. Otherwise the result says why not."""
+        why = yield from self.source.ask(deletion.objection, self.source, self.target, self.transfer, self.attempt)
+        if why:
+            self.result.problems.append(
+                f"The source is not deleted, because {why}. Only if you have checked that the target has all its data,"
+                f" run this as root on {old.guest.node} of {self.source.name}: {old.removal()} --purge 1"
+            )
+        return not why
+
+    def _delete_source(self, old: GuestCopy) -> Steps:
         guest, result = old.guest, self.result
-        if old.config.protection:
+        if old.config.protection or not (yield from self.may_delete(old)):
             return
-        tunnel = self.attempt.tunnel if self.attempt is not None and self.attempt.switched else None
-        logged = tunnel is not None and tunnel.id == str(new.guest.vmid)
-        if missing := [disk.key for disk in old.volumes if disk.attached and new.config.disk(disk.key) is None]:
-            result.problems.append(f"The source was not deleted, because the target has no {few(missing)}.")
-        elif not logged:
-            # Somebody may have restored a backup there, or copied the configuration and shared the disks.
-            result.problems.append("The source was not deleted, because no task log proves that its disks were copied.")
-            command = {"cluster": self.source.name, "node": guest.node, "command": f"{old.removal()} --purge 1"}
-            result.commands.append(command | {"purpose": "delete the source, if you are sure"})
-        else:
-            self._command(self.source, guest.node, f"{old.removal()} --purge 1", "delete the source")
-            left = yield from self.source.ask(self.source.find, guest)
-            if left is None:
-                result.source_copy = "deleted"
-            elif guest.type == "lxc" and not left.guest.lock:
-                lock = f"pct set {guest.vmid} --lock migrate"
-                self._command(self.source, guest.node, lock, "keep the source from starting")
+        self._command(self.source, guest.node, f"{old.removal()} --purge 1", "delete the source")
+        left = yield from self.source.ask(self.source.find, guest)
+        if left is None:
+            result.source_copy = "deleted"
+            _done, stuck = yield from belongings.forget(self.source, guest, self.backup_jobs)
+            result.problems += [f"ID {guest.vmid} is still excluded from {name}: {why}." for name, why in stuck.items()]
+        elif guest.type == "lxc" and not left.guest.lock:
+            lock = f"pct set {guest.vmid} --lock migrate"
+            self._command(self.source, guest.node, lock, "keep the source from starting")
 
     def _undo(self, old: GuestCopy) -> Steps:
         result, guest = self.result, old.guest
@@ -216,7 +249,7 @@ class Settlement:
         healthy = self.attempt is None or (yield from self._revive(self.source, guest))
         if healthy or guest.status == "running":
             had = replace(self.transfer.had, pool=None, backups=())
-            result.restored, failed = yield from belongings.attach(self.source, guest, had, self.source)
+            result.restored, failed = yield from belongings.attach(self.source, guest, had, self.source, result.notes)
             result.problems += [f"Restoring {name} failed: {why}." for name, why in failed.items()]
             self.owed = bool(failed) or not healthy
         if self.attempt is not None and self.received is not None and not self.received.later:
@@ -234,6 +267,15 @@ class Settlement:
             with contextlib.suppress(ApiError):
                 target.write(tasks.cancel, target.session, received.upid)
             yield 6.0
+        now = yield from target.ask(target.find, remains.guest)
+        if now is None:
+            return
+        if now.guest.lock not in ("create", "migrate") or now.config.digest != remains.config.digest:
+            self.result.problems.append(
+                f"Somebody has unlocked or changed the incomplete copy on {node} of {target.name}, so it was not"
+                f" removed. Never start it. To remove it, run `{now.removal()}` there."
+            )
+            return
         steps = []
         rows = yield from target.ask(target.session.get, f"/nodes/{node}/storage")
         storages = [row["storage"] for row in rows if row.get("active") and takes_disks(words(row.get("content")))]

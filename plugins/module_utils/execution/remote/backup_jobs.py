@@ -1,0 +1,94 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Puts a guest that changes clusters into backup jobs, and takes it out. Each change can be repeated."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from ...api import read
+from ...api.errors import NotFound
+from ...model.backup import backup_job
+from ...model.cluster import Guest
+from ...model.propstring import properties
+from ...model.storage import takes_disks
+from ..rights import read_rights
+from .side import Side
+
+BACKUPS = "/cluster/backup"
+_NOT_SETTINGS = ("all", "digest", "dow", "exclude", "next-run", "node", "pool", "starttime", "type", "vmid")
+"""The choice of guests, and what the API adds to its answer. All else is copied: a missing ``remove=0`` would prune."""
+_ROOT_ONLY = ("dumpdir", "job-id", "script", "tmpdir")
+"""pve-manager, API2/Backup.pm, ``assert_param_permission_common``."""
+
+
+def join(side: Side, guest: Guest, name: str, pool: str | None, source: Side, notes: list[str]) -> None:
+    """Add the guest to the job, which is copied from the source if it is missing. :param notes: gets what was not."""
+    job = backup_job(_row(side, name))
+    if job.covers(guest.vmid, guest.node, pool):
+        return
+    if job.vmids:
+        side.write(side.session.put, f"{BACKUPS}/{name}", {"vmid": _listed(job.vmids | {guest.vmid})})
+        return
+    if job.id or not (row := _row(source, name)):
+        raise NotFound("The job was changed or removed during the move. Add the guest to a job.")
+    settings = {key: _as_parameter(value) for key, value in row.items() if key not in _NOT_SETTINGS}
+    left_out = {key: "only root@pam may set it" for key in _ROOT_ONLY if key in settings}
+    if why := _fleecing_problem(side, settings.get("fleecing", "")):
+        left_out["fleecing"] = why
+    settings = {key: value for key, value in settings.items() if key not in left_out}
+    notes += [f"Backup job {name} was created without its setting {key}: {why}." for key, why in left_out.items()]
+    side.write(side.session.post, BACKUPS, {**settings, "vmid": guest.vmid})
+
+
+def leave(side: Side, guest: Guest, name: str, notes: list[str]) -> None:
+    """Keep the job from failing on the locked source. :param notes: gets changes that outlast the guest."""
+    job, path = backup_job(_row(side, name)), f"{BACKUPS}/{name}"
+    if not job.covers(guest.vmid, guest.node, None):
+        return
+    if job.everything:
+        notes.append(
+            f"Backup job {name} of {side.name} now excludes ID {guest.vmid}. Deleting the source with delete=true ends"
+            " that. If you delete it yourself, remove the exclusion too, or the next guest with this ID gets no backup."
+        )
+        side.write(side.session.put, path, {"exclude": _listed(job.exclude | {guest.vmid})})
+    elif len(job.vmids) > 1:
+        side.write(side.session.put, path, {"vmid": _listed(job.vmids - {guest.vmid})})
+    else:
+        # A job cannot have an empty list of guests.
+        notes.append(f"Backup job {name} of {side.name} is now disabled, because it has no other guest.")
+        side.write(side.session.put, path, {"enabled": "0"})
+
+
+def end_exclusion(side: Side, guest: Guest, name: str) -> None:
+    """Let the job back up the next guest with the ID of a deleted source."""
+    job = backup_job(_row(side, name))
+    if job.everything and guest.vmid in job.exclude:
+        others = _listed(job.exclude - {guest.vmid})
+        side.write(side.session.put, f"{BACKUPS}/{name}", {"exclude": others} if others else {"delete": "exclude"})
+
+
+def _row(side: Side, name: str) -> dict[str, Any]:
+    return next((row for row in side.session.get(BACKUPS) if row["id"] == name), {})
+
+
+def _listed(vmids: frozenset[int]) -> str:
+    return ",".join(map(str, sorted(vmids)))
+
+
+def _as_parameter(value: Any) -> Any:
+    """The API returns property strings, such as ``prune-backups``, parsed."""
+    return ",".join(f"{key}={item}" for key, item in value.items()) if isinstance(value, dict) else value
+
+
+def _fleecing_problem(side: Side, fleecing: str) -> str:
+    """Return why the cluster cannot use the storage that the setting names; empty if it can."""
+    name = properties(str(fleecing), "enabled").get("storage")
+    if not name:
+        return ""
+    storage = next((item for item in read.storages(side.session) if item.id == name), None)
+    if storage is None or "images" not in takes_disks(storage.content):
+        return f"cluster {side.name} has no storage {name} for disks"
+    if not read_rights(side.session).may(f"/storage/{name}", "Datastore.AllocateSpace"):
+        return f"it needs Datastore.AllocateSpace on /storage/{name}"
+    return ""
