@@ -2,10 +2,11 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
-# Restore a guest from its offsite copy to a node. The guest is not started, and the copy is not changed.
+# Restore guests from their offsite copies to a node, and start them if you ask for it. The copies are not changed.
 #
 #   ansible-playbook -i hosts.yml pve.mobility.offsite_restore -e guest=104 -e node=pve2 -e storage=tank -e host=backup1 -e dataset=tank/offsite --check
 #   ansible-playbook -i hosts.yml pve.mobility.offsite_restore -e guest=104 -e node=pve2 -e storage=tank -e host=backup1 -e dataset=tank/offsite
+#   ansible-playbook -i hosts.yml pve.mobility.offsite_restore -e guests=all -e node=pve2 -e storage=tank -e host=backup1 -e dataset=tank/offsite -e start=auto
 #
 # The node and the host with the copies must be hosts in the inventory where Ansible is root. The cluster can be a new one.
 #
@@ -13,24 +14,29 @@
 # in the variables pve_api_host, pve_api_user, pve_api_token_id, pve_api_token_secret and pve_ca_path.
 #
 # Variables, with defaults in parentheses:
-#   guest: ID of the guest
-#   node: inventory host of the node that gets it
-#   storage: ZFS storage for its disks
+#   guest: IDs or names, a selector such as tags=db, or all
+#   node: inventory host of the node that gets them
+#   storage: ZFS storage for their disks
 #   host: inventory host with the copies
 #   dataset: dataset with the copies on that host
 #   address (its ansible_host or name): address at which the node reaches the host
 #   job (offsite): name of the jobs that made the copies
-#   time (the newest complete one): time of the copy, such as 2026-11-23_02:00:00
-#   powered_off: for a guest of a dead node, your statement that this node has no power (list)
+#   time (the newest complete one): time of the copy, such as 2026-11-23_02:00:00; for several guests, the latest time or day
+#   start (none): which restored guests to start: all, none, or auto for those that start at boot
+#   boot_order (as a node starts them): tags; guests with the first one boot first (list)
+#   proof: port or command that proves that a guest has booted (by default as in failover_drill)
+#   proof_by_tag: the same for guests with a tag (dictionary)
+#   boot_timeout (5m): how long to wait for the proof of each guest
+#   powered_off: for guests of dead nodes, your statement that these nodes have no power (list)
 #   fence: instead, a file with your tasks that cut the power of fence_node, as for recover_node
-- name: Restore a guest from its offsite copy
+- name: Restore guests from their offsite copies
   hosts: "{{ node | default('localhost') }}"
   gather_facts: false
   vars:
     restore_address: >-
       {{ variables.given.address or hostvars[variables.given.host].ansible_host | default(variables.given.host) }}
     restore_source: "{{ '[' ~ restore_address ~ ']' if ':' in restore_address else restore_address }}:{{ variables.given.dataset }}"
-    restore_fenced: "{{ restore_first.failure.offline_node | default('') }}"
+    restore_fenced: "{{ restore_first.failure.offline_nodes | default([]) }}"
   tasks:
     - name: Read the variables
       pve.mobility.variables:
@@ -41,6 +47,11 @@
           address: ""
           job: offsite
           time: ""
+          start: none
+          boot_order: []
+          proof: ""
+          proof_by_tag: {}
+          boot_timeout: 5m
           powered_off: []
           fence: ""
       register: variables
@@ -53,18 +64,24 @@
         dataset: "{{ variables.given.dataset }}"
         guest: "{{ variables.given.guest }}"
         name: "{{ variables.given.job }}"
+        time: "{{ variables.given.time }}"
       delegate_to: "{{ variables.given.host }}"
       register: restore_server
 
-    - name: Find out whether the guest is on a node that has to be fenced
+    - name: Find out whether guests are on nodes that have to be fenced
       pve.mobility.offsite_restore: &restore
         guest: "{{ variables.given.guest }}"
         source: "{{ restore_source }}"
         storage: "{{ variables.given.storage }}"
         name: "{{ variables.given.job }}"
         time: "{{ variables.given.time }}"
+        start: "{{ variables.given.start }}"
+        boot_order: "{{ variables.given.boot_order }}"
+        proof: "{{ variables.given.proof }}"
+        proof_by_tag: "{{ variables.given.proof_by_tag }}"
+        boot_timeout: "{{ variables.given.boot_timeout }}"
         server_facts: "{{ restore_server }}"
-        powered_off: "{{ variables.given.powered_off + [restore_fenced] | select | list }}"
+        powered_off: "{{ variables.given.powered_off + restore_fenced }}"
       check_mode: true
       diff: false
       changed_when: false
@@ -72,16 +89,20 @@
       register: restore_first
       when: variables.given.fence != ''
 
-    - name: Fence that node
-      ansible.builtin.import_tasks: tasks/fence.yml
-      vars:
-        fence_node: "{{ restore_fenced }}"
+    - name: Fence those nodes
+      ansible.builtin.include_tasks: tasks/fence.yml
+      loop: "{{ restore_fenced or [''] }}"
+      loop_control:
+        loop_var: fence_node
+      when: variables.given.fence != ''
 
-    - name: Make sure that the guest can be restored
+    - name: Make sure that a guest can be restored
       pve.mobility.offsite_restore: *restore
       check_mode: true
       diff: false
+      register: restore_plan
       changed_when: false
+      failed_when: restore_plan.guests | default([]) | rejectattr('state', 'eq', 'failed') | length == 0
       when: not ansible_check_mode
 
     - name: Connect the node with the offsite server
@@ -93,9 +114,10 @@
         offsite_copies_address: "{{ restore_address }}"
         offsite_copies_dataset: "{{ variables.given.dataset }}"
 
-    - name: Copy the disks from the offsite server, and create the guest
+    - name: Copy the disks from the offsite server, and create the guests
       pve.mobility.offsite_restore: *restore
       register: restore_result
+      failed_when: restore_result.guests is not defined
 
     - name: Publish the result
       ansible.builtin.set_stats:
@@ -105,10 +127,17 @@
         restore_published:
           changed: "{{ restore_result.changed }}"
           check_mode: "{{ ansible_check_mode }}"
-          vmid: "{{ restore_result.vmid }}"
+          vmid: "{{ restore_result.vmid | default(none) }}"
+          guests: "{{ restore_result.guests }}"
           node: "{{ restore_result.node }}"
           summary: "{{ restore_result.summary }}"
 
-    - name: Show what to do next
+    - name: Show the result for each guest
       ansible.builtin.debug:
-        msg: "{{ restore_result.summary }}"
+        msg: "{{ ([restore_result.summary] + restore_result.guests | map(attribute='result')) | unique }}"
+
+    - name: Make sure that no guest has failed
+      ansible.builtin.assert:
+        that: restore_result.problems | length == 0
+        fail_msg: The restore is not complete. Fix the causes that are shown above, and run this again.
+        quiet: true

@@ -46,7 +46,10 @@ def _pvesh(method: str, cluster: Cluster, node: Node, words: list[str]) -> str:
 
     if not words or len(words) % 2 == 0:
         raise Die("400 not enough arguments\npvesh get <api_path> [OPTIONS] [FORMAT_OPTIONS]")
-    options = {name.removeprefix("--"): value for name, value in zip(words[1::2], words[2::2], strict=True)}
+    values: dict[str, list[str]] = {}
+    for name, value in zip(words[1::2], words[2::2], strict=True):
+        values.setdefault(name.removeprefix("--"), []).append(value)
+    options = {name: given if given[1:] else given[0] for name, given in values.items()}
     if options.pop("output-format", "text") != "json" and method == "GET":
         raise Die("The lab's pvesh speaks JSON only: --output-format json")
     headers = {"cookie": f"PVEAuthCookie={cluster.users.issue_ticket('root@pam')}"}

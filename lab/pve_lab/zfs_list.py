@@ -50,7 +50,9 @@ def zpool_list(cluster: Cluster, node: Node, words: list[str]) -> str:
     given, rows = arguments(node, words, "o", program="zpool"), []
     for pool in _pools(cluster, node, given.names):
         places = [place for place in _places(cluster, node) if place.name.partition("/")[0] == pool.name]
-        data = pool.alloc - sum(place.unused_reservation(one) for place in places for one in place.volumes.values())
+        data = pool.alloc - sum(
+            place.charged(one, place.unused_reservation(one)) for place in places for one in place.volumes.values()
+        )
         row = {"name": pool.name, "size": pool.size, "allocated": data, "free": max(0, pool.size - data)}
         rows.append(row | {"capacity": 100 * data // max(1, pool.size), "health": pool.health})
     return _table(rows, given.value("o", "name,size,alloc,free,capacity,health"))
@@ -60,8 +62,11 @@ def zpool_list(cluster: Cluster, node: Node, words: list[str]) -> str:
 def zpool_status(cluster: Cluster, node: Node, words: list[str]) -> str:
     blocks = []
     for pool in _pools(cluster, node, arguments(node, words, program="zpool").names):
-        errors = "No known data errors" if pool.health == "ONLINE" else "Unknown"
-        blocks.append(f"  pool: {pool.name}\n state: {pool.health}\nconfig:\n\n\t{pool.name}\n\nerrors: {errors}\n")
+        group = [f"  raidz{pool.parity}-0"] if pool.parity else []
+        names = [pool.name, *group, *(f"{'    ' if group else '  '}{device}" for device in pool.devices)]
+        config = "".join(f"\t{name}  {pool.health}  0  0  0\n" for name in names)
+        head = f"  pool: {pool.name}\n state: {pool.health}\nconfig:\n\n\tNAME  STATE  READ WRITE CKSUM\n"
+        blocks.append(f"{head}{config}\nerrors: {pool.errors}\n")
     return "\n".join(blocks)
 
 

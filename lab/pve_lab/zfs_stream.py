@@ -123,7 +123,7 @@ def _whole(cluster: Cluster, node: Node, name: str, stream: dict[str, Any], forc
         raise zfs.refusal(f"{failure}: destination has snapshots (eg. {example})", "must destroy them to overwrite it")
     if old is not None and (old.volume.origin is not None or old.volume.format != volume.format):
         raise zfs.refusal(f"{failure}: destination '{name}' is a clone, or of another type")
-    if volume.used > place.avail:
+    if place.charged(volume, volume.used) > place.avail:
         raise zfs.refusal(f"{failure}: out of space")
     if old is not None:
         volume.reservation, volume.properties = place.reservation(old.volume), old.volume.properties

@@ -24,7 +24,14 @@ options:
     type: str
     required: true
   guest:
-    description: ID of the guest whose copies are listed in RV(copies).
+    description:
+      - ID of the guest whose copies are listed in RV(copies).
+      - With V(all), or any other value of O(pve.mobility.offsite_restore#module:guest), the copies of each guest are
+        listed down to its newest complete one.
+    type: raw
+    aliases: [guests]
+  time:
+    description: Unless O(guest) is one ID, leave out the copies after this time or day, such as V(2026-11-23).
     type: str
   name:
     description: Name of the jobs that made the copies.
@@ -54,17 +61,30 @@ datasets:
   elements: dict
   sample: [{name: vm-104-disk-0, snapshots: [{name: "rep_offsite_2026-11-23_02:00:00", guid: "8114396711409823521"}]}]
 copies:
-  description: The copies of O(guest), newest first. C(volumes) are from the configuration that was saved with each.
+  description:
+    - The copies of O(guest), newest first. C(name), C(tags) and C(volumes) are from the configuration that was saved
+      with each. C(used) and C(blocks) are the data and the block size of each dataset in bytes.
   returned: success
   type: list
   elements: dict
   sample:
-    - time: "2026-11-23_02:00:00"
+    - vmid: 104
+      name: billing-db
+      tags: [db]
+      time: "2026-11-23_02:00:00"
       type: qemu
       complete: true
       problem: null
       datasets: [vm-104-disk-0]
       volumes: {scsi0: "tank:vm-104-disk-0,size=8G"}
+      used: {vm-104-disk-0: 2147483648}
+      blocks: {vm-104-disk-0: 16384}
+layout:
+  description: The kinds of vdevs in the pool, with the parity and data sectors of a row. Empty if they are unknown.
+  returned: success
+  type: list
+  elements: dict
+  sample: [{parity: 2, data: 4, whole_rows: false}]
 failure:
   description: Details. C(kind) is one of R(these errors, ansible_collections.pve.mobility.docsite.errors).
   returned: failure
@@ -82,7 +102,8 @@ def main() -> None:
     module = AnsibleModule(
         argument_spec={
             "dataset": {"type": "str", "required": True},
-            "guest": {"type": "str"},
+            "guest": {"type": "raw", "aliases": ["guests"]},
+            "time": {"type": "str"},
             "name": {"type": "str", "default": "offsite"},
         },
         supports_check_mode=True,

@@ -2,21 +2,25 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
 # GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Restore of a guest from its offsite copy."""
+"""Restore of guests from their offsite copies."""
 
 from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: offsite_restore
-short_description: Restore a guest from its offsite copy
+short_description: Restore guests from their offsite copies
 version_added: 1.0.0
 author: pve.mobility contributors (@pve-mobility)
 description:
-  - Creates a guest on a node from the newest complete copy that C(pve-zsync) has made of it. The guest is not started,
-    and the copy is not changed.
+  - Creates guests on a node from the newest complete copies that C(pve-zsync) has made of them, and starts them if you
+    ask for it. The copies are not changed.
   - It never replaces a volume, or a guest whose node may run, not even one that appears during the restore.
-    After a failure, the disks that
-    were copied are removed. After an interruption, the next run keeps those that are complete.
+    After a failure, the disks that were copied of that guest are removed. After an interruption, the next run keeps
+    those that are complete.
+  - Of several guests, those that exist are left alone, and one that fails does not stop the others. The task then
+    fails, and returns RV(guests) too.
+  - Volumes are thick unless the storage is sparse. One whose reservation does not fit stays thin, with a warning. The
+    disk of a container grows, with a warning, if its data takes more than its size on this pool.
   - Cloud-init drives are created again, and media are ejected. Snapshots of the guest are not part of the copy.
 notes:
   - Run it as root on the node that gets the guest. The node must be able to log in to the other host as root with its
@@ -25,9 +29,12 @@ extends_documentation_fragment:
   - pve.mobility.attributes
 options:
   guest:
-    description: ID of the guest.
-    type: str
+    description:
+      - The guests, as IDs and names, as a selector such as V(100-105) or V(tags=db), or V(all) for each with a copy.
+      - Names and tags are those of the copies. C(nodes) and C(pools) only match guests that the cluster still lists.
+    type: raw
     required: true
+    aliases: [guests]
   source:
     description: Address of the other host, and the dataset with the copies there, such as V(backup1:vault/offsite).
     type: str
@@ -41,8 +48,35 @@ options:
     type: str
     default: offsite
   time:
-    description: Time of the copy, such as V(2026-11-23_02:00:00). Defaults to the newest complete one.
+    description:
+      - Time of the copy, such as V(2026-11-23_02:00:00). Defaults to the newest complete one.
+      - For several guests, the newest complete copy of each up to this time, or up to the end of a day such as
+        V(2026-11-23).
     type: str
+  start:
+    description:
+      - Which restored guests to start, as far as the node has memory for them. V(auto) means those with C(onboot).
+      - Make sure that the originals do not run. The next guests in the order start when each one before has a result.
+    type: str
+    choices: [auto, all, none]
+    default: none
+  boot_order:
+    description: Tags. Guests with the first one boot first. Within that, their option C(startup) decides.
+    type: list
+    elements: str
+    default: []
+  proof:
+    description: A port or a command that proves that a guest has booted, as in M(pve.mobility.failover_drill).
+    type: str
+    default: ""
+  proof_by_tag:
+    description: The same for guests with a tag. The first matching tag applies.
+    type: dict
+    default: {}
+  boot_timeout:
+    description: Seconds to wait for the proof of each guest, or a duration such as V(10m).
+    type: str
+    default: 5m
   powered_off:
     description:
       - Your statement that these nodes have no power. A guest of one of them is replaced, unless the node shows a sign
@@ -64,7 +98,7 @@ attributes:
   idempotent:
     support: partial
     details:
-      - A second run changes nothing and fails, because the guest exists.
+      - A second run changes nothing. If exactly one guest was named, it fails, because that guest exists.
 seealso:
   - module: pve.mobility.offsite_info
   - module: pve.mobility.offsite_jobs
@@ -79,14 +113,37 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
+guests:
+  description: The selected guests. Each also has the keys from RV(vmid) to RV(incomplete), except RV(node).
+  returned: unless the task is refused as a whole
+  type: list
+  elements: dict
+  contains:
+    name: {description: Name of the guest., type: str, sample: billing-db}
+    state:
+      description:
+        - V(restored), then V(booted) with a proof or V(started) without one. V(exists) if it was left alone, V(failed)
+          if it was not restored, or V(planned) in check mode.
+      type: str
+      sample: booted
+    problem: {description: "Why it was not restored, or did not boot.", type: str, sample: null}
+    proof: {description: What was observed after the start., type: str, sample: the guest agent answers}
+    boot_s: {description: Seconds from the start to the proof., type: int, sample: 41}
+    result: {description: The state in words., type: str, sample: "150 wiki exists on pve1, and is left alone."}
+problems:
+  description: The guests that were not restored or did not boot, each with the reason.
+  returned: with RV(guests)
+  type: list
+  elements: str
+  sample: []
 vmid:
   description: ID of the guest.
-  returned: success
+  returned: for one guest
   type: int
   sample: 150
 type:
   description: V(qemu) or V(lxc).
-  returned: success
+  returned: for one guest
   type: str
   sample: qemu
 node:
@@ -96,30 +153,30 @@ node:
   sample: pve1
 time:
   description: Time of the copy that was restored.
-  returned: success
+  returned: for one guest
   type: str
   sample: "2026-11-23_02:00:00"
 disks:
   description: The restored disks.
-  returned: success
+  returned: for one guest
   type: list
   elements: dict
   sample: [{disk: scsi0, volume: "tank:vm-150-disk-0"}]
 missing:
   description: Disks that C(pve-zsync) does not copy. They stay in the configuration, because they may still exist.
-  returned: success
+  returned: for one guest
   type: list
   elements: str
   sample: [scsi1]
 ejected:
   description: Drives whose medium was ejected.
-  returned: success
+  returned: for one guest
   type: list
   elements: str
   sample: [ide2]
 incomplete:
   description: Newer copies that were skipped.
-  returned: success
+  returned: for one guest
   type: list
   elements: dict
   sample: [{time: "2026-11-24_02:00:00", problem: its configuration was not saved}]
@@ -144,11 +201,16 @@ from ..module_utils.host_module import run_on_host
 def main() -> None:
     module = AnsibleModule(
         argument_spec={
-            "guest": {"type": "str", "required": True},
+            "guest": {"type": "raw", "required": True, "aliases": ["guests"]},
             "source": {"type": "str", "required": True},
             "storage": {"type": "str", "required": True},
             "name": {"type": "str", "default": "offsite"},
             "time": {"type": "str"},
+            "start": {"type": "str", "choices": ["auto", "all", "none"], "default": "none"},
+            "boot_order": {"type": "list", "elements": "str", "default": []},
+            "proof": {"type": "str", "default": ""},
+            "proof_by_tag": {"type": "dict", "default": {}},
+            "boot_timeout": {"type": "str", "default": "5m"},
             "powered_off": {"type": "list", "elements": "str", "default": []},
             "server_facts": {"type": "dict"},
         },

@@ -16,6 +16,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.read im
 from pve_lab.control import execute
 from tests.conformance.client import Lab
 from tests.integration.as_user import call
+from tests.integration.inprocess import LabClock
 
 OPTIONS: dict[str, Any] = {
     "name": "offsite",
@@ -31,7 +32,7 @@ DISK = {"storage": "tank", "size": "8G", "used": "2G"}
 class Site:
     """Three nodes and a host for copies, with programs but without jobs."""
 
-    def __init__(self) -> None:
+    def __init__(self, **more: Any) -> None:
         self.lab = Lab.from_dict(
             {
                 "nodes": ["pve1", "pve2", "pve3"],
@@ -50,6 +51,7 @@ class Site:
                     108: {"node": "pve1", "disk": DISK, "ha": True, "replicate": ["pve2"]},
                 },
                 "ha": {"settled": True},
+                **more,
             }
         )
         for node in self.lab.cluster.nodes:
@@ -99,9 +101,8 @@ class Site:
 
     def restore(self, vmid: object, node: str = "pve3", *, check: bool = False, **more: Any) -> dict[str, Any]:
         options = {"source": OPTIONS["destination"], "storage": "tank", "name": "offsite", "time": None}
-        return restore.run(
-            partial(self.do, node), {**options, "guest": vmid, "server_facts": None, **more}, check=check
-        )
+        options |= {"guest": vmid, "server_facts": None, **more}
+        return restore.run(partial(self.do, node), options, check=check, clock=LabClock(self.lab))
 
     def volumes(self, host: str) -> dict[str, int]:
         """Sizes in MiB."""

@@ -99,6 +99,21 @@ def test_a_lost_guest_comes_back_from_its_copy(site: Site) -> None:
     assert site.lab.api("/nodes/pve3/qemu/101/status/current")["qmpstatus"] == "running"
 
 
+def test_a_site_comes_back_by_one_command(site: Site, tmp_path: Path) -> None:
+    made = site.copies(guests={"vmids": [101, 200]})
+    assert made.code == 0, made.text
+    site.lab.control("POST", "/node", {"node": "pve3", "action": "power-off"})
+    site.lab.delete("/nodes/pve2/qemu/101")
+    site.lab.control("POST", "/advance", {"seconds": 60})
+    fence = tmp_path / "fence.yml"
+    fence.write_text("- ansible.builtin.debug: {msg: 'fencing {{ fence_node }}'}\n", encoding="utf-8")
+    back = site.restore(guests="all", node="pve1", start="all", fence=str(fence))
+    assert back.code == 0, back.text
+    assert "fencing pve3" in back
+    assert "2 of 2 guests restored on pve1, 1 booted, 1 started without proof." in back
+    assert site.lab.api("/nodes/pve1/lxc/200/status/current")["status"] == "running"
+
+
 def test_a_container_comes_back_with_its_limit(site: Site) -> None:
     made = site.copies(guests={"vmids": [200]})
     assert made.code == 0, made.text

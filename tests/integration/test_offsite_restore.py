@@ -50,7 +50,8 @@ def test_a_guest_comes_back_with_all_volumes_and_is_copied_again(site):
     planned = site.restore(104, check=True, server_facts=listed(site))
     assert site.volumes("pve3") == {}
     result = site.restore(104)
-    assert planned | {"summary": ""} == result | {"summary": ""}
+    words = dict.fromkeys(("summary", "result", "state", "guests"))
+    assert planned | words == result | words
     assert "cipassword" not in str([result, listed(site)])
     assert site.volumes("pve3") == {"tank/vm-104-disk-0": 8192, "tank/vm-104-disk-1": 1024, "tank/vm-104-cloudinit": 4}
     config = site.lab.get("/nodes/pve3/qemu/104/config")
@@ -141,7 +142,10 @@ def test_a_disk_that_was_left_out_does_not_become_an_alias(site):
     [
         (105, {}, "105 exists in the cluster"),
         (999, {}, "backup1 has no copy of 999"),
-        ("db", {}, "give one ID"),
+        ("db", {}, "db selects no guest with a copy in vault/offsite on backup1"),
+        ("all", {"time": "yesterday"}, "give a day or a time"),
+        ("all", {"storage": "tnak"}, "Did you mean tank"),
+        (104, {"boot_timeout": "soon"}, "boot_timeout: "),
         (104, {"storage": "tnak"}, "Did you mean tank"),
         (104, {"time": "yesterday"}, "Choose one of 20"),
         (104, {"server_facts": {"datasets": 1}}, "must be a result of"),

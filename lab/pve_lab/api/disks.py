@@ -53,13 +53,14 @@ def pool_detail(call: Call) -> dict[str, Any]:
     if pool is None:
         raise Die(f"command '/sbin/zpool status -P {call['name']}' failed: exit code 1")
     well = pool.health == "ONLINE"
-    leaf = {"leaf": 1, "name": f"/dev/disk/by-id/{pool.name}-0", "state": "ONLINE" if well else "FAULTED",
-            "read": 0, "write": 0, "cksum": 0, "msg": "" if well else "too many errors"}  # fmt: skip
-    top = {"leaf": 0, "name": pool.name, "state": pool.health, "read": 0, "write": 0, "cksum": 0, "msg": "",
-           "children": [leaf]}  # fmt: skip
-    row: dict[str, Any] = {
-        "name": pool.name, "state": pool.health, "leaf": 0, "children": [top], "errors": "No known data errors"
-    }  # fmt: skip
+    vdev: dict[str, Any] = {"leaf": 0, "state": pool.health, "read": 0, "write": 0, "cksum": 0, "msg": ""}
+    children = [vdev | {"leaf": 1, "name": device, "state": "ONLINE"} for device in pool.devices]
+    if not well:
+        children[0] |= {"state": "FAULTED", "msg": "too many errors"}
+    if pool.parity:
+        children = [vdev | {"name": f"raidz{pool.parity}-0", "children": children}]
+    top = vdev | {"name": pool.name, "children": children}
+    row: dict[str, Any] = {"name": pool.name, "state": pool.health, "leaf": 0, "children": [top], "errors": pool.errors}
     if not well:
         row["status"] = "One or more devices are faulted in response to persistent errors."
         row["action"] = "Replace the faulted device, or use 'zpool clear' to mark the device repaired."

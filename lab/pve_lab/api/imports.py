@@ -41,4 +41,6 @@ def volume(call: Call) -> dict[str, Any]:
     shown = "raw" if found.vm is not None else found.format
     # LVMPlugin.pm:volume_size_info
     used = 0 if cluster.storages.definition(call["storage"]).type in ("lvm", "lvmthin") else found.used
+    if (place := cluster.storages.backing(call["storage"], call.node.name)) is not None:
+        used = place.charged(found, used)
     return {"format": shown, "size": found.size, "used": used, "path": path(cluster, volid)}

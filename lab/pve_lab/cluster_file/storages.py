@@ -26,7 +26,7 @@ DEFAULTS: dict[str, dict[str, Any]] = {
 _SIZES = {"dir": 100 * 2**30, "pbs": 20 * 2**40, "cephfs": 5 * 2**40, "nfs": 10 * 2**40, "rbd": 10 * 2**40}
 _ID = re.compile(r"^[a-zA-Z][a-zA-Z0-9\-_.]*[a-zA-Z0-9]$")
 _FLAGS = frozenset({"disable", "sparse", "krbd", "fuse", "shared", "saferemove", "tagged_only"})
-_PER_NODE = ("size", "used", "filled", "online", "missing", "health", "speed")
+_PER_NODE = ("size", "used", "filled", "online", "missing", "health", "speed", "raidz", "data_errors")
 
 
 def read_storages(top: Map, cluster: Cluster) -> None:
@@ -102,6 +102,7 @@ def _read_places(definition: Section, kind: StorageType, spec: Map, cluster: Clu
     thin = spec.flag("thin", kind.thin)
     online = spec.flag("online", True)
     encrypted = kind.name == "zfspool" and spec.flag("encrypted")
+    raidz = _read_raidz(spec) if kind.name == "zfspool" else None
     speed = spec.rate("speed", DISK_SPEED)
     if speed <= 0:
         fail(spec.at("speed"), "a storage needs a speed above 0 (examples: 200M, 1.2G)")
@@ -135,10 +136,25 @@ def _read_places(definition: Section, kind: StorageType, spec: Map, cluster: Clu
         place.speed = own.rate("speed", place.speed)
         place.health = own.text("health", place.health)
         place.encrypted |= encrypted
+        place.parity, place.disks = _read_raidz(own) or raidz or (place.parity, place.disks)
+        place.data_errors = own.integer("data_errors", place.data_errors)
         own.done(_PER_NODE)
         if not missing and existing_here is None:
             cluster.storages.add_backing(key, place, node)
     per_node.done()
+
+
+def _read_raidz(spec: Map) -> tuple[int, int] | None:
+    """``raidz: {parity, disks}``."""
+    if not spec.has("raidz"):
+        return None
+    own = spec.map("raidz")
+    parity = own.integer("parity", 1)
+    disks = own.integer("disks", parity + 2)
+    own.done()
+    if not 1 <= parity <= 3 or disks <= parity:
+        fail(spec.at("raidz"), "a raidz has a parity of 1 to 3, and more disks than that")
+    return parity, disks
 
 
 def _known_node(where: str, node: str, cluster: Cluster) -> None:
@@ -177,9 +193,11 @@ def _join_pools(cluster: Cluster) -> None:
         if node is not None and place.kind == "zfspool":
             groups.setdefault((node, key.partition("/")[0]), []).append(place)
     for places in groups.values():
+        raidz = max((place.parity, place.disks) for place in places)
         size = max(place.size - (place.filled or 0) for place in places) + sum(place.filled or 0 for place in places)
         for place in places:
             place.size = size
+            place.parity, place.disks = raidz
             place.siblings = [other for other in places if other is not place]
 
 

@@ -158,7 +158,7 @@ class Disks:
             )
         volume.created = volume.created or self._cluster.engine.epoch - 30 * 86400
         if volume.block_size is None and storages.definition(storage).type == "zfspool" and volume.format == "raw":
-            volume.block_size = 16384
+            volume.block_size = parse_size(storages.definition(storage).values.get("blocksize", "16k").upper())
         backing.volumes[volume.name] = volume
 
     def snapshot(self, volume: Volume, name: str, created: float, guid: int | None = None) -> None:

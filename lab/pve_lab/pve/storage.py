@@ -10,6 +10,7 @@ share a backing.
 from __future__ import annotations
 
 import itertools
+import math
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
@@ -152,6 +153,7 @@ class Backing:
     :ivar filled: bytes that all of it is to use once the cluster file is read; None: what is in it decides.
     :ivar siblings: places that share this one's capacity (datasets of one ZFS pool, directories of one file system).
     :ivar encrypted: it is an encryption root of ZFS. :ivar properties: of ZFS, which its volumes inherit.
+    :ivar parity, disks: of the raidz of its pool; no parity for one disk. :ivar data_errors: of its pool.
     """
 
     name: str
@@ -170,20 +172,35 @@ class Backing:
     encrypted: bool = False
     key_loaded: bool = True
     properties: dict[str, str] = field(default_factory=dict)
+    parity: int = 0
+    disks: int = 1
+    data_errors: int = 0
 
     @property
     def used(self) -> int:
         if self.kind == "esxi":
             return 0  # Proxmox VE does not ask
         return self.other + sum(
-            v.used if self.thin and not v.reservation else self.taken(v) for v in self.volumes.values()
+            v.used if self.thin and not (v.reservation or self.parity) else self.taken(v) for v in self.volumes.values()
         )
 
     def taken(self, volume: Volume) -> int:
         """Return the bytes that a volume takes from this place."""
         if self.kind == "zfspool":
-            return volume.used + self.unused_reservation(volume)
+            return self.charged(volume, volume.used + self.unused_reservation(volume))
         return volume.used if self.thin else volume.size
+
+    def charged(self, volume: Volume, data: int) -> int:
+        """Return what data of a zvol takes. A raidz counts in blocks of 128k, whose parity and padding are smaller."""
+        if not self.parity or volume.format != "raw":
+            return data
+
+        def on_disks(sectors: int) -> int:
+            stripes = math.ceil(sectors / (self.disks - self.parity))
+            return math.ceil((sectors + stripes * self.parity) / (self.parity + 1)) * (self.parity + 1)
+
+        sectors = max(1, (volume.block_size or 16384) // 4096)
+        return data * on_disks(sectors) * 32 // (on_disks(32) * sectors)
 
     def reservation(self, volume: Volume) -> int:
         """Return the ``refreservation``. Proxmox VE gives none to linked clones and to containers."""

@@ -52,6 +52,7 @@ def adopt_dataset(cluster: Cluster, node: Node, dataset: str) -> Backing | None:
               if where == node.name and place.kind == "zfspool" and key.partition("/")[0] == pool_name]  # fmt: skip
     held = max((place.inventory.pop(dataset, 0) for place in family), default=0)
     place = Backing(dataset, pool.size, held, kind="zfspool", health=pool.health, siblings=family)
+    place.parity, place.disks = pool.parity, pool.disks
     for other in family:
         other.siblings = [*other.siblings, place]
     cluster.storages.add_backing(dataset, place, node.name)

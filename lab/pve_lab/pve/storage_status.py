@@ -142,6 +142,18 @@ class Zpool:
     alloc: int
     health: str
     datasets: dict[str, int] = field(default_factory=dict)
+    parity: int = 0
+    disks: int = 1
+    data_errors: int = 0
+
+    @property
+    def devices(self) -> list[str]:
+        return [f"/dev/disk/by-id/{self.name}-{number}" for number in range(self.disks)]
+
+    @property
+    def errors(self) -> str:
+        """The last line of ``zpool status``."""
+        return f"{self.data_errors} data errors, use '-v' for a list" if self.data_errors else "No known data errors"
 
 
 def zpools(cluster: Cluster, node: str) -> dict[str, Zpool]:
@@ -153,6 +165,8 @@ def zpools(cluster: Cluster, node: str) -> dict[str, Zpool]:
         name = key.partition("/")[0]
         pool = pools.setdefault(name, Zpool(name, backing.size, 0, backing.health, {name: 0}))
         pool.alloc += backing.used
+        pool.parity, pool.disks = max((pool.parity, pool.disks), (backing.parity, backing.disks))
+        pool.data_errors = max(pool.data_errors, backing.data_errors)
         path = key.split("/")
         for depth in range(2, len(path) + 1):
             pool.datasets.setdefault("/".join(path[:depth]), 0)

@@ -69,15 +69,17 @@ def single_guests(typed: Any, option: str = "guests") -> list[str] | None:
     return None if several else list(dict.fromkeys(words))
 
 
-def select_guests(typed: Any, guests: Iterable[Guest], option: str = "guests") -> tuple[Guest, ...]:
+def select_guests(
+    typed: Any, guests: Iterable[Guest], option: str = "guests", among: str = "that the user may see (VM.Audit)"
+) -> tuple[Guest, ...]:
     """Return the guests that match one value of each key, in the order in which they were typed.
 
-    :param guests: all of the cluster. :return: none if nothing was typed.
+    :param guests: all of the cluster. :param among: which guests these are. :return: none if nothing was typed.
     :raises Invalid: a value matches no guest, so that a typing error never leaves a guest out unnoticed.
     """
     known = sorted(guests, key=lambda guest: guest.vmid)
     selector = parse_guests(typed, option)
-    first, *others = [_matching(key, values, known, option) for key, values in selector.items()] or [{}]
+    first, *others = [_matching(key, values, known, option, among) for key, values in selector.items()] or [{}]
     found = tuple(guest for vmid, guest in first.items() if all(vmid in other for other in others))
     if selector and not found:
         conditions = " and ".join(f"{key}={','.join(values)}" for key, values in selector.items())
@@ -85,7 +87,7 @@ def select_guests(typed: Any, guests: Iterable[Guest], option: str = "guests") -
     return found
 
 
-def _matching(key: str, values: Sequence[str], guests: Sequence[Guest], option: str) -> dict[int, Guest]:
+def _matching(key: str, values: Sequence[str], guests: Sequence[Guest], option: str, among: str) -> dict[int, Guest]:
     by_word: dict[str, list[Guest]] = {}
     for guest in guests:
         for word in words_of(guest, key):
@@ -109,7 +111,7 @@ def _matching(key: str, values: Sequence[str], guests: Sequence[Guest], option: 
             unnamed = key in ("names", "listed") and not numbers and not all(guest.name for guest in guests)
             hint = " Use the VMID of a guest whose node is offline." if unnamed else meant(value, by_word)
             what = value if key == "listed" else f"{key}={value}"
-            raise Invalid(f"{option}: {what} selects no guest that the user may see (VM.Audit).{hint}")
+            raise Invalid(f"{option}: {what} selects no guest {among}.{hint}")
         found |= {guest.vmid: guest for guest in hits}
     return found
 

@@ -155,7 +155,9 @@ class Copy:
             return f"{failed}: inherited key must be loaded"
         if any(item.dataset == path and item.receiving for item in receivers.on(cluster, target)):
             return f"{failed}: dataset is busy"
-        return f"{failed}: out of space" if size > there.avail else None
+        volume = cluster.storages.find(self.volid, self.steps.node.name)
+        taken = there.charged(volume, size) if volume is not None else size
+        return f"{failed}: out of space" if taken > there.avail else None
 
     def _receive(self, volume: Volume, there: Backing, new: str) -> bool:
         """Put the stream of ``zfs send -R`` in place. Return whether ``zfs recv -F`` is content."""

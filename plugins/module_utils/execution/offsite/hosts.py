@@ -9,10 +9,14 @@ import re
 import shlex
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from typing import Any
 
 from ...api.errors import Invalid, Lost, MobilityError, TaskFailed
-from ...planning.offsite.layout import Datasets, leaf, owner, times, volume_lines
+from ...model.grouped import grouped
+from ...model.propstring import words as words_in
+from ...model.zfs_space import Layout, layout_of_status
+from ...planning.offsite.layout import Datasets, current_lines, leaf, owner, times, volume_lines
 from ...planning.offsite.restore import SavedCopy
 
 Command = Callable[..., tuple[int, str, str]]
@@ -102,34 +106,93 @@ class ZfsHost:
             found.setdefault(dataset, {})[name] = guid
         return {name.removeprefix(f"{below}/"): held for name, held in found.items() if name != below}
 
+    def number(self, dataset: str, name: str) -> int:
+        """Return a property that is a number of bytes."""
+        return int(self.run("zfs", "get", "-Hp", "-o", "value", name, dataset).split()[-1])
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class GuestCopies:
-    """The copies that a job has made of a guest."""
+    def layout(self, dataset: str) -> Layout:
+        """Return the layout of the pool with a dataset; empty if it cannot be read."""
+        code, output, _errors = self.command(self.words(["zpool", "status", dataset.partition("/")[0]]))
+        return () if code else layout_of_status(output)
+
+
+@dataclass(frozen=True, kw_only=True)
+class JobCopies:
+    """The copies that a job has made below a dataset of the server. That is listed once, when it is first needed."""
 
     server: ZfsHost
     dataset: str
     job: str
-    vmid: int
 
     def snapshot(self, time: str) -> str:
         return f"rep_{self.job}_{time}"
 
-    def config(self, guest_type: str, time: str) -> str:
+    def config(self, vmid: int, guest_type: str, time: str) -> str:
         """Return a saved configuration, which may hold passwords; empty if there is none."""
         folder = f"/{self.dataset.rpartition('/')[2]}" if "/" in self.dataset else ""
-        return self.server.text(f"/var/lib/pve-zsync{folder}/{self.vmid}.conf.{guest_type}.{self.snapshot(time)}")
+        return self.server.text(f"/var/lib/pve-zsync{folder}/{vmid}.conf.{guest_type}.{self.snapshot(time)}")
 
-    def newest_first(self, datasets: Datasets) -> Iterator[SavedCopy]:
-        """Read one copy after the other. :param datasets: those below ``dataset``."""
-        near = {name: held for name, held in datasets.items() if name.count("/") <= 1}
-        own = {time: name for name in near if owner(name) == self.vmid for time in times(near[name], self.job)}
-        for time, name in sorted(own.items(), reverse=True):
-            guest_type = "lxc" if leaf(name).startswith(("subvol-", "basevol-")) else "qemu"
+    @cached_property
+    def datasets(self) -> Datasets:
+        return self.server.datasets(self.dataset)
+
+    @cached_property
+    def layout(self) -> Layout:
+        return self.server.layout(self.dataset)
+
+    @property
+    def vmids(self) -> list[int]:
+        """The guests that have a copy, complete or not."""
+        return sorted({vmid for vmid, _time in self._types})
+
+    def newest_first(self, vmid: int) -> Iterator[SavedCopy]:
+        """Read one copy of a guest after the other."""
+        for time in sorted(self._times.get(vmid, ()), reverse=True):
+            guest_type, snapshot = self._types[vmid, time], self.snapshot(time)
+            config = self.config(vmid, guest_type, time)
+            values = dict(line.partition(": ")[::2] for line in current_lines(config))
+            # A guest can also have volumes that are named after another one.
+            datasets = self._with_time[time]
+            used = {name: self._sizes.get(f"{name}@{snapshot}", ("-", "-"))[0] for name in datasets}
+            sizes = {name: self._sizes.get(name, ("-", "-")) for name in datasets}
             yield SavedCopy(
+                vmid=vmid,
+                name=values.get("name" if guest_type == "qemu" else "hostname", ""),
+                tags=words_in(values.get("tags")),
                 time=time,
                 type=guest_type,
-                # A guest can also have volumes that are named after another one.
-                datasets=tuple(item for item, held in near.items() if self.snapshot(time) in held),
-                volumes=volume_lines(guest_type, self.config(guest_type, time)),
+                datasets=tuple(datasets),
+                volumes=volume_lines(guest_type, config),
+                used={name: int(size) for name, size in used.items() if size.isdigit() and sizes[name][0] != "-"},
+                blocks={name: int(block) for name, (_used, block) in sizes.items() if block.isdigit()},
             )
+
+    @cached_property
+    def _with_time(self) -> dict[str, list[str]]:
+        near = ((name, held) for name, held in self.datasets.items() if name.count("/") <= 1)
+        return grouped((time, name) for name, held in near for time in times(held, self.job))
+
+    @cached_property
+    def _types(self) -> dict[tuple[int, str], str]:
+        """The type of each guest, by its ID and the time of a copy."""
+        return {
+            (vmid, time): "lxc" if leaf(name).startswith(("subvol-", "basevol-")) else "qemu"
+            for time, names in self._with_time.items()
+            for name in names
+            if (vmid := owner(name)) is not None
+        }
+
+    @cached_property
+    def _times(self) -> dict[int, list[str]]:
+        return grouped(self._types)
+
+    @cached_property
+    def _sizes(self) -> dict[str, tuple[str, str]]:
+        """Data and block size by name. Data that is not compressed here is unknown, because a node compresses it."""
+        columns = "name,referenced,volblocksize,compression"
+        listing = self.server.run("zfs", "list", "-Hp", "-r", "-t", "all", "-o", columns, self.dataset)
+        rows = re.findall(r"^([^\t\n]+)\t(\S+)\t(\S+)\t(\S+)$", listing, re.MULTILINE)
+        return {
+            name.removeprefix(f"{self.dataset}/"): ("-" if compression == "off" else used, block)
+            for name, used, block, compression in rows
+        }

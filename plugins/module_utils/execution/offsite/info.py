@@ -4,52 +4,72 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from dataclasses import asdict
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
 from typing import Any
 
 from ...api.errors import Invalid
+from ...inputs.guests import single_guests
+from ...model.codec import Malformed, built, plain
+from ...model.grouped import grouped
+from ...model.zfs_space import Layout, Vdev
 from ...planning.offsite.layout import Datasets
-from ...planning.offsite.restore import SavedCopy
-from .hosts import Command, GuestCopies, ZfsHost, checked
+from ...planning.offsite.restore import SavedCopy, as_time, down_to_complete
+from .hosts import Command, JobCopies, ZfsHost, checked
 
 
 def run(command: Command, options: Mapping[str, Any]) -> dict[str, Any]:
     """Return the module's result."""
-    server, dataset, job = ZfsHost(command), checked("dataset", options["dataset"]), checked("name", options["name"])
-    datasets = server.datasets(dataset)
-    copies = []
-    if options["guest"] is not None:
-        vmid = guest_id(options["guest"])
-        copies = list(GuestCopies(server=server, dataset=dataset, job=job, vmid=vmid).newest_first(datasets))
+    dataset, job = checked("dataset", options["dataset"]), checked("name", options["name"])
+    server = JobCopies(server=ZfsHost(command), dataset=dataset, job=job)
+    copies: list[SavedCopy] = []
+    if (vmid := one_id(options["guest"])) is not None:
+        copies += server.newest_first(vmid)
+    elif options["guest"] is not None:
+        for vmid in server.vmids:
+            copies += down_to_complete(server.newest_first(vmid), as_time(options.get("time")))
     return {
         "changed": False,
         "datasets": [
             {"name": name, "snapshots": [{"name": snapshot, "guid": guid} for snapshot, guid in held.items()]}
-            for name, held in datasets.items()
+            for name, held in server.datasets.items()
         ],
-        "copies": [{**asdict(copy), "complete": not copy.problem, "problem": copy.problem} for copy in copies],
+        "copies": [{**plain(copy), "complete": not copy.problem, "problem": copy.problem} for copy in copies],
+        "layout": plain(server.layout),
     }
 
 
-def guest_id(value: object) -> int:
-    """:raises Invalid: it is not the ID of a guest."""
-    text = str(value).strip()
-    if not (text.isdecimal() and len(text) <= 9):
-        raise Invalid(f"guest is '{text[:80]}': give one ID, such as 104. Offsite copies are stored by ID.")
-    return int(text)
+def one_id(typed: Any) -> int | None:
+    """Return the ID, if the option ``guest`` is exactly one."""
+    singles = single_guests(typed, "guest") or []
+    return int(singles[0]) if len(singles) == 1 and singles[0].isdecimal() and len(singles[0]) <= 9 else None
 
 
-def from_result(result: Mapping[str, Any]) -> tuple[Datasets, list[SavedCopy]]:
-    """Read the option ``server_facts``. :raises Invalid: it is not what :func:`run` returns."""
+@dataclass(frozen=True, slots=True)
+class ListedCopies:
+    """What :class:`JobCopies` would read, from the option ``server_facts``."""
+
+    datasets: Datasets
+    layout: Layout
+    copies: Mapping[int, list[SavedCopy]]
+
+    @property
+    def vmids(self) -> list[int]:
+        return sorted(self.copies)
+
+    def newest_first(self, vmid: int) -> Iterator[SavedCopy]:
+        # Earlier releases listed one guest, without its ID.
+        return iter(self.copies.get(vmid) or self.copies.get(0, []))
+
+
+def from_result(result: Mapping[str, Any]) -> ListedCopies:
+    """:raises Invalid: it is not what :func:`run` returns."""
     try:
         datasets = {
             row["name"]: {item["name"]: item["guid"] for item in row["snapshots"]} for row in result["datasets"]
         }
-        copies = [
-            SavedCopy(time=row["time"], type=row["type"], datasets=tuple(row["datasets"]), volumes=dict(row["volumes"]))
-            for row in result["copies"]
-        ]
-    except (KeyError, TypeError, ValueError):
+        copies = [built(SavedCopy, row) for row in result["copies"]]
+        layout = tuple(built(Vdev, row) for row in result.get("layout", ()))
+    except (KeyError, Malformed, TypeError, ValueError):
         raise Invalid("server_facts must be a result of pve.mobility.offsite_info.") from None
-    return datasets, copies
+    return ListedCopies(datasets, layout, grouped((copy.vmid, copy) for copy in copies))

@@ -160,7 +160,7 @@ class NodeJobs:
     def read_server(self, first: int, facts: Mapping[str, Any] | None) -> Datasets | None:
         """Return its datasets. If they cannot be read, nothing may be copied: the ``first`` guest fails."""
         if self.check and facts:
-            return from_result(facts)[0]
+            return from_result(facts).datasets
         address, dataset = split_destination(self.wanted.destination)
         try:
             return ZfsHost(self.node.command, address).datasets(dataset)

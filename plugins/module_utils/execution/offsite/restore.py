@@ -1,246 +1,359 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""``offsite_restore``: create a guest on this node from its offsite copy.
+"""``offsite_restore``: create guests on this node from their offsite copies, and start them.
 
-The disks arrive under names that Proxmox VE ignores, so a guest that gets the ID meanwhile never owns them, and an
-interrupted restore keeps those that are complete. The configuration is written last, and only if there is none.
+All guests are checked, then copied, then get their reservations, so that none of those takes the space for the data of
+another guest. One guest that fails does not stop the others.
 """
 
 from __future__ import annotations
 
 import re
-import shlex
-from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import dataclass, field, replace
 from typing import Any
 
-from ...api.errors import Blocked, Conflict, Invalid, MobilityError, NotFound, TaskFailed
-from ...model.meant import meant
-from ...model.propstring import truth, words
-from ...model.quantity import are, few, joined
+from ...api.clock import Clock
+from ...api.errors import Blocked, Conflict, Invalid, Lost, MobilityError, NotFound, TaskFailed
+from ...inputs.guests import select_guests, single_guests
+from ...model.cluster import Guest
+from ...model.propstring import words
+from ...model.quantity import are, count, few, gib, joined, seconds
+from ...model.zfs_space import SpaceNeed, ZfsPlace
 from ...planning.offsite.jobs import split_destination
-from ...planning.offsite.layout import Datasets
-from ...planning.offsite.restore import RestoredDisk, RestorePlan, SavedCopy, plan_restore
+from ...planning.offsite.restore import SavedCopy, as_time, down_to_complete, plan_restore, space_of
 from ..changes import file_diff
-from ..node.host import Output
-from ..node.life import sign_of_life, still_alive
-from .hosts import FULL, Command, GuestCopies, ZfsHost, checked, config_path
-from .info import from_result, guest_id
+from ..failover.boot import BootResult
+from .hosts import Command, JobCopies, LoginRefused, ZfsHost, checked, config_path
+from .info import ListedCopies, from_result, one_id
+from .restore_guest import Restore, Target
+from .restore_start import NodeSession, RestoredStarts, StartRequest
 
-_STAGING = "restoring-"
-_TAKEN = "Another guest got the ID {} during the restore. Give that guest another ID, and run this again."
+_TIME = re.compile(r"\d{4}-\d\d-\d\d(?:_\d\d(?::\d\d){0,2})?")
 
 
-def run(command: Command, options: Mapping[str, Any], *, check: bool) -> dict[str, Any]:
-    """Return the module's result. :raises MobilityError: the guest was not created."""
-    address, dataset = split_destination(checked("source", options["source"]))
-    vmid, job = guest_id(options["guest"]), checked("name", options["name"])
-    host = ZfsHost(command)
-    copies = GuestCopies(server=ZfsHost(command, address), dataset=dataset, job=job, vmid=vmid)
-    restore = Restore(host=host, node=host.node_name(), storage=options["storage"], copies=copies)
-    restore.powered_off = words(options.get("powered_off"))
-    try:
-        restore.require_free_id()
-        found: Iterable[SavedCopy]
-        if check and options["server_facts"]:
-            there, found = from_result(options["server_facts"])
+@dataclass(slots=True)
+class Outcome:
+    """What became of one guest. :ivar state: as in the module's result. :ivar skipped: newer but incomplete copies."""
+
+    vmid: int
+    name: str = ""
+    state: str = "planned"
+    restore: Restore | None = None
+    skipped: list[SavedCopy] = field(default_factory=list)
+    error: MobilityError | None = None
+    boot: BootResult | None = None
+    changed: bool = False
+
+    @property
+    def label(self) -> str:
+        return f"{self.vmid} {self.name}".rstrip()
+
+    @property
+    def problem(self) -> str | None:
+        if self.error is not None:
+            return self.error.message
+        return self.boot.problem if self.boot is not None else None
+
+
+@dataclass(kw_only=True)
+class SiteRestore:
+    """:ivar listed: where the copies are looked up. :ivar alone: one guest was named, so its error is the task's.
+
+    :ivar need: of the guests that are planned so far.
+    """
+
+    target: Target
+    server: JobCopies
+    listed: JobCopies | ListedCopies
+    time: str
+    alone: bool
+    outcomes: list[Outcome] = field(default_factory=list)
+    need: SpaceNeed = field(default_factory=SpaceNeed)
+    free: int = 0
+    _found: dict[int, list[SavedCopy]] = field(default_factory=dict)
+
+    def choose(self, typed: Any) -> None:
+        """Select guests by what their copies say. Nodes and pools are only known of guests that the cluster has."""
+        if (vmid := one_id(typed)) is not None:
+            self.outcomes = [Outcome(vmid)]
+            return
+        if self.time and not _TIME.fullmatch(self.time):
+            raise Invalid(f"time is '{self.time[:80]}': give a day or a time, such as 2026-11-23_02:00:00.")
+        self._found = {
+            vmid: list(down_to_complete(self.listed.newest_first(vmid), self.time)) for vmid in self.listed.vmids
+        }
+        known = {vmid: self._guest(vmid) for vmid in sorted({*self._found, *self.target.guests})}
+        where = f"with a copy in {self.server.dataset} on {self.server.server.address}"
+        if str(typed).strip() in ("all", "*"):
+            chosen = tuple(known[vmid] for vmid in self._found)
         else:
-            there = copies.server.datasets(dataset)
-            found = copies.newest_first(there)
-        copy, skipped = _choose(copies, found, options["time"])
-        plan = plan_restore(copy, vmid, restore.storage)
-        pool = restore.find_pool(copy.type)
-        restore.require_free_names(pool, plan)
-        if not check:
-            restore.create(pool, copy, plan, there)
+            chosen = select_guests(typed, known.values(), "guest", where)
+        if not chosen:
+            raise NotFound(f"There is no guest {where} by the job {self.server.job}. Check the dataset and the job.")
+        self.outcomes = [Outcome(guest.vmid, guest.name) for guest in chosen]
+
+    def _guest(self, vmid: int) -> Guest:
+        row = self.target.guests.get(vmid, {})
+        guest = Guest(vmid, "", row.get("node", ""), name=row.get("name", ""), tags=words(row.get("tags")))
+        saved = next((copy for copy in self._found.get(vmid, ()) if copy.volumes), None)
+        if saved is not None:
+            guest = replace(guest, name=saved.name, tags=saved.tags)
+        return replace(guest, pool=row.get("pool"))
+
+    @contextmanager
+    def attempt(self, outcome: Outcome) -> Iterator[None]:
+        """Note an error as the guest's, and remove the disks that it got."""
+        try:
+            yield
+        except MobilityError as error:
+            left = outcome.restore.remove_created() if outcome.restore else []
+            if left:
+                error.message += f" Remove {joined(left)} with zfs destroy -r."
+            outcome.state, outcome.error, outcome.changed = "failed", error, outcome.changed or bool(left)
+
+    def plan(self, outcome: Outcome) -> None:
+        """:raises MobilityError: the guest cannot be restored."""
+        target, vmid = self.target, outcome.vmid
+        row = target.guests.get(vmid)
+        if row is not None and not self.alone and not target.is_offline(row["node"]):
+            self._note_existing(outcome, row)
+            return
+        lost = target.require_free_id(vmid)
+        restore = outcome.restore = self._restore_of(outcome)
+        restore.lost = lost
+        target.require_storage(restore.copy.type)
+        restore.require_free_names()
+        if self.need == SpaceNeed():
+            self.free = target.host.number(target.pool, "available")
+        need = space_of(restore.copy, restore.to_copy, ZfsPlace(self.listed.layout), target.place)
+        left = max(0, self.free - self.need.least)
+        if (short := need.shortage(left)) and short.certain:
+            others = " after the guests before it" if self.need.least else ""
+            raise Blocked(
+                f"{target.storage} on {target.node} is too full: it has {gib(left)} free{others},"
+                f" {short.words(outcome.label)}. Free space there, or choose another storage."
+            )
+        self.need += need
+
+    def _note_existing(self, outcome: Outcome, row: Mapping[str, Any]) -> None:
+        """It is left alone, unless an interrupted run has restored it. :raises Conflict: it is another guest."""
+        name = str(row.get("name") or "")
+        if outcome.name and name and name != outcome.name:
+            raise Conflict(f"Another guest, {name} on {row['node']}, has its ID. Give that one another ID.")
+        outcome.state = "exists"
+        complete = any(not copy.problem for copy in self._found.get(outcome.vmid, ()))
+        if complete and row["node"] == self.target.node and row.get("status") != "running":
+            restore = self._restore_of(outcome)
+            if restore.is_done():
+                outcome.state, outcome.restore = "restored", restore
+
+    def _restore_of(self, outcome: Outcome) -> Restore:
+        """:raises NotFound: the guest has no complete copy of the wanted time."""
+        vmid = outcome.vmid
+        if vmid in self._found and not self.alone:
+            copy, outcome.skipped = self._choose(vmid, self._found[vmid], "")
+        else:
+            copy, outcome.skipped = self._choose(vmid, self.listed.newest_first(vmid), self.time)
+        outcome.name = copy.name
+        plan = plan_restore(copy, vmid, self.target.storage)
+        there = self.listed.datasets
+        return Restore(target=self.target, server=self.server, there=there, vmid=vmid, copy=copy, plan=plan)
+
+    def _choose(self, vmid: int, found: Iterable[SavedCopy], wanted: str) -> tuple[SavedCopy, list[SavedCopy]]:
+        """Return the wanted copy, or the newest complete one and the incomplete ones that are newer."""
+        others: list[SavedCopy] = []
+        for copy in found:
+            if not copy.problem and wanted in ("", copy.time):
+                return copy, [] if wanted else others
+            others.append(copy)
+        host, what = self.server.server.address, f"of {vmid} in {self.server.dataset}"
+        if not others:
+            until = f" up to {self.time}" if self.time and not wanted else ""
+            raise NotFound(
+                f"{host} has no copy {what} by the job {self.server.job}{until}. Check the ID, the dataset and the job."
+            )
+        complete = [copy.time for copy in others if not copy.problem]
+        if not complete:
+            newest = others[0]
+            raise NotFound(f"{host} has no complete copy {what}. The newest is of {newest.time}: {newest.problem}.")
+        problem = next((copy.problem for copy in others if copy.time == wanted), None)
+        why = f"The copy of {wanted} is incomplete: {problem}" if problem else f"There is no copy of {wanted}"
+        raise NotFound(f"{why}. Choose one of {few(complete, 30)}.")
+
+    def in_state(self, state: str) -> list[tuple[Outcome, Restore]]:
+        return [(item, item.restore) for item in self.outcomes if item.state == state and item.restore is not None]
+
+    def create(self) -> None:
+        silence: MobilityError | None = None
+        for outcome, restore in self.in_state("planned"):
+            with self.attempt(outcome):
+                if silence is not None:
+                    raise type(silence)(silence.message)
+                restore.create(replace(self.target))
+                outcome.state, outcome.changed = "restored", True
+            if isinstance(outcome.error, Lost | LoginRefused):
+                silence = outcome.error
+        for outcome, restore in self.in_state("restored"):
+            with self.attempt(outcome):
+                outcome.changed |= restore.reserve()
+
+    def start(self, request: StartRequest, clock: Clock | None) -> None:
+        restored = self.in_state("restored")
+        starts = RestoredStarts(self.target, request, NodeSession(self.target, clock))
+        try:
+            starts.run({outcome.vmid: restore.copy for outcome, restore in restored})
+        except MobilityError as error:
+            for outcome, _restore in restored:
+                starts.results.setdefault(outcome.vmid, error)
+        for outcome, _restore in restored:
+            result = starts.results.get(outcome.vmid)
+            if isinstance(result, MobilityError):
+                outcome.error = TaskFailed(f"It is restored, but does not run: {result.message}")
+            elif result is not None:
+                outcome.state, outcome.boot, outcome.changed = result.state, result, True
+
+
+def run(command: Command, options: Mapping[str, Any], *, check: bool, clock: Clock | None = None) -> dict[str, Any]:
+    """Return the module's result. :raises MobilityError: nothing can be restored, or the only guest was not created."""
+    address, dataset = split_destination(checked("source", options["source"]))
+    server = JobCopies(server=ZfsHost(command, address), dataset=dataset, job=checked("name", options["name"]))
+    request, host = _start_request(options), ZfsHost(command)
+    powered_off = words(options.get("powered_off"))
+    try:
+        site = SiteRestore(
+            target=Target(host=host, node=host.node_name(), storage=options["storage"], powered_off=powered_off),
+            server=server,
+            listed=from_result(options["server_facts"]) if check and options["server_facts"] else server,
+            time=as_time(options["time"]),
+            alone=_is_one(options["guest"]),
+        )
+        site.choose(options["guest"])
+        if not site.alone:
+            site.target.require_storage()
     except MobilityError as error:
-        left = restore.remove_created()
-        if left:
-            error.message += f" Remove {joined(left)} with zfs destroy -r."
-        error.details["changed"] = bool(left)
+        error.details["changed"] = False
         raise
-    lines = "".join(f"{key}: {value}\n" for key, value in plan.volumes.items())
-    return {
-        "changed": True,
-        "vmid": vmid,
-        "type": copy.type,
-        "node": restore.node,
-        "time": copy.time,
-        "disks": [{"disk": item.disk.key, "volume": f"{restore.storage}:{item.name}"} for item in plan.disks],
-        "missing": list(plan.missing),
-        "ejected": list(plan.ejected),
-        "incomplete": [{"time": item.time, "problem": item.problem} for item in skipped],
-        "summary": _summary(restore, copy, plan, skipped, check=check),
-        "diff": file_diff(config_path(restore.node, copy.type, vmid), "", lines),
+    for outcome in site.outcomes:
+        with site.attempt(outcome):
+            site.plan(outcome)
+    if not check:
+        site.create()
+        if request.which != "none" and site.in_state("restored"):
+            site.start(request, clock)
+    first = site.outcomes[0]
+    if site.alone and first.state == "failed" and first.error is not None:
+        first.error.details["changed"] = first.changed
+        raise first.error
+    return _result(site, request)
+
+
+def _is_one(typed: Any) -> bool:
+    singles = single_guests(typed, "guest") or []
+    return len(singles) == 1 and singles != ["all"]
+
+
+def _start_request(options: Mapping[str, Any]) -> StartRequest:
+    try:
+        timeout = seconds(options.get("boot_timeout") or 300)
+    except ValueError as problem:
+        raise Invalid(f"boot_timeout: {problem}") from None
+    return StartRequest(
+        which=options.get("start") or "none",
+        boot_order=tuple(options.get("boot_order") or ()),
+        proof=options.get("proof") or "",
+        proof_by_tag=options.get("proof_by_tag") or {},
+        timeout=timeout,
+    )
+
+
+# ---------------------------------------------------------------- the result
+
+
+def _result(site: SiteRestore, request: StartRequest) -> dict[str, Any]:
+    target, outcomes = site.target, site.outcomes
+    rows = [_row(site, outcome, request) for outcome in outcomes]
+    problems = [f"{item.label}: {item.problem}" for item in outcomes if item.problem]
+    new = [item.restore for item in outcomes if item.restore and item.state != "failed" and _is_new(item)]
+    diffs = [
+        file_diff(
+            config_path(target.node, restore.copy.type, restore.vmid),
+            "",
+            "".join(f"{key}: {value}\n" for key, value in restore.plan.volumes.items()),
+        )
+        for restore in new
+    ]
+    result = {
+        **(rows[0] if len(rows) == 1 else {}),
+        "changed": any(map(_is_new, outcomes)),
+        "node": target.node,
+        "guests": rows,
+        "problems": problems,
+        "summary": rows[0]["result"] if len(rows) == 1 else _summary(target.node, outcomes),
+        "warnings": _warnings(site),
+        "diff": diffs[0] if site.alone else diffs,
+    }
+    if not problems:
+        return result
+    errors = [item.error for item in outcomes if item.error is not None]
+    failure = {
+        "kind": errors[0].kind if errors else TaskFailed.kind,
+        "offline_nodes": sorted({node for error in errors for node in error.details.get("offline_nodes", ())}),
+    }
+    message = result["summary"] if len(rows) == 1 else f"{result['summary']} {' '.join(problems[:3])}"
+    return result | {"failed": True, "msg": message, "failure": failure}
+
+
+def _is_new(outcome: Outcome) -> bool:
+    return outcome.changed or outcome.state == "planned"
+
+
+def _warnings(site: SiteRestore) -> list[str]:
+    """Report space that may not suffice, while that is still to come, and what differs from the originals."""
+    planned, target = [outcome.label for outcome, _restore in site.in_state("planned")], site.target
+    found = [f"{item.label}: {note}" for item in site.outcomes if item.restore for note in item.restore.notes]
+    if planned and (short := site.need.shortage(site.free)):
+        found.append(f"{target.storage} on {target.node} has {gib(site.free)} free, {short.words(few(planned))}.")
+    return found
+
+
+def _row(site: SiteRestore, outcome: Outcome, request: StartRequest) -> dict[str, Any]:
+    row: dict[str, Any] = {
+        "vmid": outcome.vmid,
+        "name": outcome.name,
+        "state": outcome.state,
+        "problem": outcome.problem,
+        "proof": outcome.boot.proof if outcome.boot else None,
+        "boot_s": outcome.boot.seconds if outcome.boot else None,
+        "incomplete": [{"time": item.time, "problem": item.problem} for item in outcome.skipped],
+    }
+    restore = outcome.restore
+    if restore is None or outcome.state == "failed":
+        if outcome.problem:
+            words = f"{outcome.label} is not restored: {outcome.problem}"
+        else:
+            words = f"{outcome.label} exists on {site.target.guests[outcome.vmid]['node']}, and is left alone."
+        return row | {"type": None, "time": None, "disks": [], "missing": [], "ejected": [], "result": words}
+    return row | {
+        "type": restore.copy.type,
+        "time": restore.copy.time,
+        "disks": [
+            {"disk": item.disk.key, "volume": f"{site.target.storage}:{item.name}"} for item in restore.plan.disks
+        ],
+        "missing": list(restore.plan.missing),
+        "ejected": list(restore.plan.ejected),
+        "result": _words(outcome, restore, request, site.alone),
     }
 
 
-def _choose(copies: GuestCopies, found: Iterable[SavedCopy], time: str | None) -> tuple[SavedCopy, list[SavedCopy]]:
-    """Return the wanted copy, or the newest complete one and the incomplete ones that are newer."""
-    wanted = re.sub(r"(?<=\d)[ T](?=\d)", "_", (time or "").strip())
-    others: list[SavedCopy] = []
-    for copy in found:
-        if not copy.problem and wanted in ("", copy.time):
-            return copy, [] if wanted else others
-        others.append(copy)
-    host, what = copies.server.address, f"of {copies.vmid} in {copies.dataset}"
-    if not others:
-        raise NotFound(f"{host} has no copy {what} by the job {copies.job}. Check the ID, the dataset and the job.")
-    complete = [copy.time for copy in others if not copy.problem]
-    if not complete:
-        raise NotFound(f"{host} has no complete copy {what}. The newest is of {others[0].time}: {others[0].problem}.")
-    problem = next((copy.problem for copy in others if copy.time == wanted), None)
-    why = f"The copy of {wanted} is incomplete: {problem}" if problem else f"There is no copy of {wanted}"
-    raise NotFound(f"{why}. Choose one of {few(complete, 30)}.")
-
-
-@dataclass(slots=True, kw_only=True)
-class Restore:
-    """The steps on the node. :ivar created: datasets to remove if the guest cannot be created.
-
-    :ivar powered_off: nodes that the user says are off. :ivar lost: the configuration of the guest on one of them.
-    """
-
-    host: ZfsHost
-    node: str
-    storage: str
-    copies: GuestCopies
-    created: list[str] = field(default_factory=list)
-    powered_off: tuple[str, ...] = ()
-    lost: str = ""
-
-    def require_free_id(self) -> None:
-        """:raises MobilityError: a guest has the ID, or the node cannot know that."""
-        vmid = self.copies.vmid
-        status, self.lost = self.host.api("/cluster/status"), ""
-        offline = {row["name"] for row in status if row["type"] == "node" and not row.get("online")}
-        if any(row["type"] == "cluster" and not truth(row.get("quorate")) for row in status):
-            raise Blocked(f"{self.node} has no quorum, so it cannot create guests. Bring more nodes online.")
-        for row in self.host.api("/cluster/resources", "--type", "vm"):
-            if int(row["vmid"]) == vmid and row["node"] in offline:
-                self._require_dead(row, status)
-                self.lost = config_path(row["node"], row["type"], vmid)
-            elif int(row["vmid"]) == vmid:
-                raise Conflict(
-                    f"{vmid} exists in the cluster, on {row['node']}. Remove it first, if it is really lost."
-                )
-
-    def _require_dead(self, guest: Mapping[str, Any], status: list[dict[str, Any]]) -> None:
-        """:raises MobilityError: the guest may still run on its offline node, or HA may start it."""
-        vmid, node = guest["vmid"], guest["node"]
-        if guest.get("hastate") not in (None, "ignored"):
-            raise Conflict(f"The HA manager may still start {vmid}. Run ha-manager remove {vmid} first.")
-        if node.lower() not in map(str.lower, self.powered_off):
-            raise Conflict(
-                f"{vmid} exists in the cluster, on {node}, which is offline but may still run it. Cut its power and set"
-                f" powered_off={node}, or give the playbook tasks that do it with fence=FILE.",
-                offline_node=node,
-            )
-
-        def ask(*commands: Sequence[str]) -> list[Output]:
-            answers = (self.host.command(list(command)) for command in commands)
-            return [Output(code, output + errors) for code, output, errors in answers]
-
-        if sign := sign_of_life(ask, node, status, self.host.api("/cluster/config/nodes")):
-            raise still_alive(node, sign)
-
-    def find_pool(self, guest_type: str) -> str:
-        """Return the dataset of the storage. :raises Invalid: the guest could not start from it."""
-        storages = {row["storage"]: row for row in self.host.api("/storage") if row["type"] == "zfspool"}
-        name, row = self.storage, storages.get(self.storage)
-        if row is None:
-            raise Invalid(f"{name} is not a ZFS storage of the cluster.{meant(name, storages)}")
-        enabled = not truth(row.get("disable")) and self.node in words(row.get("nodes") or self.node)
-        if not (enabled and self.host.run("zfs", "list", "-H", "-o", "name", row["pool"], absent="does not exist")):
-            raise Invalid(f"The storage {name} is not available on {self.node}. Choose another storage or node.")
-        content = "images" if guest_type == "qemu" else "rootdir"
-        if content not in words(row.get("content") or content):
-            raise Invalid(f"The storage {name} does not allow the content {content}. Choose another storage.")
-        return str(row["pool"])
-
-    def require_free_names(self, pool: str, plan: RestorePlan) -> None:
-        """:raises Conflict: a volume is in the way. It is never replaced, because its data may be newer."""
-        here = self.host.datasets(pool)
-        old = [item.name for item in plan.disks if item.source and item.name in here]
-        if not old:
-            return
-        prefix = "old-"
-        while any(prefix + name in here for name in old):
-            prefix += "old-"
-        replica = any(snapshot.startswith("__replicate_") for name in old for snapshot in here[name])
-        commands = " && ".join(f"zfs rename {pool}/{name} {pool}/{prefix}{name}" for name in old)
-        raise Conflict(
-            f"{self.node} still has {'a replica' if replica else 'old data'} of {self.copies.vmid}, which may be newer"
-            f" than the offsite copy. Choose another node or storage, or set it aside ({commands})."
-        )
-
-    def create(self, pool: str, copy: SavedCopy, plan: RestorePlan, there: Datasets) -> None:
-        """Copy the disks, and write the configuration. :param there: datasets of the server."""
-        saved = self.copies.config(copy.type, copy.time)
-        if not saved:
-            raise NotFound(f"The copy of {copy.time} has just been removed. Run this again.")
-        here, snapshot = self.host.datasets(pool), self.copies.snapshot(copy.time)
-        disks = [item for item in plan.disks if item.source or item.name not in here]
-        for item in disks:
-            staged, held = f"{pool}/{_STAGING}{item.name}", here.get(_STAGING + item.name)
-            if not (held and item.source and held.get(snapshot) == there[item.source][snapshot]):
-                if held is not None:
-                    self.host.run("zfs", "destroy", "-r", staged)
-                self._fill(staged, item, snapshot)
-            self.created.append(staged)
-            if copy.type == "lxc":
-                # The copies have no properties. These are what Proxmox VE gives to the disks of containers.
-                quota = f"{item.disk.size // 1024}K" if item.disk.size else "none"
-                self.host.run("zfs", "set", "acltype=posixacl", "xattr=sa", f"refquota={quota}", staged)
-        lost = self.lost
-        try:
-            self.require_free_id()
-        except Conflict:
-            if lost:
-                raise
-            raise Conflict(_TAKEN.format(self.copies.vmid)) from None
-        for number, item in enumerate(disks):
-            self.host.run("zfs", "rename", self.created[number], f"{pool}/{item.name}")
-            self.created[number] = f"{pool}/{item.name}"
-        self._write_config(config_path(self.node, copy.type, self.copies.vmid), plan.config(saved))
-
-    def _fill(self, dataset: str, item: RestoredDisk, snapshot: str) -> None:
-        if item.source is None:
-            # Proxmox VE would create it too, but only after it has waited 300 s for its device.
-            self.host.run("zfs", "create", "-V", "4M", dataset)
-            return
-        server = self.copies.server
-        send = server.words(["zfs", "send", f"{self.copies.dataset}/{item.source}@{snapshot}"])
-        # A mounted dataset can be too busy to be renamed. Proxmox VE mounts it at the start.
-        line = f"{shlex.join(send)} | {shlex.join(['zfs', 'receive', '-u', dataset])}"
-        code, output, errors = self.host.command(["bash", "-o", "pipefail", "-c", line])
-        if code and re.search(FULL, output + errors):
-            raise TaskFailed(f"{self.storage} on {self.node} is too full for {item.disk.key}. Choose another storage.")
-        if code:
-            raise server.error(f"Copying {item.disk.key} from {server.address}", output + errors)
-
-    def _write_config(self, path: str, text: str) -> None:
-        """Create the file exclusively. /etc/pve itself refuses an ID that another node or type of guest has."""
-        if self.lost:
-            self.host.run("mv", self.lost, f"{self.lost}.lost")
-        code, output, errors = self.host.command(["dd", f"of={path}", "conv=excl", "obs=1M", "status=none"], data=text)
-        if code and self.lost and self.host.command(["mv", f"{self.lost}.lost", self.lost])[0]:
-            errors += f" (the old configuration is now {self.lost}.lost)"
-        if code and "File exists" in output + errors:
-            raise Conflict(_TAKEN.format(self.copies.vmid))
-        if code:
-            raise self.host.error(f"Writing {path}", output + errors)
-
-    def remove_created(self) -> list[str]:
-        """Return the datasets that could not be removed."""
-        return [name for name in self.created if self.host.command(["zfs", "destroy", "-r", name])[0]]
-
-
-def _summary(restore: Restore, copy: SavedCopy, plan: RestorePlan, skipped: list[SavedCopy], *, check: bool) -> str:
-    vmid, verb = restore.copies.vmid, "would be" if check else "is"
-    parts = [f"{vmid} {verb} on {restore.node} with its data of {copy.time.replace('_', ' ')}."]
-    if skipped:
-        newer = few([f"{item.time.replace('_', ' ')} ({item.problem})" for item in skipped], 3)
+def _words(outcome: Outcome, restore: Restore, request: StartRequest, alone: bool) -> str:
+    copy, plan, verb = restore.copy, restore.plan, "would be" if outcome.state == "planned" else "is"
+    label = outcome.vmid if alone else outcome.label
+    parts = [f"{label} {verb} on {restore.target.node} with its data of {copy.time.replace('_', ' ')}."]
+    if outcome.skipped:
+        newer = few([f"{item.time.replace('_', ' ')} ({item.problem})" for item in outcome.skipped], 3)
         parts.append(f"That is the newest complete copy. Newer, but incomplete: {newer}.")
     if plan.missing:
         them = are(plan.missing, "it if it is", "them if they are")
@@ -249,7 +362,26 @@ def _summary(restore: Restore, copy: SavedCopy, plan: RestorePlan, skipped: list
         parts.append(f"The medium in {joined(plan.ejected)} {verb} ejected.")
     if restore.lost:
         parts.append(f"Its old configuration {verb} kept as {restore.lost}.lost, and its old disks stay on that node.")
-    if not check:
+    parts += restore.notes
+    if outcome.error is not None:
+        parts.append(outcome.error.message)
+    elif outcome.boot is not None and outcome.state == "booted":
+        parts.append(f"It booted in {outcome.boot.seconds} s: {outcome.boot.proof}.")
+    elif outcome.boot is not None:
+        parts.append(f"It started, but its boot is not proven: {outcome.boot.problem or outcome.boot.proof}.")
+    elif outcome.state == "restored":
         program = "qm" if copy.type == "qemu" else "pct"
-        parts.append(f"Start it when no other copy of it is running: {program} start {vmid}")
+        parts.append(f"Start it when no other copy of it is running: {program} start {outcome.vmid}")
+    elif request.which != "none":
+        parts.append(f"It would be started{' if it starts at boot' if request.which == 'auto' else ''}.")
     return " ".join(parts)
+
+
+def _summary(node: str, outcomes: list[Outcome]) -> str:
+    states = Counter(outcome.state for outcome in outcomes)
+    there = states["restored"] + states["booted"] + states["started"]
+    verb = "would be restored" if states["planned"] else "restored"
+    parts = [f"{there + states['planned']} of {count(len(outcomes), 'guest')} {verb} on {node}"]
+    others = {"booted": "booted", "started": "started without proof", "exists": "already there", "failed": "failed"}
+    parts += [f"{states[state]} {words}" for state, words in others.items() if states[state]]
+    return f"{', '.join(parts)}."

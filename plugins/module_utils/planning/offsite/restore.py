@@ -5,12 +5,18 @@
 from __future__ import annotations
 
 import itertools
-from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
+import re
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, field, replace
 
 from ...model.disk import Disk, DiskKind
 from ...model.quantity import joined
+from ...model.zfs_space import SpaceNeed, VolumeCopy, ZfsPlace, zfs_space
 from .layout import current_lines, disks_of, holds_data, is_sent, leaf, locate
+
+MIB = 2**20
+ROOM = 1.1
+"""A container whose data is larger than its disk gets a disk of this many times its data, so that it can start."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -19,12 +25,19 @@ class SavedCopy:
 
     :ivar type: qemu or lxc. :ivar datasets: those with its snapshot, relative to the destination.
     :ivar volumes: lines of the saved configuration by key; empty if there is none. pve-zsync saves it last.
+    :ivar name, tags: from that configuration. :ivar used: bytes of each dataset on the server, where that says how
+        much a node needs. :ivar blocks: block size of each volume.
     """
 
+    vmid: int = 0
+    name: str = ""
+    tags: tuple[str, ...] = ()
     time: str
     type: str
     datasets: tuple[str, ...]
     volumes: Mapping[str, str] = field(default_factory=dict)
+    used: Mapping[str, int] = field(default_factory=dict)
+    blocks: Mapping[str, int] = field(default_factory=dict)
 
     @property
     def disks(self) -> list[Disk]:
@@ -44,6 +57,23 @@ class SavedCopy:
         return f"it lacks {joined(missing)}" if missing else None if self.sources else "it has no disk"
 
 
+def as_time(typed: str | None) -> str:
+    """Return a time as the names of the copies have it."""
+    return re.sub(r"(?<=\d)[ T](?=\d)", "_", (typed or "").strip())
+
+
+def down_to_complete(copies: Iterable[SavedCopy], latest: str) -> Iterator[SavedCopy]:
+    """Yield the copies up to a time, newest first, and end with the first complete one.
+
+    :param latest: empty for any. A day includes all its copies.
+    """
+    for copy in copies:
+        if not latest or copy.time[: len(latest)] <= latest:
+            yield copy
+            if not copy.problem:
+                return
+
+
 @dataclass(frozen=True, slots=True)
 class RestoredDisk:
     """``name``: of the new volume. ``source``: its copy; None for a cloud-init drive, which is filled at each start."""
@@ -61,6 +91,11 @@ class RestorePlan:
     volumes: Mapping[str, str]
     missing: tuple[str, ...]
     ejected: tuple[str, ...]
+
+    def resized(self, key: str, size: int) -> RestorePlan:
+        """Return the plan with another size, in whole MiB, in the line of a disk."""
+        line = re.sub(r"(?<=,size=)[^,]+", f"{size // MIB}M", self.volumes[key])
+        return replace(self, volumes={**self.volumes, key: line})
 
     def config(self, saved: str) -> str:
         """Return the configuration file of the restored guest. Its snapshots are not part of the copy."""
@@ -99,6 +134,33 @@ def plan_restore(copy: SavedCopy, vmid: int, storage: str) -> RestorePlan:
         missing=tuple(disk.key for disk in copy.disks if holds_data(disk) and disk.key not in sources),
         ejected=tuple(disk.key for disk in media),
     )
+
+
+def quota_for(size: int, used: int) -> int:
+    """Return the limit of a container's disk; 0 for none. ZFS refuses one below the data.
+
+    A disk that was full holds a little more than its limit, and small files take more space on raidz.
+    """
+    if not size or used <= size:
+        return size
+    return -(-round(used * ROOM) // MIB) * MIB
+
+
+def space_of(copy: SavedCopy, disks: Iterable[RestoredDisk], server: ZfsPlace, target: ZfsPlace) -> SpaceNeed:
+    """Return what disks need on a storage. They keep their snapshot, and get a reservation if the storage is thick."""
+    volumes = (
+        VolumeCopy(
+            size=item.disk.size or 0,
+            used=copy.used.get(item.source),
+            source=replace(server, thin=target.thin),
+            stream=True,
+            block=copy.blocks.get(item.source),
+            container=copy.type == "lxc",
+        )
+        for item in disks
+        if item.source
+    )
+    return SpaceNeed.total(zfs_space(volume, target) for volume in volumes)
 
 
 def _line(copy: SavedCopy, disk: Disk, volid: str, without: Iterable[str]) -> str:

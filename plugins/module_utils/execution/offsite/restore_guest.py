@@ -1,0 +1,273 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The restore of one guest on this node.
+
+The disks arrive under names that Proxmox VE ignores, so a guest that gets the ID meanwhile never owns them, and an
+interrupted restore keeps those that are complete. The configuration is written last, and only if there is none.
+"""
+
+from __future__ import annotations
+
+import re
+import shlex
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import cached_property
+from typing import Any
+
+from ...api.errors import Blocked, Conflict, Invalid, NotFound, TaskFailed
+from ...model.meant import meant
+from ...model.propstring import truth, words
+from ...model.quantity import gib
+from ...model.storage import DISK_CONTENT, DISKS, takes_disks
+from ...model.zfs_space import DEFAULT_BLOCK, ZfsPlace
+from ...model.zfs_storage import block_bytes
+from ...planning.offsite.layout import Datasets
+from ...planning.offsite.restore import RestoredDisk, RestorePlan, SavedCopy, quota_for
+from ..node.host import Output
+from ..node.life import sign_of_life, still_alive
+from .hosts import FULL, JobCopies, ZfsHost, config_path
+
+_STAGING = "restoring-"
+_TAKEN = "Another guest got the ID {} during the restore. Give that guest another ID, and run this again."
+
+
+@dataclass(kw_only=True)
+class Target:
+    """The node and the storage that get the guests. Each fact is read once: copy it with ``replace`` to read again.
+
+    :ivar powered_off: nodes that the user says are off.
+    """
+
+    host: ZfsHost
+    node: str
+    storage: str
+    powered_off: tuple[str, ...] = ()
+    _dead: set[str] = field(default_factory=set, init=False)
+
+    @cached_property
+    def status(self) -> list[dict[str, Any]]:
+        return list(self.host.api("/cluster/status"))
+
+    @cached_property
+    def guests(self) -> dict[int, dict[str, Any]]:
+        """:raises Blocked: the node has no quorum, so it cannot know which guests exist."""
+        if any(row["type"] == "cluster" and not truth(row.get("quorate")) for row in self.status):
+            raise Blocked(f"{self.node} has no quorum, so it cannot create guests. Bring more nodes online.")
+        return {int(row["vmid"]): row for row in self.host.api("/cluster/resources", "--type", "vm")}
+
+    def is_offline(self, node: str) -> bool:
+        return any(row["type"] == "node" and row["name"] == node and not row.get("online") for row in self.status)
+
+    def require_free_id(self, vmid: int) -> str:
+        """Return the configuration file that the guest has on a dead node, or an empty string.
+
+        :raises MobilityError: a guest that may run has the ID, or the node cannot know that.
+        """
+        row = self.guests.get(vmid)
+        if row is None:
+            return ""
+        if not self.is_offline(row["node"]):
+            raise Conflict(f"{vmid} exists in the cluster, on {row['node']}. Remove it first, if it is really lost.")
+        self._require_dead(row)
+        return config_path(row["node"], row["type"], vmid)
+
+    def _require_dead(self, guest: Mapping[str, Any]) -> None:
+        """:raises MobilityError: the guest may still run on its offline node, or HA may start it."""
+        vmid, node = guest["vmid"], guest["node"]
+        if guest.get("hastate") not in (None, "ignored"):
+            raise Conflict(f"The HA manager may still start {vmid}. Run ha-manager remove {vmid} first.")
+        if node.lower() not in map(str.lower, self.powered_off):
+            raise Conflict(
+                f"{vmid} exists in the cluster, on {node}, which is offline but may still run it. Cut its power and set"
+                f" powered_off={node}, or give the playbook tasks that do it with fence=FILE.",
+                offline_node=node,
+                offline_nodes=[node],
+            )
+
+        def ask(*commands: Sequence[str]) -> list[Output]:
+            answers = (self.host.command(list(command)) for command in commands)
+            return [Output(code, output + errors) for code, output, errors in answers]
+
+        if node in self._dead:
+            return
+        if sign := sign_of_life(ask, node, self.status, self.host.api("/cluster/config/nodes")):
+            raise still_alive(node, sign)
+        self._dead.add(node)
+
+    @cached_property
+    def definition(self) -> dict[str, Any]:
+        """:raises Invalid: the storage is no ZFS storage of this node."""
+        storages = {row["storage"]: row for row in self.host.api("/storage") if row["type"] == "zfspool"}
+        name, row = self.storage, storages.get(self.storage)
+        if row is None:
+            raise Invalid(f"{name} is not a ZFS storage of the cluster.{meant(name, storages)}")
+        enabled = not truth(row.get("disable")) and self.node in words(row.get("nodes") or self.node)
+        if not (enabled and self.host.run("zfs", "list", "-H", "-o", "name", row["pool"], absent="does not exist")):
+            raise Invalid(f"The storage {name} is not available on {self.node}. Choose another storage or node.")
+        return dict(row)
+
+    @property
+    def pool(self) -> str:
+        return str(self.definition["pool"])
+
+    @cached_property
+    def place(self) -> ZfsPlace:
+        block = block_bytes(self.definition.get("blocksize")) or DEFAULT_BLOCK
+        return ZfsPlace(self.host.layout(self.pool), thin=truth(self.definition.get("sparse")), block=block)
+
+    @cached_property
+    def datasets(self) -> Datasets:
+        return self.host.datasets(self.pool)
+
+    def require_storage(self, *guest_types: str) -> None:
+        """:raises Invalid: the node does not have the storage, or such guests could not start from it."""
+        allowed = takes_disks(words(self.definition.get("content")) or DISKS)
+        for content in sorted({DISK_CONTENT[kind] for kind in guest_types} - allowed):
+            raise Invalid(f"The storage {self.storage} does not allow the content {content}. Choose another storage.")
+
+
+@dataclass(slots=True, kw_only=True)
+class Restore:
+    """:ivar there: the datasets of the server. :ivar lost: the configuration of the guest on a dead node.
+
+    :ivar created: datasets to remove if the guest cannot be created. :ivar notes: what differs from the original.
+    """
+
+    target: Target
+    server: JobCopies
+    there: Datasets
+    vmid: int
+    copy: SavedCopy
+    plan: RestorePlan
+    lost: str = ""
+    created: list[str] = field(default_factory=list)
+    notes: list[str] = field(default_factory=list)
+
+    @property
+    def snapshot(self) -> str:
+        return self.server.snapshot(self.copy.time)
+
+    def _has_copy(self, name: str, item: RestoredDisk) -> bool:
+        """Whether a dataset of the storage has the snapshot of the copy."""
+        held = self.target.datasets.get(name, {})
+        return bool(item.source) and held.get(self.snapshot) == self.there[str(item.source)][self.snapshot]
+
+    @property
+    def to_copy(self) -> list[RestoredDisk]:
+        """The disks that no interrupted run has completed."""
+        return [item for item in self.plan.disks if item.source and not self._has_copy(_STAGING + item.name, item)]
+
+    def is_done(self) -> bool:
+        """Whether the guest's disks on this node are exactly those of the copy, as an earlier run has left them."""
+        disks, host = [item for item in self.plan.disks if item.source], self.target.host
+        for item in disks:
+            if not self._has_copy(item.name, item) or list(self.target.datasets[item.name])[-1] != self.snapshot:
+                return False
+        return not any(host.number(f"{self.target.pool}/{item.name}", "written") for item in disks)
+
+    def require_free_names(self) -> None:
+        """:raises Conflict: a volume is in the way. It is never replaced, because its data may be newer."""
+        here, pool = self.target.datasets, self.target.pool
+        old = [item.name for item in self.plan.disks if item.source and item.name in here]
+        if not old:
+            return
+        prefix = "old-"
+        while any(prefix + name in here for name in old):
+            prefix += "old-"
+        replica = any(snapshot.startswith("__replicate_") for name in old for snapshot in here[name])
+        commands = " && ".join(f"zfs rename {pool}/{name} {pool}/{prefix}{name}" for name in old)
+        raise Conflict(
+            f"{self.target.node} still has {'a replica' if replica else 'old data'} of {self.vmid}, which may be newer"
+            f" than the offsite copy. Choose another node or storage, or set it aside ({commands})."
+        )
+
+    def create(self, now: Target) -> None:
+        """Copy the disks, and write the configuration. :param now: the same target, of which nothing is read yet."""
+        saved = self.server.config(self.vmid, self.copy.type, self.copy.time)
+        if not saved:
+            raise NotFound(f"The copy of {self.copy.time} has just been removed. Run this again.")
+        host, pool, here = self.target.host, self.target.pool, self.target.datasets
+        disks = [item for item in self.plan.disks if item.source or item.name not in here]
+        for item in disks:
+            name = _STAGING + item.name
+            if not self._has_copy(name, item):
+                if name in here:
+                    host.run("zfs", "destroy", "-r", f"{pool}/{name}")
+                self._fill(f"{pool}/{name}", item)
+            self.created.append(f"{pool}/{name}")
+            if self.copy.type == "lxc":
+                self._limit(f"{pool}/{name}", item)
+        try:
+            self.lost = now.require_free_id(self.vmid)
+        except Conflict:
+            if self.lost:
+                raise
+            raise Conflict(_TAKEN.format(self.vmid)) from None
+        for number, item in enumerate(disks):
+            host.run("zfs", "rename", self.created[number], f"{pool}/{item.name}")
+            self.created[number] = f"{pool}/{item.name}"
+        self._write_config(config_path(now.node, self.copy.type, self.vmid), self.plan.config(saved))
+        self.created.clear()
+
+    def _fill(self, dataset: str, item: RestoredDisk) -> None:
+        target, server = self.target, self.server.server
+        if item.source is None:
+            # Proxmox VE would create it too, but only after it has waited 300 s for its device.
+            target.host.run("zfs", "create", "-V", "4M", dataset)
+            return
+        send = server.words(["zfs", "send", f"{self.server.dataset}/{item.source}@{self.snapshot}"])
+        # A mounted dataset can be too busy to be renamed. Proxmox VE mounts it at the start.
+        line = f"{shlex.join(send)} | {shlex.join(['zfs', 'receive', '-u', dataset])}"
+        code, output, errors = target.host.command(["bash", "-o", "pipefail", "-c", line])
+        if code and re.search(FULL, output + errors):
+            raise TaskFailed(
+                f"{target.storage} on {target.node} is too full for {item.disk.key}. Choose another storage."
+            )
+        if code:
+            raise server.error(f"Copying {item.disk.key} from {server.address}", output + errors)
+
+    def _limit(self, dataset: str, item: RestoredDisk) -> None:
+        """Set what Proxmox VE gives to the disks of containers. The copies have no properties."""
+        host, size = self.target.host, item.disk.size or 0
+        used = host.number(dataset, "referenced")
+        quota = quota_for(size, used)
+        host.run("zfs", "set", "acltype=posixacl", "xattr=sa", f"refquota={quota or 'none'}", dataset)
+        if quota != size:
+            self.plan = self.plan.resized(item.disk.key, quota)
+            self.notes.append(
+                f"{item.disk.key} has grown from {gib(size)} to {gib(quota)}, because its data takes {gib(used)} here."
+            )
+
+    def _write_config(self, path: str, text: str) -> None:
+        """Create the file exclusively. /etc/pve itself refuses an ID that another node or type of guest has."""
+        host = self.target.host
+        if self.lost:
+            host.run("mv", self.lost, f"{self.lost}.lost")
+        code, output, errors = host.command(["dd", f"of={path}", "conv=excl", "obs=1M", "status=none"], data=text)
+        if code and self.lost and host.command(["mv", f"{self.lost}.lost", self.lost])[0]:
+            errors += f" (the old configuration is now {self.lost}.lost)"
+        if code and "File exists" in output + errors:
+            raise Conflict(_TAKEN.format(self.vmid))
+        if code:
+            raise host.error(f"Writing {path}", output + errors)
+
+    def reserve(self) -> bool:
+        """Make the volumes thick if the storage is, and return whether one has changed. One may not fit."""
+        host, changed = self.target.host, False
+        for item in self.plan.disks:
+            dataset = f"{self.target.pool}/{item.name}"
+            if self.target.place.thin or self.copy.type == "lxc" or host.number(dataset, "refreservation"):
+                continue
+            if host.command(["zfs", "set", "refreservation=auto", dataset])[0]:
+                self.notes.append(
+                    f"{item.disk.key} is thin, because its reservation does not fit on {self.target.storage}. Free"
+                    f" space there, and run zfs set refreservation=auto {dataset}."
+                )
+            else:
+                changed = True
+        return changed
+
+    def remove_created(self) -> list[str]:
+        """Return the datasets that could not be removed."""
+        return [name for name in self.created if self.target.host.command(["zfs", "destroy", "-r", name])[0]]

@@ -1,0 +1,149 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Start restored guests in their order, and prove that they boot. The module runs on their node, so it uses pvesh."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+from ...api.clock import Clock
+from ...api.connection import Connection
+from ...api.errors import ApiError, Blocked, MobilityError, TaskFailed
+from ...api.session import Session
+from ...model.grouped import grouped
+from ...model.guest_config import GuestConfig, guest_config
+from ...model.propstring import properties, whole
+from ...model.quantity import gib
+from ...planning.failover.drill import LAST
+from ...planning.offsite.restore import SavedCopy
+from ...work.engine import Group, drive
+from ...work.report import SILENT, Row
+from ...work.steps import ClusterSteps, Lane, Steps
+from ..failover.boot import POLL, Boot, BootResult
+from .restore_guest import Target
+
+
+class NodeSession(Session):
+    """The API of the node on which the module runs."""
+
+    def __init__(self, target: Target, clock: Clock | None) -> None:
+        super().__init__(Connection((target.node,), "root@pam"), clock)
+        self._host = target.host
+
+    def _on_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
+        words = ["pvesh", "get" if method == "GET" else "create", path]
+        for name, value in params.items():
+            for item in value if isinstance(value, list) else [value]:
+                words += [f"--{name}", str(int(item) if isinstance(item, bool) else item)]
+        code, output, errors = self._host.command([*words, "--output-format", "json"])
+        # pvesh waits for a task, and prints its log before its ID.
+        task = re.search(r'"(UPID:[^"]+)"\s*\Z', output)
+        if task and method != "GET":
+            return task[1]
+        if code:
+            raise ApiError(f"{' '.join((errors or output).split()).rstrip('.')}.")
+        try:
+            return json.loads(output or "null")
+        except ValueError:
+            raise ApiError(f"pvesh did not answer {path} with JSON.") from None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StartRequest:
+    """:ivar which: ``none``, ``all``, or ``auto`` for the guests that start at boot. :ivar timeout: seconds."""
+
+    which: str = "none"
+    boot_order: tuple[str, ...] = ()
+    proof: str = ""
+    proof_by_tag: Mapping[str, Any] = field(default_factory=dict)
+    timeout: float = 300.0
+
+    def proof_of(self, copy: SavedCopy) -> str:
+        return next((str(proof) for tag, proof in self.proof_by_tag.items() if tag in copy.tags), self.proof)
+
+    def turn_of(self, copy: SavedCopy, config: GuestConfig) -> tuple[int, int]:
+        """By the tags of the guest, and within those as its node would start it."""
+        turns = (number for number, tag in enumerate(self.boot_order) if tag in copy.tags)
+        return next(turns, len(self.boot_order)), whole(properties(config.startup or "", "order"), "order", LAST)
+
+
+@dataclass(slots=True)
+class RestoredStarts:
+    """See :class:`Work`. :ivar results: by VMID, of the guests that were to be started."""
+
+    target: Target
+    request: StartRequest
+    session: Session
+    results: dict[int, BootResult | MobilityError] = field(default_factory=dict)
+    _group: Group[int, Lane] = field(init=False)
+    _free: int = 0
+
+    @property
+    def over(self) -> bool:
+        return not self._group.items
+
+    def pause(self) -> float:
+        return self._group.pause(POLL)
+
+    def rows(self) -> Iterable[Row]:
+        return ()
+
+    def poll(self) -> None:
+        for vmid, _lane, error in self._group.poll():
+            if error is not None:
+                self.results[vmid] = error
+
+    def run(self, copies: Mapping[int, SavedCopy]) -> None:
+        """Start those with the same place in the order together, and the next ones when each has a result."""
+        clock, node = self.session.clock, self.target.node
+        self._group = Group(clock)
+        # The list of the cluster still shows the guests of a dead node as running.
+        here = (row for kind in ("qemu", "lxc") for row in self.session.get(f"/nodes/{node}/{kind}"))
+        running = (row for row in here if row.get("status") == "running")
+        memory = self.session.get(f"/nodes/{node}/status")["memory"]["total"]
+        self._free = int(memory) - sum(whole(row, "maxmem") for row in running)
+        configs = [self._config(vmid, copy) for vmid, copy in copies.items()]
+        wanted = [item for item in configs if not item.template and (item.onboot or self.request.which == "all")]
+        rounds = grouped((self.request.turn_of(copies[config.vmid], config), config) for config in wanted)
+        not_before = clock.monotonic()
+        for _turn, together in sorted(rounds.items()):
+            clock.sleep(not_before - clock.monotonic())
+            not_before = clock.monotonic() + _delay(together)
+            for config in together:
+                self._group.add(config.vmid, Lane(self._boot(copies[config.vmid], config)))
+            drive(self, clock, None, SILENT)
+
+    def _config(self, vmid: int, copy: SavedCopy) -> GuestConfig:
+        node = self.target.node
+        return guest_config(vmid, copy.type, node, self.session.get(f"/nodes/{node}/{copy.type}/{vmid}/config"))
+
+    def _boot(self, copy: SavedCopy, config: GuestConfig) -> Steps:
+        if config.memory > self._free:
+            raise Blocked(f"It needs {gib(config.memory)} of memory, but only {gib(max(0, self._free))} are free.")
+        self._free -= config.memory
+
+        def inside(command: str) -> None:
+            words = ["timeout", "10", "pct", "exec", str(config.vmid), "--", "sh", "-c", command]
+            code, output, errors = self.target.host.command(words)
+            if code:
+                raise TaskFailed(output + errors)
+
+        boot = Boot(
+            cluster=ClusterSteps(self.session),
+            path=f"/nodes/{config.node}/{config.type}/{config.vmid}",
+            proof=self.request.proof_of(copy),
+            timeout=self.request.timeout,
+            agent=config.agent,
+            windows=(config.ostype or "").startswith("w"),
+            inside=inside if config.type == "lxc" else None,
+        )
+        self.results[config.vmid] = yield from boot.start()
+
+
+def _delay(configs: Sequence[GuestConfig]) -> int:
+    """Return the seconds that the startup options put between these guests and the next ones."""
+    return max(whole(properties(config.startup or "", "order"), "up") for config in configs)

@@ -1,0 +1,236 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""How much space a copy of a volume needs on a ZFS pool (docs/proxmox-ve.md §13).
+
+Moves, replication, drains and restores all predict with :func:`zfs_space`. The API reports neither the block size of
+a volume nor the sector size of a pool, so the result is a range, for sectors of 4 KiB.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+from functools import cache
+from typing import Any
+
+from .quantity import gib
+
+SECTOR = 4096
+DEFAULT_BLOCK = 16384
+OLD_BLOCK = 8192
+"""The default before OpenZFS 2.2. A volume keeps its block size for life."""
+RECORD = 131072
+"""The largest block of a container's files. ZFS reports free space as if all blocks had this size."""
+WORST_GROWTH = 2.2
+"""Assumed for an unknown layout: 8k blocks on a raidz2 of 8 disks."""
+MOST_PER_BYTE = 5
+"""No usual copy needs more than this many times its size. With that much free, nothing else has to be read."""
+
+_PARITY = re.compile(r"(?:raidz|draid)(\d?)(?::(\d+)d)?\S*")
+_CLASSES = frozenset({"cache", "dedup", "logs", "spares", "special"})
+
+
+@dataclass(frozen=True, slots=True)
+class Vdev:
+    """A group of disks that holds data. ``parity`` 0: a mirror or one disk.
+
+    :ivar data: data sectors in a full row. :ivar whole_rows: it is a dRAID, which never writes less than a row.
+    """
+
+    parity: int = 0
+    data: int = 1
+    whole_rows: bool = False
+
+    def sectors(self, block: int) -> int:
+        """Return the sectors that a block takes with its parity and padding."""
+        data = -(-block // SECTOR)
+        rows = -(-data // self.data)
+        if self.whole_rows:
+            return rows * (self.data + self.parity)
+        sectors = data + rows * self.parity
+        return sectors + -sectors % (self.parity + 1)
+
+
+Layout = tuple[Vdev, ...]
+"""The different kinds of vdevs in a pool; empty if that is unknown."""
+MIRROR: Layout = (Vdev(),)
+
+
+def _vdev(name: str, disks: int) -> Vdev:
+    match = _PARITY.fullmatch(name)
+    if match is None:
+        return Vdev()
+    parity = int(match[1] or 1)
+    if match[2]:
+        return Vdev(parity, int(match[2]), whole_rows=True)
+    return Vdev(parity, max(1, disks - parity))
+
+
+def layout_of_tree(pool: Mapping[str, Any]) -> Layout:
+    """Read ``GET /nodes/{node}/disks/zfs/{name}``."""
+    tops = (top for top in pool.get("children") or () if top.get("name") == pool.get("name"))
+    groups = (group for top in tops for group in top.get("children") or () if group.get("name") not in _CLASSES)
+    return tuple(dict.fromkeys(_vdev(str(group.get("name")), len(group.get("children") or ())) for group in groups))
+
+
+def layout_of_status(text: str) -> Layout:
+    """Read ``zpool status`` of one pool. Each level of its tree is indented by two more blanks."""
+    section = re.search(r"^\tNAME .*\n\t\S.*\n((?:\t .*\n)*)", text, re.MULTILINE)
+    groups = re.findall(r"^\t  (\S+).*\n((?:\t   .*\n)*)", section[1] if section else "", re.MULTILINE)
+    disks = re.compile(r"^\t    \S", re.MULTILINE)
+    return tuple(dict.fromkeys(_vdev(name, len(disks.findall(below))) for name, below in groups))
+
+
+@cache
+def growth(layout: Layout, block: int) -> float:
+    """Return the bytes of free space that one byte in blocks of this size takes. It is 1 on a mirror."""
+    shares = (vdev.sectors(block) / vdev.sectors(RECORD) * RECORD / max(block, SECTOR) for vdev in layout)
+    return max([1.0, *shares])
+
+
+@dataclass(frozen=True, slots=True)
+class ZfsPlace:
+    """A ZFS storage on one node. :ivar thin, block: of the volumes that are created there."""
+
+    layout: Layout = ()
+    thin: bool = True
+    block: int = DEFAULT_BLOCK
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class VolumeCopy:
+    """A volume that is copied to a ZFS pool. Bytes.
+
+    :ivar used: on its source; None if that is unknown, or says nothing about the copy. :ivar source: None if not ZFS.
+    :ivar stream: ``zfs send`` copies it, with its block size and reservation. Otherwise the target creates a volume.
+    :ivar block: its block size, if known. :ivar container: it is a filesystem. :ivar snapshots: the copy gets some.
+    """
+
+    size: int
+    used: int | None = None
+    source: ZfsPlace | None = None
+    stream: bool = False
+    block: int | None = None
+    container: bool = False
+    snapshots: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class SpaceNeed:
+    """Bytes.
+
+    :ivar least: the copy fails with less. :ivar most: enough in any case, if the layout is known.
+    :ivar full: what it takes when the guest has filled it. :ivar worst: enough whatever the layout is.
+    :ivar reasons: why it needs more than its data.
+    """
+
+    least: int = 0
+    most: int = 0
+    full: int = 0
+    worst: int = 0
+    reasons: tuple[str, ...] = ()
+
+    @classmethod
+    def between(cls, least: int, most: int, size: int) -> SpaceNeed:
+        """Return the need on storage other than ZFS."""
+        return cls(least, most, full=size, worst=most)
+
+    @classmethod
+    def total(cls, needs: Iterable[SpaceNeed]) -> SpaceNeed:
+        return sum(needs, cls())
+
+    def __add__(self, other: SpaceNeed) -> SpaceNeed:
+        return SpaceNeed(
+            self.least + other.least,
+            self.most + other.most,
+            full=self.full + other.full,
+            worst=self.worst + other.worst,
+            reasons=tuple(dict.fromkeys((*self.reasons, *other.reasons))),
+        )
+
+    def shortage(self, free: int) -> Shortage | None:
+        """Return what may not fit into the free space, None if all of it does."""
+        if self.least > free:
+            return Shortage(self.least, certain=True, reasons=self.reasons)
+        if self.most > free:
+            return Shortage(self.most, certain=False, reasons=self.reasons)
+        if self.worst > free:
+            return Shortage(self.worst, certain=False, reasons=(*self.reasons, UNKNOWN_LAYOUT))
+        return None
+
+
+@dataclass(frozen=True, slots=True)
+class Shortage:
+    """More bytes than are free are needed, or may be."""
+
+    needed: int
+    certain: bool
+    reasons: tuple[str, ...] = ()
+
+    def words(self, what: str) -> str:
+        """``up to 9 GiB needed for scsi0``, with the reasons."""
+        why = f" ({'; '.join(self.reasons)})" if self.reasons else ""
+        return f"{'' if self.certain else 'up to '}{gib(self.needed)} needed for {what}{why}"
+
+
+RAIDZ = "small blocks take more space on raidz"
+RESERVED = "a thick volume with a snapshot takes its reservation plus its data"
+UNKNOWN_LAYOUT = "the layout of the pool is unknown, and raidz may need that much"
+
+
+def zfs_space(copy: VolumeCopy, target: ZfsPlace) -> SpaceNeed:
+    """Return the space that a copy needs on a pool."""
+    source = copy.source or ZfsPlace(MIRROR)
+    maker = source if copy.stream else target
+    block = RECORD if copy.container else copy.block or maker.block
+    # The settings of a storage say nothing about the volumes that it already had.
+    smallest = min(block, OLD_BLOCK) if copy.stream and copy.block is None else block
+    full = round(copy.size * growth(target.layout, block))
+    fullest = max(full, round(copy.size * growth(target.layout, SECTOR if copy.container else smallest)))
+    least, most = 0, fullest
+    if copy.used is not None:
+        low, high = _ratios(source.layout, target.layout, block)
+        least = min(round(copy.used * low), full or copy.used)
+        most = min(round(copy.used * high), max(fullest, copy.used))
+        if copy.stream and copy.snapshots:
+            most = max(most, full)
+    reasons = [RAIDZ] if most > max(copy.size if copy.used is None else copy.used, 1) * 1.02 else []
+    reasons = reasons if growth(target.layout, SECTOR) > 1 else []
+    if not (copy.container or maker.thin):
+        reserved = _reservation(copy.size, block, maker.layout)
+        if copy.stream or copy.snapshots:
+            most += reserved
+            reasons.append(RESERVED)
+        else:
+            most, reasons = reserved, [RAIDZ] if full > copy.size else []
+        # A stream whose reservation does not fit arrives without it, and leaves a thin volume.
+        least = least if copy.stream else reserved
+    worst = most if target.layout else round(most * WORST_GROWTH)
+    return SpaceNeed(least, most, full=full, worst=worst, reasons=tuple(reasons))
+
+
+def snapshot_space(copy: VolumeCopy) -> int:
+    """Return the most that the first snapshot needs on the source: all data of a thick volume is reserved again."""
+    if copy.container or copy.source is None or copy.source.thin:
+        return 0
+    return copy.size if copy.used is None else copy.used
+
+
+@cache
+def _ratios(source: Layout, target: Layout, block: int) -> tuple[float, float]:
+    """Return the least and the most that a used byte of the source takes on the target. Compression shrinks blocks."""
+    sizes = range(SECTOR, max(block, SECTOR) + 1, SECTOR)
+    ratios = [growth(target, size) / growth(source, size) for size in sizes]
+    if not target:
+        return min(ratios), max(*ratios, 1.0)
+    return (min(ratios) if source else min(*ratios, 1.0)), max(ratios)
+
+
+def _reservation(size: int, block: int, layout: Layout) -> int:
+    """Return the ``refreservation`` of a thick volume: its data, and two copies of its tree of block pointers."""
+    pointers, blocks = size // block, 7
+    while pointers > 1:
+        pointers = -(-pointers // 1024)
+        blocks += pointers
+    return round(size * growth(layout, block)) + 2 * blocks * RECORD

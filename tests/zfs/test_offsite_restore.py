@@ -1,0 +1,61 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Restores from offsite copies. The lab's pve-zsync saves the configurations, and real streams carry the data."""
+
+from __future__ import annotations
+
+from tests.conformance.client import Lab
+from tests.integration.offsite_site import Site
+from tests.zfs.pools import Vdev
+
+MIB = 2**20
+ZFS = {"type": "zfspool", "content": "images,rootdir"}
+FULL, SMALL_FILES, THICK = "subvol-200-disk-0", "subvol-201-disk-0", "vm-100-disk-0"
+
+
+class SmallSite(Site):
+    def __init__(self):
+        guest = {"node": "pve1", "running": False, "disk": {"storage": "tank", "size": "2M", "used": "256K"}}
+        self.lab = Lab.from_dict(
+            {
+                "nodes": ["pve1", "pve2", "pve3"],
+                "others": {"backup1": {"pools": {"vault": "1G"}}},
+                "storages": {
+                    "tank": ZFS | {"pool": "tank", "nodes": ["pve1"]},
+                    "new": ZFS | {"pool": "new", "nodes": ["pve3"]},
+                },
+                "guests": {100: guest, 200: guest | {"type": "ct"}, 201: guest | {"type": "ct"}},
+            }
+        )
+        self.do("pve1", "apt-get install -y pve-zsync")
+        self.do("backup1", "zfs create vault/offsite")
+        self.steps("pve1", 100, 200, 201)
+
+
+def test_full_containers_and_thick_volumes_come_back_on_a_raidz(real_pools):
+    site = SmallSite()
+    zfs = real_pools(site.lab, pve3=Vdev("raidz2", 6, "64M"))
+    snapshots = zfs.names("pve1", "snapshot")
+    # A container can write a little more than its limit.
+    zfs.sh("pve1", f"zfs set refquota=none tank/{FULL}; zfs set refquota=none tank/{SMALL_FILES}")
+    zfs.sh("pve1", f"head -c 1000K /dev/urandom | split -b 4K - /tank/{SMALL_FILES}/small-")
+    zfs.write("pve1", f"tank/{FULL}", 2 * MIB)
+    sums = {name: zfs.checksum("pve1", f"tank/{name}") for name in (FULL, SMALL_FILES, THICK)}
+    for snapshot in snapshots:
+        copy = f"vault_backup1/offsite/{snapshot.partition('@')[0].partition('/')[2]}"
+        zfs.sh("pve1", f"zfs destroy {snapshot}; zfs snapshot {snapshot}; zfs send {snapshot} | zfs recv -F {copy}")
+    assert (
+        zfs.get("pve1", f"tank/{SMALL_FILES}", "referenced") < 2 * MIB < zfs.get("pve1", f"tank/{FULL}", "referenced")
+    )
+
+    for vmid in (200, 201, 100):
+        site.lose(vmid)
+        site.restore(vmid, storage="new")
+
+    assert {name: zfs.checksum("pve3", f"new/{name}") for name in sums} == sums
+    assert zfs.get("pve3", f"new/{THICK}", "refreservation") > 2 * MIB
+    for vmid, name in ((200, FULL), (201, SMALL_FILES)):
+        quota = zfs.get("pve3", f"new/{name}", "refquota")
+        assert quota > zfs.get("pve3", f"new/{name}", "referenced") > 2 * MIB
+        assert site.lab.get(f"/nodes/pve3/lxc/{vmid}/config")["rootfs"] == f"new:{name},size={quota // MIB}M"
+        assert zfs.get("pve3", f"new/{name}", "acltype") == "posix"
