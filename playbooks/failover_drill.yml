@@ -3,7 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
 # Test whether guests boot from their replicas. Temporary guests are started from clones, without a network or in an
-# isolated one, and removed again. Fails if a guest does not boot. Guests, replicas and jobs are not changed.
+# isolated one, and removed again. Fails if a guest does not boot. A long drill stops replication of its guests
+# until it ends; --check says how old their copies can get.
 #
 #   ansible-playbook pve.mobility.failover_drill -e guests=billing-db,web1,web2 --check
 #   ansible-playbook pve.mobility.failover_drill -e guests=billing-db,web1,web2 -e report=drill.html

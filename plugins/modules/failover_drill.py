@@ -14,14 +14,16 @@ author: pve.mobility contributors (@pve-mobility)
 description:
   - For each guest, clones the newest copy on the node with its replica, starts a temporary guest from the clones, waits
     until it has proved that it boots, and removes it.
-  - The guest, its replica and its replication job are not changed. Replication continues meanwhile. Until the run after
-    the drill, its log may report C(snapshot has dependent clones).
+  - The guest, its replica and the settings of its job are not changed. While a clone exists, only the first run of the
+    job works, and later ones fail. If that can happen, the task says beforehand how old the copy can get.
+  - A job that has run meanwhile is run again when the clones have gone. The task waits up to 10 minutes for that.
   - The temporary guest has its own ID, MAC addresses and UUID. Devices of the node, disks that are not replicated,
     CD-ROMs and hook scripts are left out. Without O(bridge), its network devices have no link.
   - Guests boot in the order in which a node starts them (V(startup) in their options), or in that of O(boot_order).
     Guests with the same place in the order boot together, and the next ones follow when each has a result.
   - Temporary guests only use memory that is free on the node.
-  - If a drill is interrupted, the next one removes what it has left. Run only one drill in a cluster at a time.
+  - If a drill is interrupted, replication of its guests fails until the next one removes what it has left. Run only
+    one drill in a cluster at a time.
 notes:
   - The host of the task must be a node of the cluster, on which Ansible is root. Use C(delegate_to). It can be any
     node, because nodes run commands on each other over SSH. The API cannot clone a replica.
@@ -131,6 +133,10 @@ guests:
     proof: {description: What was observed., type: str, sample: the guest agent answers}
     problem: {description: What went wrong., type: str, sample: It has no replica on a node that is online.}
     age_s: {description: Age of the copy at the start of the drill in seconds., type: int, sample: 512}
+    worst_age_s:
+      description: How old the copy can get in seconds; V(null) if the drill is too short to make a run fail.
+      type: int
+      sample: 425
     last_sync: {description: Unix time of the copy., type: int, sample: 1795401720}
     left_out:
       description: Disks and devices that the temporary guest did not have.
@@ -138,11 +144,11 @@ guests:
       elements: str
       sample: [hostpci0]
     replication:
-      description: How replication went on during the drill.
+      description: How replication went on during the drill and after it.
       type: str
-      sample: continued during the drill
+      sample: stopped during the drill, and has caught up
 problems:
-  description: Guests that did not boot as expected, and temporary guests that could not be removed.
+  description: Guests that did not boot as expected, temporary guests that could not be removed, and jobs that now fail.
   returned: success
   type: list
   elements: str

@@ -15,8 +15,9 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Inv
 from ansible_collections.pve.mobility.plugins.module_utils.execution.failover.drill import DrillRequest, run
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
 from tests.conformance.client import Lab
+from tests.integration.as_user import call
 from tests.integration.drill_kill import drill, everything, killed, steps
-from tests.integration.inprocess import LabSession
+from tests.integration.inprocess import Killed, LabSession
 
 DISK = {"storage": "tank", "size": "4G", "used": "200M"}
 VM = {"node": "pve1", "memory": "1G", "disk": DISK, "replicate": ["pve2"], "agent": 1, "net": "vmbr0"}
@@ -164,15 +165,66 @@ def test_guests_on_a_bridge_stay_until_the_last_has_a_result() -> None:
         results(cluster, bridge="vmbr8", check=True)
 
 
-def test_the_result_says_how_replication_fared() -> None:
-    cluster = lab(
-        db={"replicate": {"pve2": {"schedule": "*/1"}}, "boot_time": "150s"},
-        daily={"replicate": {"pve2": {"schedule": "3:00"}}},
-    )
+EVERY_MINUTE = {"replicate": {"pve2": {"schedule": "*/1"}}}
+
+
+def job_of(cluster, vmid):
+    return cluster.get(f"/nodes/pve1/replication/{vmid}-0/status")
+
+
+def test_a_long_drill_says_how_old_the_copy_can_get_and_lets_it_catch_up() -> None:
+    cluster = lab(db={**EVERY_MINUTE, "boot_time": "280s"}, daily={"replicate": {"pve2": {"schedule": "3:00"}}})
     cluster.advance(120.0)
-    rows = {row["name"]: row["replication"] for row in drill(cluster, guests={"names": "*"})["guests"]}
-    assert rows["db"].startswith("failing: "), "the clone fails the second run"
-    assert rows["daily"] == "not due during the drill"
+    planned = drill(cluster, guests={"names": "*"}, check=True)
+    assert planned["warnings"][0].startswith("Replication of 100 db can fail during the drill, and its copy can get up")
+    promised, unaffected = (row["worst_age_s"] for row in planned["guests"])
+    ages = []
+
+    def watch():
+        ages.append(cluster.cluster.engine.now - cluster.cluster.nodes["pve1"].replication_state["100-0"]["last_sync"])
+
+    result = drill(cluster, watch, guests={"names": "*"})
+    assert [row["replication"] for row in result["guests"]] == [
+        "stopped during the drill, and has caught up",
+        "not due during the drill",
+    ]
+    assert 240 < max(ages) <= promised < 480
+    assert (unaffected, result["problems"], job_of(cluster, 100)["fail_count"]) == (None, [], 0)
+
+
+def test_only_a_bridge_keeps_clones_long_enough_for_the_usual_schedule() -> None:
+    cluster = lab(**{f"g{number}": {"startup": f"order={number}"} for number in range(3)})
+
+    def ages(**options):
+        return [row["worst_age_s"] for row in drill(cluster, guests={"names": "*"}, check=True, **options)["guests"]]
+
+    assert ages() == [None, None, None]
+    assert [age and age // 60 for age in ages(bridge="vmbr9")] == [19, None, None]
+
+
+def test_a_job_that_does_not_catch_up_is_a_problem() -> None:
+    cluster = lab(db={**EVERY_MINUTE, "boot_time": "150s"})
+    cluster.cluster.faults.add({"task": "replicate", "vmid": 100, "effect": {"fail": "out of space"}, "count": 100})
+    (problem,) = drill(cluster, guests=[100])["problems"]
+    assert problem.startswith("100 db: after the drill, replication is failing: ")
+
+
+def test_a_forgotten_drill_is_named_as_the_cause_and_any_drill_ends_it() -> None:
+    cluster = lab(db=EVERY_MINUTE, other={})
+
+    def kill():
+        if cluster.cluster.nodes["pve2"].running:
+            raise Killed
+
+    with pytest.raises(Killed):
+        drill(cluster, kill, guests=[100])
+    cluster.advance(3600.0)
+    (job,) = call(cluster, "replication_info", {"guests": {"vmids": [100]}}).result["jobs"]
+    assert job["fail_count"] > 1
+    assert job["problems"][0].startswith("9000100 drill-100 on pve2, a temporary guest of a failover drill, stops")
+    result = drill(cluster, guests=[101])
+    assert (result["removed"], result["problems"]) == (["pve2/qemu/9000100"], [])
+    assert job_of(cluster, 100)["fail_count"] == 0
 
 
 def test_guests_that_only_have_the_number_are_left_alone() -> None:

@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 from ..model.cluster import Guest
@@ -27,6 +27,7 @@ NEVER = Kind("replica-never", Severity.WARN, "wait for the first run, or start i
 STALE = Kind("replica-stale", Severity.WARN, "check the log of the job, and the other replication jobs of the node")
 DISABLED = Kind("replica-disabled", Severity.WARN, "enable the job, or remove it")
 HELD = Kind("replica-held", Severity.BLOCK)
+DRILL = Kind("replica-drill", Severity.WARN, "if no drill is running, run failover_drill again, which removes it")
 
 ZFS = "zfspool"
 
@@ -50,6 +51,7 @@ def target_is_replica(move: MoveFacts) -> Iterator[Finding]:
         else:
             yield from _impossible(move, job)
             yield from health(move.guest, job, move.state.collected_at or 0, move.thresholds)
+            yield from drills(move.guest, job, move.state.guests_on(job.target))
     if move.replication and not to_target:
         yield _elsewhere(move)
 
@@ -176,6 +178,22 @@ def health(guest: Guest, job: ReplicationJob, now: int, thresholds: Thresholds) 
             age=age,
             interval=gap,
         )
+
+
+def drills(guest: Guest, job: ReplicationJob, on_target: Iterable[Guest]) -> Iterator[Finding]:
+    """Report temporary guests of a failover drill, whose clones make a job fail (docs/proxmox-ve.md §6.9)."""
+    name = f"drill-{guest.vmid}"
+    for other in on_target:
+        if other.name == name and other.vmid > guest.vmid:
+            stops = "stops" if job.fail_count else "will stop"
+            yield DRILL.found(
+                f"{other.label} on {job.target}, a temporary guest of a failover drill, {stops}"
+                f" replication job {job.id} of {guest.label}",
+                guest=guest.vmid,
+                node=job.target,
+                job=job.id,
+                temporary=other.vmid,
+            )
 
 
 def interval(job: ReplicationJob, now: int) -> int:

@@ -17,7 +17,7 @@ from ..model.replication import ReplicationJob
 from ..model.state import ClusterState
 from ..model.zfs_facts import ZfsFacts
 from .finding import Finding, Kind, Severity
-from .replication import exclusion, health, interval, replicated, spell, unreplicable
+from .replication import drills, exclusion, health, interval, replicated, spell, unreplicable
 from .scope import Scope
 
 DURATION = Kind("replica-duration", Severity.WARN, "give the job a longer interval, a faster link or a higher rate")
@@ -50,6 +50,7 @@ def jobs(scope: Scope) -> Iterator[Finding]:
         for job in scope.state.jobs_of(guest.vmid):
             if job.removing is None:
                 yield from health(guest, job, scope.now, scope.thresholds)
+                yield from drills(guest, job, scope.state.guests_on(job.target))
                 yield from _pace(scope, guest, job)
                 yield from _volumes(scope, guest, job)
                 yield from _purpose(scope, guest, job)

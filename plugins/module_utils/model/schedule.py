@@ -98,6 +98,15 @@ def longest_gap(text: str, start: int) -> tuple[int, int] | None:
     return None if event is None else _longest(event, start - start % DAY)
 
 
+def shortest_gap(text: str) -> int:
+    """Return seconds that lie between any two runs, at most a day; a minute if it cannot be read."""
+    event = normal_form(text)
+    if event is None:
+        return 60
+    times = sorted(hour * 3600 + minute * 60 for hour in event.hours for minute in event.minutes)
+    return min(later - earlier for earlier, later in itertools.pairwise([*times, times[0] + DAY]))
+
+
 def render(event: Event) -> str:
     """Return a short spelling of the event."""
     day = "" if len(event.weekdays) == 7 else ",".join(_DAYS[number] for number in sorted(event.weekdays)) + " "

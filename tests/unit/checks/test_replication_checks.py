@@ -57,7 +57,17 @@ def with_disk(line: str) -> MoveFacts:
 
 
 SAVED = {"backup_jobs": (BackupJob("all", everything=True),)}
+
+
+def beside(name: str, node: str) -> Scope:
+    """A job to pve2, and another guest."""
+    known = with_jobs(job())
+    other = replace(VM, vmid=9_000_104, name=name, node=node)
+    return replace(known, state=replace(known.state, guests=(*known.state.guests, other)))
+
+
 FIXTURES = [
+    Fixture("replica-drill", lambda: beside("drill-104", "pve2"), lambda: beside("drill-104", "pve3")),
     Fixture("replica-missing", lambda: to("pve3", job()), lambda: to("pve2", job())),
     Fixture("replica-missing", lambda: to("pve3", job()), lambda: to("pve3", job(), guest=stopped(VM))),
     Fixture(

@@ -117,5 +117,6 @@ def test_a_container_is_written_as_a_file() -> None:
         "hostname: drill-200\n"
         "rootfs: tank:subvol-9000200-disk-0,size=8G\n"
         "' | tee /etc/pve/nodes/pve3/lxc/9000200.conf"
-        " && zfs clone rpool/data/subvol-200-disk-0@__replicate_200-0_1__ rpool/data/subvol-9000200-disk-0"
+        " && zfs clone -o acltype=posixacl -o xattr=sa"
+        " rpool/data/subvol-200-disk-0@__replicate_200-0_1__ rpool/data/subvol-9000200-disk-0"
     )

@@ -15,19 +15,20 @@ from ...api.read import cluster_time
 from ...api.session import Session
 from ...inputs.guests import single_guests
 from ...model.cluster import Guest, Resources
-from ...model.quantity import count, gib
+from ...model.quantity import are, count, duration, few, gib
 from ...model.storage import Storage
 from ...model.thresholds import Thresholds
-from ...planning.failover.drill import StandIn, stand_in
+from ...planning.failover.drill import StandIn, lifetimes, stand_in, worst_age
 from ...work.engine import Group, drive
 from ...work.report import Report, Row, label_of
-from ...work.steps import Lane
+from ...work.steps import Lane, Steps
 from ..locate import find_guest, read_resources
 from ..node.shell import Shell
 from ..rights import read_rights, require
 from ..selector import Selector
 from .boot import POLL
 from .drill_guest import Trial, copy_of, worded
+from .drill_replication import catch_up
 from .drill_steps import Site
 
 
@@ -105,9 +106,8 @@ class Drill:
     def _has_its_turn(self, trial: Trial) -> bool:
         """Guests that are running must keep their memory."""
         item = trial.item
-        there = [
-            other for other in self.started if other.item.node == item.node and other.item.path in self.group.items
-        ]
+        active = (other for other in self.started if not other.gone and other.item.path in self.group.items)
+        there = [other for other in active if other.item.node == item.node]
         free = self.free[item.node] - sum(other.item.memory for other in there)
         if item.memory > free and not any(other.release for other in there):
             self.queue.remove(trial)
@@ -137,13 +137,18 @@ def run(
     require(rights, sorted(uses), "to see whether VMs have booted")
     removed: list[str] = []
     drill = Drill(parallel=request.parallel, free=free, queue=list(trials), group=Group(session.clock))
+    pauses = _pauses(request, trials)
     if not check:
+        for text in pauses:
+            report.say(f"  {text}", "yellow")
+        originals = {guest.vmid + request.first_vmid: guest for guest in seen.guests}
         for guest in seen.guests:
             if guest.vmid > request.first_vmid and guest.node in free:
-                drill.group.add(guest.path, Lane(site.clean(guest.path, removed)))
+                drill.group.add(guest.path, Lane(_clean(site, guest, originals.get(guest.vmid), removed, drill.left)))
         drive(drill, session.clock, None, report)
-        for trial in trials:
-            trial.row["replication"] = _replication(session, trial)
+    for trial in trials:
+        if trial.replication is not None and trial.replication.problem:
+            drill.left.append(f"{trial.item.guest.label}: after the drill, replication is {trial.replication.words}")
     for row in rows:
         row["result"] = worded(row)
     return {
@@ -152,7 +157,35 @@ def run(
         "removed": removed,
         "problems": [f"{label_of(row)}: {row['result']}" for row in rows if row["problem"]] + drill.left,
         "summary": _summary(rows),
+        "warnings": pauses if check else [],
     }
+
+
+def _pauses(request: DrillRequest, trials: Collection[Trial]) -> list[str]:
+    """Note in each row how old its copy can get, and return a warning if any can get older than usual."""
+    together = request.bridge is not None
+    turns = (trial.turn for trial in trials)
+    cloned = lifetimes(turns, parallel=request.parallel, timeout=request.timeout, together=together)
+    for trial in trials:
+        trial.row["worst_age_s"] = worst_age(trial.job, cloned[trial.turn])
+    ages = {trial.item.guest.label: trial.row["worst_age_s"] for trial in trials if trial.row["worst_age_s"]}
+    if not ages:
+        return []
+    labels, oldest = list(ages), duration(max(ages.values()))
+    copies = f"{are(labels, 'its copy', 'their copies')} can get up to {oldest} old"
+    return [f"Replication of {few(labels)} can fail during the drill, and {copies}. It is run again afterwards."]
+
+
+def _clean(site: Site, guest: Guest, original: Guest | None, removed: list[str], left: list[str]) -> Steps:
+    """Remove a guest if a drill has left it, and let the job that it has stopped catch up."""
+    if not (yield from site.remove(guest.path)):
+        return
+    removed.append(guest.path.removeprefix("/nodes/"))
+    jobs = yield from site.ask(read.replication_jobs, site.session)
+    if original is not None and any(job.guest == original.vmid and job.target == guest.node for job in jobs):
+        replication = yield from catch_up(site, original, guest.node, None)
+        if replication.problem:
+            left.append(f"{original.label}: after an earlier drill, replication is {replication.words}")
 
 
 def _prepare(
@@ -160,7 +193,7 @@ def _prepare(
 ) -> tuple[dict[str, Any], Trial | None]:
     """Return the row of a guest in the result, and its drill unless that is impossible. Two requests."""
     row: dict[str, Any] = {"vmid": guest.vmid, "name": guest.name, "state": "planned", "left_out": []}
-    row |= dict.fromkeys(("node", "problem", "proof", "boot_s", "last_sync", "age_s", "replication"))
+    row |= dict.fromkeys(("node", "problem", "proof", "boot_s", "last_sync", "age_s", "worst_age_s", "replication"))
     try:
         job = copy_of(site.session, guest, nodes)
         item = stand_in(
@@ -184,6 +217,7 @@ def _prepare(
         report=report,
         turn=request.turn_of(item),
         release=request.bridge is None,
+        job=job,
     )
     return row, trial
 
@@ -227,19 +261,6 @@ def _refuse_network(session: Session, request: DrillRequest, trials: Collection[
             raise Invalid(
                 f"{node} has no bridge {request.bridge}: create it on each node with replicas, or choose another one."
             )
-
-
-def _replication(session: Session, trial: Trial) -> str:
-    """Return how the job went on: clones do not stop it (docs/proxmox-ve.md §6.9)."""
-    try:
-        job = copy_of(session, trial.item.guest, (trial.item.node,))
-    except MobilityError as error:
-        return f"unknown: {error.message}"
-    if job.fail_count:
-        return f"failing: {' '.join((job.error or '').split())}"
-    if job.disabled:
-        return "disabled"
-    return "continued during the drill" if job.last_sync > trial.row["last_sync"] else "not due during the drill"
 
 
 def _summary(rows: list[dict[str, Any]]) -> str:

@@ -19,6 +19,7 @@ from ...planning.failover.drill import StandIn
 from ...work.report import Report
 from ...work.steps import Steps
 from .boot import POLL, Boot
+from .drill_replication import CatchUp, catch_up
 from .drill_steps import Site
 
 _COLOURS = {"booted": "green", "started": "yellow", "failed": "red"}
@@ -26,7 +27,10 @@ _COLOURS = {"booted": "green", "started": "yellow", "failed": "red"}
 
 @dataclass(slots=True, kw_only=True)
 class Trial:
-    """See above. :ivar row: its result. :ivar known: it has one. :ivar release: the temporary guest may go."""
+    """See above. :ivar row: its result. :ivar known: it has one. :ivar release: the temporary guest may go.
+
+    :ivar job: as it was when its copy was cloned. :ivar gone: the temporary guest has been removed.
+    """
 
     site: Site
     item: StandIn
@@ -36,7 +40,10 @@ class Trial:
     report: Report
     turn: int
     release: bool
+    job: ReplicationJob
     known: bool = False
+    gone: bool = False
+    replication: CatchUp | None = None
 
     def steps(self) -> Steps:
         try:
@@ -46,6 +53,9 @@ class Trial:
         while not self.release:
             yield POLL
         yield from self.site.remove(self.item.path)
+        self.gone = True
+        self.replication = yield from catch_up(self.site, self.item.guest, self.item.node, self.job)
+        self.row["replication"] = self.replication.words
 
     def end(self, state: str, problem: str | None = None, **facts: Any) -> None:
         """Set the result."""
@@ -66,6 +76,8 @@ class Trial:
             if any(int(row["vmid"]) == item.vmid for row in others):
                 raise Conflict(f"There is another guest {item.vmid}: choose another first_vmid.")
         yield from self._clone()
+        for clone in item.sizes:
+            self._limit(clone)
         if vm:
             yield from site.ask(session.put, f"{item.path}/config", item.disks)
         boot = Boot(
@@ -96,6 +108,15 @@ class Trial:
         item = self.item
         self.site.run_on(item.node, f"timeout 10 pct exec {item.vmid} -- sh -c {shlex.quote(command)}")
 
+    def _limit(self, clone: str) -> None:
+        """Without a limit, a temporary container could fill the pool. :raises TaskFailed: none can be set."""
+        for command in self.item.limiting(clone):
+            try:
+                return self.site.run_on(self.item.node, command)
+            except MobilityError as error:
+                why = error.details.get("why", error.message)
+        raise TaskFailed(f"The size of {clone} could not be limited: {why}")
+
     def _clone(self) -> Steps:
         """Clone the newest copy, if possible between two runs of the job, because a run deletes the one before."""
         site, item, tried = self.site, self.item, None
@@ -105,6 +126,8 @@ class Trial:
             if job.running and site.session.clock.monotonic() < until:
                 yield POLL
                 continue
+            # A run that is in progress may still meet the clone.
+            self.job = replace(job, last_try=0) if job.running else job
             self.row |= {"last_sync": job.last_sync, "age_s": site.age(job.last_sync)}
             try:
                 yield from site.ask(site.run_on, item.node, item.cloning(f"__replicate_{job.id}_{job.last_sync}__"))

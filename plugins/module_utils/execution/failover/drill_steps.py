@@ -68,8 +68,3 @@ class Site(ClusterSteps):
                 if self.session.clock.monotonic() > until:
                     raise
                 yield 5.0
-
-    def clean(self, path: str, removed: list[str]) -> Steps:
-        """Remove a guest if a drill has left it, and note that."""
-        if (yield from self.remove(path)):
-            removed.append(path.removeprefix("/nodes/"))

@@ -11,12 +11,13 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import asdict, dataclass, field, replace
-from functools import partial
+from functools import cached_property, partial
 from typing import Any
 
 from ...api.errors import Invalid
 from ...api.read import cluster_time, replication_jobs
 from ...api.session import Session
+from ...checks.replication import drills
 from ...model.cluster import Guest, Resources
 from ...model.grouped import grouped
 from ...model.propstring import by_name, natural, size
@@ -49,7 +50,7 @@ class InfoRequest:
     offsite: Mapping[str, Any] = field(default_factory=dict)
 
 
-@dataclass(slots=True)
+@dataclass
 class Look:
     """What was seen.
 
@@ -65,6 +66,11 @@ class Look:
     offset: int = 0
     deltas: dict[str, int] = field(default_factory=dict)
     contents: dict[str, Contents] = field(default_factory=dict)
+
+    @cached_property
+    def on_node(self) -> dict[str, list[Guest]]:
+        """All guests of the cluster."""
+        return grouped((guest.node, guest) for guest in self.resources.guests)
 
     def start(self, starts: Starts, job: ReplicationJob) -> Start:
         """Return whether the guest could start from the copy of a job."""
@@ -236,6 +242,7 @@ def _read_log(reader: Reader, look: Look, job: ReplicationJob) -> None:
 
 def _row(item: Freshness, start: Start, look: Look, with_bytes: bool) -> dict[str, Any]:
     job, guest = item.job, look.guests[item.job.guest]
+    forgotten = drills(guest, job, look.on_node.get(job.target, ()))
     return {
         **job_row(job, look.now),
         "guest": job.guest,
@@ -248,7 +255,7 @@ def _row(item: Freshness, start: Start, look: Look, with_bytes: bool) -> dict[st
         "queue_s": item.queue,
         "backoff_s": item.backoff,
         "missing": list(start.missing),
-        "problems": list(start.problems),
+        "problems": [*start.problems, *(f"{found.message}: {found.remedy}" for found in forgotten)],
         "at_risk_s": item.age if not start.missing else None,
         "at_risk_worst_s": item.worst if not start.missing else None,
         **(_bytes(item, look) if with_bytes else {}),

@@ -4,8 +4,10 @@
 
 from __future__ import annotations
 
+import math
 import re
 import shlex
+from collections import Counter
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
@@ -14,6 +16,8 @@ from ...model.cluster import Guest
 from ...model.errors import Invalid
 from ...model.guest_config import GuestConfig, Nic, guest_config
 from ...model.propstring import properties, whole
+from ...model.replication import ReplicationJob
+from ...model.schedule import shortest_gap
 from ...model.storage import Storage
 
 _KEPT = {
@@ -25,6 +29,10 @@ _KEPT = {
 }
 """What decides whether a guest boots. Everything else stays away: devices, hooks, protection, start at boot."""
 LAST = 10**9
+AROUND_BOOT_S = 60
+"""About how long it takes to start a temporary guest and to remove it, and for its job to become due."""
+_QUOTAS = (1, 1.1, 2.25)
+"""Times its size. ZFS refuses a limit below the data, which a full disk exceeds a little, and on raidz a lot."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -34,7 +42,7 @@ class StandIn:
     :ivar vmid: its own number. :ivar settings: its configuration without disks. :ivar disks: those, by key, as clones.
     :ivar clones: the dataset of each clone, by that of the replica. :ivar left_out: disks and devices of the original
         that it does not have. :ivar order: guests with a lower one boot first. :ivar memory: bytes.
-    :ivar bridges: those of the original.
+    :ivar bridges: those of the original. :ivar sizes: bytes of each clone of a container that has a limit.
     """
 
     guest: Guest
@@ -48,6 +56,7 @@ class StandIn:
     memory: int
     agent: bool
     bridges: frozenset[str]
+    sizes: Mapping[str, int]
 
     @property
     def path(self) -> str:
@@ -60,12 +69,36 @@ class StandIn:
         """
         names = {f"{old}@{snapshot}": new for old, new in self.clones.items()}
         commands = [f"zfs list -H -o name -t snapshot {shlex.join(names)}"]
+        clone = "zfs clone"
         if self.guest.type == "lxc":
+            # A clone has none of the properties of its origin.
+            clone += " -o acltype=posixacl -o xattr=sa"
             rows = {**self.settings, **self.disks}
             lines = [f"#{rows.pop('description')}", *(f"{key}: {value}" for key, value in rows.items()), ""]
             file = f"/etc/pve/nodes/{self.node}/lxc/{self.vmid}.conf"
             commands.append(f"printf %s {shlex.quote(chr(10).join(lines))} | tee {file}")
-        return " && ".join([*commands, *(f"zfs clone {shlex.join(both)}" for both in names.items())])
+        return " && ".join([*commands, *(f"{clone} {shlex.join(both)}" for both in names.items())])
+
+    def limiting(self, clone: str) -> list[str]:
+        """Return commands that limit a clone to the size of the disk. Each is for the case that the last has failed."""
+        return [shlex.join(["zfs", "set", f"refquota={round(self.sizes[clone] * times)}", clone]) for times in _QUOTAS]
+
+
+def worst_age(job: ReplicationJob, cloned_s: float) -> int | None:
+    """Return how old a copy can get, in seconds, if its clone exists so long; None if replication is not affected.
+
+    Only the first run after the cloning works.
+    """
+    if job.disabled or cloned_s < shortest_gap(job.schedule):
+        return None
+    return round(cloned_s + AROUND_BOOT_S + job.duration)
+
+
+def lifetimes(turns: Iterable[int], *, parallel: int, timeout: float, together: bool) -> dict[int, float]:
+    """Return for how long the clones of each turn exist at most. :param together: all stay until the last is done."""
+    one, guests = timeout + AROUND_BOOT_S, Counter(turns)
+    rounds = {turn: math.ceil(number / parallel) for turn, number in guests.items()}
+    return {turn: one * sum(rounds[later] for later in rounds if later >= turn) if together else one for turn in rounds}
 
 
 def mark(vmid: int) -> str:
@@ -83,7 +116,7 @@ def stand_in(
     """
     config = guest_config(guest.vmid, guest.type, guest.node, row)
     pools = {item.id: item.where for item in storages if item.type == "zfspool"}
-    disks, clones = {}, {}
+    disks, clones, sizes = {}, {}, {}
     left_out = [item.key for item in config.devices if item.bound] + ["lxc"] * bool(row.get("lxc"))
     for disk in (disk for disk in config.disks if disk.attached and not disk.empty):
         if not disk.replicable or disk.storage not in pools:
@@ -92,6 +125,8 @@ def stand_in(
         name = disk.volid.rpartition(":")[2].rpartition("/")[2]
         clone = name.replace(f"-{guest.vmid}-", f"-{vmid}-", 1)
         clones[f"{pools[disk.storage]}/{name}"] = f"{pools[disk.storage]}/{clone}"
+        if guest.type == "lxc" and disk.size:
+            sizes[f"{pools[disk.storage]}/{clone}"] = disk.size
         disks[disk.key] = str(row[disk.key]).replace(disk.volid, f"{disk.storage}:{clone}", 1)
     boot = [key for key in _boots_from(guest, row, config) if key in disks]
     if not boot:
@@ -117,6 +152,7 @@ def stand_in(
         memory=config.memory,
         agent=config.agent,
         bridges=frozenset(nic.bridge for nic in config.nics if nic.bridge),
+        sizes=sizes,
     )
 
 

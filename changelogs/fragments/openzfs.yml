@@ -1,0 +1,13 @@
+---
+minor_changes:
+  - offsite_restore - restores several guests by the usual selectors or ``all``, with one result for all of them. ``start``
+    starts them in their order and proves that they boot.
+  - offsite_info - lists the copies of all guests, with names, tags and sizes.
+  - failover_drill - says beforehand how old the copies can get, and runs the jobs after its clean-up. The audits name a
+    forgotten drill (``replica-drill``).
+  - lab - ZFS pools can be a raidz, and have permanent data errors.
+bugfixes:
+  - failover_drill - no longer claims that replication continues, which a clone of a replica prevents from its second run on.
+  - failover_drill - clones of containers have ACLs and a size limit.
+  - offsite_restore - restores a container that has filled its disk or takes more space on a raidz, and grows that disk.
+  - offsite_restore - volumes are thick again on thick storage. One whose reservation does not fit is reported.

@@ -1,0 +1,73 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Replication after a drill. A clone of a replica fails every run but the first (docs/proxmox-ve.md §6.9)."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from ...api import read
+from ...api.errors import MobilityError, NotFound
+from ...model.cluster import Guest
+from ...model.replication import ReplicationJob
+from ...work.steps import Steps
+from ..replication.log import cause
+from .boot import POLL
+from .drill_steps import Site
+
+PATIENCE = 600.0
+"""Seconds for which the run after a drill is waited for."""
+
+
+@dataclass(frozen=True, slots=True)
+class CatchUp:
+    """:ivar words: how replication went on. :ivar problem: it does not work, although it did before the drill."""
+
+    words: str
+    problem: bool = False
+
+
+def catch_up(site: Site, guest: Guest, target: str, before: ReplicationJob | None) -> Steps:
+    """Run the job when the clones have gone, if it has tried to run since they were made. Return a :class:`CatchUp`.
+
+    Otherwise it would wait up to 30 minutes after a failure. :param before: the job at that time, None if unknown.
+    """
+    worked = before is None or not before.fail_count
+    try:
+        job = yield from site.ask(_job, site, guest, target)
+        if job.disabled or job.removing:
+            return CatchUp("disabled")
+        if before is not None and not job.running and job.last_try == before.last_try:
+            return CatchUp(f"failing: {cause(site.session, job)}" if job.fail_count else "not due during the drill")
+        stopped = job.fail_count > (before.fail_count if before is not None else 0)
+        job = yield from _run(site, guest, job)
+    except MobilityError as error:
+        return CatchUp(f"unknown: {error.message}", problem=worked)
+    if job is None:
+        return CatchUp("has not caught up yet: its run after the drill is still due or in progress")
+    if job.fail_count:
+        return CatchUp(f"failing: {cause(site.session, job)}", problem=worked)
+    return CatchUp("stopped during the drill, and has caught up" if stopped else "continued during the drill")
+
+
+def _run(site: Site, guest: Guest, job: ReplicationJob) -> Steps:
+    """Return the job after a run that has started from now on; None if that takes too long."""
+    clock, asked = site.session.clock, None
+    until = clock.monotonic() + PATIENCE
+    while clock.monotonic() < until:
+        if asked is not None and not job.running and job.last_try > asked:
+            return job
+        if asked is None and not job.running:
+            # As root, so that the token needs no privilege for replication.
+            site.run_on(site.here, f"pvesh create /nodes/{guest.node}/replication/{job.id}/schedule_now")
+            asked = job.last_try
+        yield POLL
+        job = yield from site.ask(_job, site, guest, job.target)
+    return None
+
+
+def _job(site: Site, guest: Guest, target: str) -> ReplicationJob:
+    for job in read.replication_jobs(site.session, guest):
+        if job.target == target:
+            return job
+    raise NotFound(f"{guest.node} has no job of {guest.label} to {target} any more.")
