@@ -11,7 +11,7 @@ import traceback
 from typing import Any
 
 from .api.writes import Writes
-from .model.errors import MobilityError
+from .model.errors import Bug, MobilityError
 
 BUGS = (ArithmeticError, AssertionError, AttributeError, LookupError, NameError, RuntimeError, TypeError, ValueError)
 """What mistakes in the code raise."""
@@ -39,12 +39,8 @@ def with_changes(result: dict[str, Any], writes: Writes, *, refusal: bool) -> di
 def bug_result(bug: Exception, writes: Writes) -> dict[str, Any]:
     """Return the result for a mistake in the collection. Ansible shows ``exception`` as the traceback."""
     what = " ".join(f"{type(bug).__name__}: {bug}".split())[:200]
-    result = {
-        "failed": True,
-        "msg": f"Internal error in pve.mobility ({what}). Check the cluster with the playbook pve.mobility.status,"
-        " and please report this with the traceback (ANSIBLE_DISPLAY_TRACEBACK=error).",
-        "exception": "".join(traceback.format_exception(bug)),
-        "failure": {"kind": "internal"},
-        "findings": [],
-    }
-    return with_changes(result, writes, refusal=False)
+    error = Bug(
+        f"Internal error in pve.mobility ({what}). Check the cluster with the playbook pve.mobility.status, and please"
+        " report this with the traceback (ANSIBLE_DISPLAY_TRACEBACK=error)."
+    )
+    return failure_result(error, writes) | {"exception": "".join(traceback.format_exception(bug))}

@@ -85,11 +85,13 @@ def draw(dice: random.Random) -> tuple[dict[str, Any], dict[str, Any]]:
     return file, options
 
 
-def inject(dice: random.Random, lab: TwoClusters) -> tuple[str, Callable[[], None]]:
+def inject(dice: random.Random, lab: TwoClusters, source_dies: bool = False) -> tuple[str, Callable[[], None]]:
     """Arrange a fault. Return its name, and what is to be called at each request."""
     side = dice.choice([lab, lab.target]).cluster
-    types = ("qmtunnel", "vzmtunnel") if side.second else ("qmigrate", "vzmigrate")
     kind = dice.choice(["phase", "phase", "cancel", "kill", "power", "http", "controller", "controller"])
+    if source_dies:
+        side, kind = lab.cluster, "power"
+    types = ("qmtunnel", "vzmtunnel") if side.second else ("qmigrate", "vzmigrate")
     requests, delay = dice.randint(1, 120), dice.uniform(0, 30)
 
     def strike(task: Task) -> Sim:

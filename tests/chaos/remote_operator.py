@@ -214,7 +214,9 @@ def run(seed):
         source.label(f"data of {vmid}")
     found, story = [], []
     with labelled_mirrors():
-        fault, step = inject(dice, lab) if dice.random() < 0.7 else ("no fault", lambda: None)
+        fault, step = (
+            inject(dice, lab, source_dies=dice.random() < 0.5) if dice.random() < 0.7 else ("no fault", lambda: None)
+        )
         with contextlib.suppress(Killed):
             lab.migrate(step=step, **options | {"delete": options["delete"] and dice.random() < 0.3})
         for side in (lab, lab.target):

@@ -15,6 +15,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.work.report import Re
 from ansible_collections.pve.mobility.plugins.modules import remote_migrate
 from pve_lab.api.certificates import shown
 from pve_lab.cluster_file import load, read_yaml
+from pve_lab.pve.cluster import Cluster
 from pve_lab.remote_shell import run_line
 from pve_lab.source import SHIPPED
 from tests.chaos.wire import ACCESS, connected, scratch
@@ -46,8 +47,8 @@ class TwoClusters(Lab):
     :ivar ran_twice: names of guests that ran in both at once. :ivar went_back: in the source after the target.
     """
 
-    def __init__(self, file: dict[str, Any]) -> None:
-        super().__init__(load(file))
+    def __init__(self, file: dict[str, Any] | Cluster) -> None:
+        super().__init__(file if isinstance(file, Cluster) else load(file))
         assert self.cluster.remote is not None
         self.target = Lab(self.cluster.remote)
         self.token = self.target_token = "root@pam!lab"

@@ -141,10 +141,12 @@ class LabSession(Session):
         self._before = before
         self._after = after
         self._turn = threading.Lock()
+        self.last = ""
 
     def _on_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
         with self._turn:
             self.sent += 1
+            self.last = f"{method} {path}"
             if self._before is not None:
                 self._before(self.sent)
             given = {name: plain(value) for name, value in params.items() if value is not None}

@@ -22,7 +22,7 @@ from tests.integration.as_user import grant
 from tests.integration.inprocess import Killed, together
 from tests.integration.lab_host import LabHost
 from tests.integration.upgrade_job import Job, operator_state, outdated, records
-from tests.releases.stored import RELEASES, unpack
+from tests.releases.stored import RELEASES, WITH_RECORD, unpack
 
 VM = {"node": "pve1", "memory": "1G", "disk": "shared:8G"}
 CLUSTER = {
@@ -426,8 +426,9 @@ def test_an_upgrade_of_an_earlier_release_is_finished(release, scene, tmp_path):
     lab = unpack(release, scene, tmp_path)
     lab.advance(180)
     with scratch(), connected(lab):
-        assert "Another upgrade of this cluster is not finished" in Job(lab).run().error
-        done = Job(lab, folder=tmp_path / "state/pve.mobility").succeed()
+        if release not in WITH_RECORD:
+            assert "Another upgrade of this cluster is not finished" in Job(lab).run().error
+        done = Job(lab, folder=tmp_path / "state/pve.mobility", take_over=release in WITH_RECORD).succeed()
     assert done.report["answer"].startswith("2 of 2 nodes done")
     assert done.report["totals"]["moves"] >= 4
     assert_finished(

@@ -26,6 +26,9 @@ from tests.releases.surface import lab_package
 SPEED = 15
 DRAIN = "pve.mobility.evacuate_node -e node=pve1 -e pinned=stop -e parallel=1"
 UPGRADE = 'pve.mobility.rolling_upgrade -e auto=true -e pinned=stop -e parallel=1 -e {"rolling_upgrade_order":["pve1"]}'
+RECOVER = "pve.mobility.recover_node -e node=pve1 -e powered_off=pve1 -e exclude=120 -e parallel=1"
+REMOTE = "pve.mobility.remote_migrate -e guests=web,db -e target_cluster=new"
+REMOTE += " -e target_storage=fast -e target_bridge=vmbr1"
 SCENES = {
     "files": ("files.yml pve.mobility.replication_audit -e output={folder}/replication.json", None),
     "drain-finished": (DRAIN, None),
@@ -33,6 +36,11 @@ SCENES = {
     "drain-stopping": (DRAIN, "/120/status/shutdown"),
     "upgrade-emptied": (UPGRADE + " -e before={folder}/before.yml", "hook"),
     "upgrade-second-node": (UPGRADE, "/110/migrate"),
+    "recovery-starting": (RECOVER, "/status/start"),
+    "recovery-finished": (RECOVER, None),
+    "remote-detached": (REMOTE + " -e parallel=1", "/cluster/ha/resources/vm:100"),
+    "remote-moving": (REMOTE + " -e parallel=1", "/remote_migrate"),
+    "remote-finished": (REMOTE, None),
 }
 """The arguments of ansible-playbook, and after which writes to the API it is killed."""
 TASKS = {
@@ -54,17 +62,27 @@ TASKS = {
 """,
 }
 INVENTORY = "import {0}.node_hosts as n, pathlib, sys; n.write(pathlib.Path(sys.argv[1]), sys.argv[2], sys.argv[3:])"
+WITH_REMOTE = """
+import json, pathlib, sys, pve_lab.handout
+pve_lab.handout.write_inventory(json.loads(sys.argv[2]), pathlib.Path(sys.argv[1]))
+"""
 
 
 def store(checkout: Path, scene: str, folder: Path) -> dict[str, str]:
     package = lab_package(checkout)
     serve = [sys.executable, "-m", package.name, *(["serve", "--json"] if package.name == "pve_lab" else [])]
-    serve += [f"--cluster={HERE}/cluster.yml", "--port=0", f"--speed={SPEED}", f"--state={folder}/lab"]
+    cluster = "two-clusters" if scene.startswith("remote") else HERE / "cluster.yml"
+    serve += [f"--cluster={cluster}", "--port=0", f"--speed={SPEED}", f"--state={folder}/lab"]
     with subprocess.Popen(serve, cwd=package.parent, stdout=subprocess.PIPE) as server:
         try:
             lab = Lab(json.loads(server.stdout.readline()), SPEED)
             inventory = [INVENTORY.format(package.name), folder / "hosts", lab.info["control"], *lab.info["nodes"]]
+            if scene.startswith("remote"):
+                inventory = [WITH_REMOTE, folder / "hosts", json.dumps(lab.info)]
             subprocess.run([sys.executable, "-c", *inventory], cwd=package.parent, check=True)
+            if scene.startswith("recovery"):
+                lab.control("POST", "/node", {"node": "pve1", "action": "power-off"})
+                lab.control("POST", "/advance", {"seconds": 300})
             _play(checkout, scene, folder, lab)
             # A cluster finishes its tasks without the controller.
             lab.control("POST", "/advance", {"seconds": 300})
@@ -74,7 +92,7 @@ def store(checkout: Path, scene: str, folder: Path) -> dict[str, str]:
     return {
         str(path.relative_to(folder)): path.read_text(encoding="utf-8").replace(str(folder), FOLDER)
         for path in sorted(files)
-        if path.is_file() and path.parent.name != "tls"
+        if path.is_file() and "tls" not in path.parts
     }
 
 

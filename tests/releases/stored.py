@@ -15,6 +15,8 @@ from tests.conformance.client import Lab
 
 HERE = Path(__file__).parent
 RELEASES = sorted(path.parent.name for path in HERE.glob("*/surface.txt"))
+WITH_RECORD = [name for name in RELEASES if (HERE / name / "recovery-finished.json").exists()]
+"""Those that keep a record in the cluster. They also recover nodes, and move guests between clusters."""
 FOLDER = "@FOLDER@"
 _CA = "lab/etc/pve/pve-root-ca.pem"
 

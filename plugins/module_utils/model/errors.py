@@ -26,5 +26,12 @@ class MobilityError(Exception):
         return {"kind": self.kind, **self.details}
 
 
+class Bug(MobilityError):
+    """A mistake in the collection."""
+
+    kind = "internal"
+    is_refusal = False
+
+
 class Invalid(MobilityError):
     """The input is wrong, whatever the cluster looks like."""

@@ -12,6 +12,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.compat.drain_journal 
 from ansible_collections.pve.mobility.plugins.module_utils.inputs.files import read_document
 from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import from_plain, to_plain
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.plan import VERSION, plan_from
+from ansible_collections.pve.mobility.plugins.module_utils.work import owner
 from pve_lab.cluster_file import load
 from pve_lab.snapshot import document, read_snapshot
 from pve_lab.state_dir import FORMAT, load_state, save
@@ -26,6 +27,8 @@ DRAIN = {"node": "pve1", "policy": {"pinned": "stop", "parallel": 1}}
 @pytest.fixture(params=RELEASES)
 def stored(request, tmp_path, monkeypatch):
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
+    # On the machine that has stored them, the runs would be known to be dead.
+    monkeypatch.setattr(owner, "_machine", lambda: "another")
     return lambda scene: unpack(request.param, scene, tmp_path)
 
 

@@ -1,0 +1,42 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Recoveries and moves between clusters that a release has begun are finished from its record in the cluster."""
+
+import pytest
+
+from tests.chaos.two_clusters import TwoClusters, running
+from tests.integration.recovery_case import bring_back, recover
+from tests.integration.recovery_case import running as running_on
+from tests.releases.stored import WITH_RECORD, unpack
+from tests.unit.remote.test_moves import records, ties
+
+
+@pytest.fixture(params=WITH_RECORD)
+def stored(request, tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
+    return lambda scene: unpack(request.param, scene, tmp_path)
+
+
+@pytest.mark.parametrize("scene", ["recovery-starting", "recovery-finished"])
+def test_a_recovery_is_finished_and_its_guests_return(stored, scene):
+    lab = stored(scene)
+    lab.first_node = "pve2"
+    assert [record.format for record in records(lab)] == [1]
+    recover(lab, exclude="120", take_over=True)
+    assert {100, 101, 102} <= {vmid for vmid, _node in running_on(lab)}
+    bring_back(lab)
+    rows = {row["vmid"]: row for row in recover(lab, state="returned", powered_off=[])["guests"]}
+    for vmid, node in running_on(lab):
+        if vmid in (101, 102):
+            # pve3 runs a newer release, from which no guest can return.
+            assert node == "pve1" or (node == "pve3" and rows[vmid]["problem"])
+    assert not any(job.get("disable") for job in lab.get("/cluster/replication"))
+
+
+@pytest.mark.parametrize("scene", ["remote-detached", "remote-moving", "remote-finished"])
+def test_a_move_between_clusters_is_finished_and_its_sources_are_deleted(stored, scene):
+    lab = TwoClusters(stored(scene).cluster)
+    assert [record.format for record in records(lab)] == ([] if scene == "remote-finished" else [1])
+    result = lab.migrate(guests="web,db", delete=True, take_over=True)
+    assert [row["source_copy"] for row in result["guests"]] == ["deleted"] * 2, result["printed"]
+    assert {"web", "db"} <= running(lab.target) and all(ties(lab.target, 100).values()) and not records(lab)
