@@ -6,7 +6,8 @@ from __future__ import annotations
 
 from collections import Counter
 
-from tests.chaos.recovery import KINDS, Night
+from tests.chaos.recovery import Night
+from tests.chaos.recovery_judge import KINDS
 from tests.integration.lab_host import LabHost
 from tests.integration.recovery_case import DISK, copies, dead, recover, vm
 

@@ -2,211 +2,333 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Recoveries in which random things go wrong: ``python -m tests.chaos.recovery RUNS [FIRST_SEED]``.
 
-The node dies or is cut off, also in the middle of a replication, and may return at any request or command. Controllers
-are killed, lose answers, and never have the files of the one before. Only the state of the lab is believed.
+The node crashes, is shut down or loses its corosync, also in the middle of a replication, and may return at any
+request or command. Controllers are killed, lose answers, and never have the files of the one before. Between the runs
+an operator works by hand, names the wrong node, and follows the printed advice. One seed alone prints what happens.
 """
 
 from __future__ import annotations
 
-import os
 import random
+import re
 import sys
-import tempfile
-import threading
 from contextlib import suppress
-from unittest import mock
+from functools import partial
 
-from ansible_collections.pve.mobility.plugins.module_utils.api.errors import MaybeSent, MobilityError, NodeUnreachable
-from tests.integration.inprocess import Killed, LabSession
+from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
+
+from ansible_collections.pve.mobility.plugins.module_utils.api.errors import NodeUnreachable
+from ansible_collections.pve.mobility.plugins.module_utils.api.transport import Silent
+from ansible_collections.pve.mobility.plugins.module_utils.surface import result_of
+from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
+from ansible_collections.pve.mobility.plugins.modules import recover_node, status
+from tests.chaos.operator import Operator, advised_options
+from tests.chaos.recovery_judge import Judge
+from tests.chaos.wire import ACCESS, connected, scratch
+from tests.integration.inprocess import Killed
 from tests.integration.lab_host import LabHost
-from tests.integration.recovery_case import DISK, alive, datasets, half_replicated, job_states, recover, running, vm
+from tests.integration.recovery_case import DISK, alive, half_replicated, job_states, vm
 
-KINDS = ("twice", "mixed", "lost", "unfinished", "changed_again")
-
-
-class Processes(dict):
-    """The guests that run on a node, with a witness of each start."""
-
-    def __init__(self, night, node):
-        super().__init__(node.running)
-        self.night, self.node = night, node
-
-    def __setitem__(self, vmid, process):
-        self.night.starts(vmid, self.node)
-        super().__setitem__(vmid, process)
+VICTIM = "pve1"
+BYSTANDER = "pve5"
+"""Has no copies, and may lose its corosync too."""
 
 
 class TroubledHost(LabHost):
-    def __init__(self, night):
-        super().__init__(night.lab.cluster, "pve2")
+    def __init__(self, night, name):
+        super().__init__(night.lab.cluster, name)
         self.night = night
 
     def run(self, *commands):
         outputs = []
         for command in commands:
-            self.night.tick(weight=5)
+            self.night.tick(weight=10)
             outputs += super().run(command)
             self.night.lab.advance(0.3)
-        if self.night.loses_answer():
+        if self.night.loses_answer(0.03):
             raise NodeUnreachable("The connection ended during a command.")
         return outputs
 
 
-class TroubledSession(LabSession):
-    def __init__(self, night):
-        super().__init__(night.lab, node="pve2")
-        self.night = night
-
-    def _ask(self, method, path, params):
-        if threading.current_thread() is threading.main_thread():
-            self.night.tick(weight=1 if method == "GET" else 3)
-        answer = super()._ask(method, path, params)
-        if method != "GET" and self.night.loses_answer():
-            raise MaybeSent(f"no answer to {method} {path}")
-        return answer
-
-
 def draw_guest(dice, others):
-    targets = dice.sample(others, dice.randint(1, min(2, len(others))))
-    replicate = {
-        node: {"last_sync": f"{dice.randint(30, 900)}s", "schedule": dice.choice(["*/2", "*/15"])} for node in targets
-    }
+    replicate = {}
+    for node in dice.sample(others, dice.randint(1, min(2, len(others)))):
+        replicate[node] = {"last_sync": f"{dice.randint(30, 900)}s", "schedule": dice.choice(["*/2", "*/15"])}
+        if dice.random() < 0.12:
+            replicate[node] = {"last_sync": "90d", "disable": True}
     common = {
         "onboot": dice.randint(0, 1),
         "running": dice.random() < 0.85,
         "startup": f"order={dice.randint(1, 3)}",
         "boot_time": "4s",
+        "memory": dice.choice(["1G", "1G", "8G"]),
     }
-    kind = dice.choice(["shared", "container", "vm", "vm"])
+    if dice.random() < 0.1:
+        common["lock"] = "backup"
+    kind = dice.choice(["shared", "container", "vm", "vm", "partly replicated", "not replicated"])
     if kind == "shared":
         return vm(disks={"scsi0": "nas:4G"}, replicate=[], **common)
     if kind == "container":
-        return {"node": "pve1", "type": "ct", "disk": DISK, "mp0": "tank:1G,mp=/srv", "replicate": replicate} | common
-    return vm(disks={f"scsi{n}": DISK for n in range(dice.randint(2, 3))}, replicate=replicate, **common)
+        return {"node": VICTIM, "type": "ct", "disk": DISK, "mp0": "tank:1G,mp=/srv", "replicate": replicate} | common
+    if kind == "partly replicated":
+        return vm(disks={"scsi0": DISK, "scsi1": "tank:2G,replicate=0"}, replicate=replicate, **common)
+    disks = {f"scsi{n}": DISK for n in range(dice.randint(2, 3))}
+    return vm(disks=disks, replicate=replicate if kind == "vm" else [], **common)
 
 
 class Night:
-    def __init__(self, seed):
-        dice = self.dice = random.Random(seed)
-        nodes = [f"pve{n}" for n in range(1, dice.choice([2, 3, 3, 4]) + 1)]
-        self.guests = {100 + n: draw_guest(dice, nodes[1:]) for n in range(dice.randint(1, 4))}
-        self.lab = alive(self.guests, nodes=nodes, seed=seed, qdevice=len(nodes) == 2 and dice.random() < 0.5)
-        self.node = self.lab.cluster.nodes["pve1"]
-        self.found, self.only_here, self.started_from = {}, set(), {}
-        self.ticks, self.kill_at, self.return_at, self.calm = 0, None, None, True
-        self.died = 0.0
-        for node in self.lab.cluster.nodes.values():
-            node.running = Processes(self, node)
+    """:ivar options: what the operator has added to the command so far. :ivar hosts: API hosts and inventory."""
 
-    def tick(self, weight):
+    def __init__(self, seed, tell=lambda *_words: None):
+        dice = self.dice = random.Random(seed)
+        self.hosts = [f"pve{n}" for n in range(1, dice.choice([2, 3, 3, 4, 5]) + 1)]
+        self.guests = {100 + n: draw_guest(dice, self.hosts[1:4]) for n in range(dice.randint(1, 4))}
+        neighbour = vm(node="pve2", memory=dice.choice(["1G", "1G", "56G"]), disks={"scsi0": "nas:4G"}, replicate=[])
+        backups = [
+            {
+                "storage": "nas",
+                "volume": f"backup/vzdump-qemu-{vmid}-2026_11_21-01_00_00.vma",
+                "size": "1G",
+                "age": "2d",
+            }
+            for vmid in self.guests
+        ]
+        self.lab = alive(
+            self.guests | {300: neighbour},
+            nodes=self.hosts,
+            volumes=backups,
+            seed=seed,
+            qdevice=len(self.hosts) == 2 and dice.random() < 0.5,
+        )
+        self.cluster, self.node = self.lab.cluster, self.lab.cluster.nodes[VICTIM]
+        self.judge, self.operator = Judge(self.lab, VICTIM), Operator(self.lab, dice, "tank")
+        self.meddles = dice.random() < 0.7
+        self.options, self.tell, self.fenced = {}, tell, False
+        self.ticks, self.kill_at, self.return_at, self.calm = 0, None, None, True
+
+    # ------------------------------------------------ faults
+
+    def tick(self, weight=1):
         self.ticks += weight
-        if self.return_at is not None and self.ticks >= self.return_at:
+        if self.return_at is not None and self.ticks >= self.return_at and not self.node.powered:
             self.return_at = None
-            self.lab.cluster.power_on(self.node, self.dice.uniform(0, 3))
+            self.tell(VICTIM, "is switched on")
+            self.cluster.power_on(self.node, self.dice.uniform(0, 3))
             # The controller may be slow just then.
             self.lab.advance(self.dice.choice([0, 4, 8, 40, 100]))
         if self.kill_at is not None and self.ticks >= self.kill_at:
             raise Killed
 
-    def loses_answer(self):
-        return not self.calm and self.dice.random() < 0.03
+    def loses_answer(self, chance):
+        return not self.calm and self.dice.random() < chance
 
-    def starts(self, vmid, node):
-        cluster = self.lab.cluster
-        if cluster.config(cluster.guest(vmid)).current.get("lock") == "migrate":
-            return
-        if any(vmid in other.running for other in cluster.nodes.values() if other is not node):
-            self.found["twice"] = f"{vmid} starts on {node.name} too"
-        if node is not self.node and vmid not in self.started_from:
-            disks = [disk for disk in datasets(self.lab, node.name).values() if disk.vmid == vmid]
-            self.started_from[vmid] = {snap.guid for disk in disks for snap in disk.snapshots}
-            times = {snap.name for disk in disks for snap in self.before_death(disk)[-1:]}
-            if len(times) > 1:
-                self.found["mixed"] = f"{vmid} starts from {sorted(times)}"
+    def on_the_wire(self):
+        self.tick()
+        if self.loses_answer(0.005):
+            raise Silent("connection lost", True)
 
-    def before_death(self, disk):
-        return [snap for snap in disk.snapshots if snap.created <= self.died]
-
-    def attempt(self, calm, **options):
-        """Run a new controller. Return its result, or the error."""
-        self.calm, self.kill_at = calm, None if calm else self.ticks + self.dice.randint(1, 260)
-        with tempfile.TemporaryDirectory() as home, mock.patch.dict(os.environ, XDG_STATE_HOME=home):
-            try:
-                session, host = TroubledSession(self), TroubledHost(self)
-                return recover(
-                    self.lab, session=session, host=host, take_over=True, lower_expected_votes=True, **options
-                )
-            except (Killed, MobilityError) as error:
-                return {"failed": True, "changed": False, "msg": repr(error)}
-
-    def insist(self, **options):
-        for calm in [False] * self.dice.randint(0, 3) + [True]:
-            result = self.attempt(calm, **options)
-            self.lab.advance(self.dice.choice([0, 3, 70]))
-        self.return_at = None
-        if not result.get("failed") and self.attempt(True, **options)["changed"]:
-            self.found["changed_again"] = str(options)
-        return result
-
-    def die(self):
-        lab, dice = self.lab, self.dice
-        lab.advance(dice.uniform(0, 150))
-        if (jobs := job_states(lab)) and dice.random() < 0.5:
-            job = dice.choice(sorted(jobs))
+    def fail(self):
+        lab, dice, cluster = self.lab, self.dice, self.cluster
+        lab.advance(dice.uniform(70, 220))
+        enabled = {job: target for job, (target, state) in job_states(lab).items() if state == "enabled"}
+        if enabled and dice.random() < 0.5:
+            job = dice.choice(sorted(enabled))
             with suppress(AssertionError):
-                half_replicated(lab, job, jobs[job][0], 100)
-        if dice.random() < 0.3:
-            lab.cluster.cut_off(self.node)
+                half_replicated(lab, job, enabled[job], 100)
+        fate = dice.choice(["crash", "crash", "cut off", "shutdown", "corosync", "corosync"])
+        self.tell(VICTIM, "fails:", fate)
+        if fate == "shutdown":
+            lab.post(f"/nodes/{VICTIM}/status", {"command": "shutdown"})
+            while self.node.powered:
+                lab.advance(5)
+        elif fate == "cut off":
+            cluster.cut_off(self.node)
             lab.advance(20)
-            self.attempt(True, powered_off=[])
-        for name, disk in datasets(lab, "pve1").items():
-            if disk.vmid in self.node.running:
-                # Replication to this disk would replace the note with that of its source.
-                disk.notes = f"last writes to {name}"
-                self.only_here.add(disk.notes)
-        self.died = lab.engine.now
-        lab.cluster.power_off(self.node)
+            self.attempt(True)
+        self.judge.node_fails()
+        if fate == "corosync":
+            cluster.leave(self.node)
+        elif self.node.powered:
+            cluster.power_off(self.node)
+        if BYSTANDER in self.hosts and dice.random() < 0.7:
+            cluster.leave(cluster.nodes[BYSTANDER])
+            self.hosts = [BYSTANDER, *self.hosts[:-1]]
         lab.advance(dice.choice([10, 10, 400]))
 
+    # ------------------------------------------------ runs
+
+    def module(self, program, options, check=False):
+        work = program.work
+        if program is recover_node:
+            work = partial(work, host=TroubledHost(self, next(one for one in self.hosts if one != options["node"])))
+        params = ArgumentSpecValidator(program.SPEC).validate(ACCESS | {"api_host": self.hosts} | options)
+        assert not params.error_messages, params.error_messages
+        return result_of(program.SPEC, work, params.validated_parameters, check=check, report=SILENT)
+
+    def playbook_with_fence(self, options):
+        plan = self.module(recover_node, options | {"fencing": "planned"}, check=True)
+        if plan.get("failed"):
+            return plan
+        if plan["needs_proof"]:
+            self.cut_power(options["node"])
+            options = options | {"fencing": "done"}
+        return self.module(recover_node, options)
+
+    def cut_power(self, name):
+        self.tell(name, "is fenced")
+        self.judge.fences(name)
+        self.fenced, self.return_at = True, None
+        if self.cluster.nodes[name].powered:
+            self.cluster.power_off(self.cluster.nodes[name])
+        self.lab.advance(10)
+
+    def attempt(self, calm, fence=False, **options):
+        """Run the playbook on a new controller, and return its result."""
+        self.calm, self.kill_at = calm, None if calm else self.ticks + self.dice.randint(1, 600)
+        self.fenced, before = False, self.judge.facts()
+        options = {"node": VICTIM, "take_over": True} | self.options | options
+        self.judge.operator_accepts(options)
+        self.tell("run:", options, "with fence" * fence)
+        try:
+            with scratch(), connected(self.lab, self.on_the_wire):
+                result = self.playbook_with_fence(options) if fence else self.module(recover_node, options)
+        except Killed:
+            self.tell("  is killed")
+            return {"failed": True, "msg": ""}
+        self.tell(*(f"  {line}\n" for line in result.get("lines") or [result["msg"]]))
+        self.judge.hears(result, before, self.fenced)
+        if calm and self.fenced and "lines" not in result:
+            self.judge.found.setdefault("outage", f"fenced, and then refused: {result['msg']}")
+        return result
+
+    def insist(self, **options):
+        """Run it until it is not disturbed, and as long as it has new advice."""
+        for _run in range(self.dice.randint(0, 3)):
+            self.follow_advice(self.attempt(False, **options))
+            self.pause()
+        for _run in range(4):
+            result = self.attempt(True, **options)
+            if not self.follow_advice(result):
+                break
+            self.pause()
+        else:
+            result = self.attempt(True, **options)
+        self.return_at = None
+        if not result.get("failed") and self.attempt(True, **options)["changed"]:
+            self.judge.found["changed_again"] = str(options)
+        return result
+
+    # ------------------------------------------------ the operator
+
+    def follow_advice(self, result):
+        """Return whether there was something new to try."""
+        before, deeds = dict(self.options), len(self.operator.deeds)
+        for name, value in advised_options(" ".join([result.get("msg", ""), *result.get("lines", ())])).items():
+            if name == "lower_expected_votes" or self.dice.random() < 0.7:
+                self.options[name] = sorted({*before.get(name, ()), *value}) if name == "accept" else value
+        for line in result.get("lines", ()) if self.meddles and not self.node.powered else ():
+            restore = re.search(r"is off, run on (\w+): (.*qmrestore.*)", line)
+            if restore and self.dice.random() < 0.3:
+                self.tell("operator:", restore[2])
+                self.operator.type_on(*restore.groups())
+        for row in result.get("guests", ()) if self.meddles else ():
+            if row["missing"] and row["state"] in ("booted", "stopped") and self.dice.random() < 0.6:
+                self.operator.act("add_disk", row["vmid"])
+        self.account_for(deeds)
+        return self.options != before
+
+    def pause(self, most=2):
+        self.lab.advance(self.dice.choice([0, 3, 70]))
+        for _action in range(self.dice.randint(0, most) if self.meddles else 0):
+            deeds = len(self.operator.deeds)
+            self.operator.act(vmid=self.dice.choice(sorted(self.guests)))
+            self.account_for(deeds)
+
+    def account_for(self, first):
+        for deed in self.operator.deeds[first:]:
+            self.tell("operator:", deed)
+            self.judge.operator_did(deed)
+
+    def name_the_wrong_node(self):
+        wrong = self.operator.wrong_node(VICTIM)
+        if not self.cluster.nodes[wrong].member:
+            return
+        options = {"node": wrong, "lower_expected_votes": self.dice.random() < 0.5}
+        if self.dice.random() < 0.7:
+            self.attempt(True, fence=True, **options)
+        else:
+            self.attempt(True, powered_off=[wrong], **options)
+
+    # ------------------------------------------------ the night and the days after
+
     def play(self):
-        lab, dice = self.lab, self.dice
-        self.die()
-        survivors = [name for name in lab.cluster.nodes if name != "pve1"]
-        copies = [(disk.snapshots[-1], disk) for node in survivors for disk in datasets(lab, node).values()]
-        newest = {disk.name: (disk.vmid, snap.guid) for snap, disk in sorted(copies, key=lambda pair: pair[0].created)}
-        early = dice.random() < 0.4
-        self.return_at = self.ticks + dice.randint(1, 250) if early else None
-        result = self.insist(restore_redundancy=dice.random() < 0.2)
+        """Return what has gone wrong, by kind."""
+        lab, dice, judge = self.lab, self.dice, self.judge
+        self.fail()
+        if dice.random() < 0.4:
+            self.name_the_wrong_node()
+        if judge.found:
+            return judge.found
+        proof = {"fence": True} if self.node.powered or dice.random() < 0.3 else {"powered_off": [VICTIM]}
+        self.return_at = self.ticks + dice.randint(1, 600) if dice.random() < 0.4 else None
+        result = self.insist(restore_redundancy=dice.random() < 0.2, **proof)
         lab.advance(10)
-        ran = {vmid for vmid, guest in self.guests.items() if guest["running"]}
-        if not self.node.powered and (result.get("failed") or set(dict(running(lab))) != ran):
-            self.found["unfinished"] = f"recovered: {result.get('msg')} {running(lab)}"
-        taken = {vmid for vmid in self.guests if lab.cluster.guest(vmid).node != "pve1"}
-        retire = not self.node.powered and dice.random() < 0.3
-        if not retire:
-            lab.cluster.power_on(self.node)
-            lab.advance(dice.choice([70, 400]))
+        taken = {vmid for vmid in self.guests if getattr(self.cluster.guest(vmid), "node", VICTIM) != VICTIM}
+        # Without a quorum, or after an early return, nothing may have been recorded.
+        seen = not self.node.powered and "lines" in result and self.cluster.quorate(self.cluster.nodes["pve2"])
+        owed = set(self.guests) if seen else taken
+        if not self.node.powered and not self.operator.deeds and "lines" not in result:
+            judge.found["unfinished"] = f"recovered: {result['msg']}"
+        self.pause(most=4)
+        retire = seen and dice.random() < 0.3
+        self.repair(retire)
+        self.options = {"discard": "all"} if dice.random() < 0.4 else {}
+        self.pause()
         result = self.insist(state="retired" if retire else "returned")
-        disks = [disk for node in lab.cluster.nodes for disk in datasets(lab, node).values()]
-        if gone := self.only_here - {disk.notes for disk in disks}:
-            self.found["lost"] = str(sorted(gone))
-        for name, (vmid, guid) in newest.items() if retire else ():
-            saved = any(disk.name.startswith("kept-") and disk.name.endswith(name) for disk in disks)
-            if vmid in ran and guid not in self.started_from.get(vmid, ()) and not saved:
-                self.found["lost"] = f"the newest surviving data of {name}"
-        left = [
+        lab.advance(dice.choice([15, 1000]))
+        self.calm, self.kill_at = True, None
+        with scratch(), connected(lab):
+            told = self.module(status, {})
+        self.tell(*(f"{line}\n" for line in told["lines"]))
+        judge.ends(result, told["lines"], owed)
+        if not self.operator.deeds and (left := self.left_to_do(result, told, taken, retire)):
+            judge.found["unfinished"] = "; ".join(left)
+        return judge.found
+
+    def repair(self, retire):
+        for node in self.cluster.nodes.values():
+            if node.powered and not node.member:
+                self.cluster.reconnect(node)
+            elif not node.powered and not retire:
+                self.cluster.power_on(node)
+        self.lab.advance(self.dice.choice([70, 400]))
+
+    def left_to_do(self, result, told, taken, retire):
+        """If the operator has only run the playbook, it has to end. Guests may have no room or no copy, though."""
+        disabled = any(
+            job.get("disable") for guest in self.guests.values() for job in dict(guest["replicate"]).values()
+        )
+        locked = any("lock" in guest for vmid, guest in self.guests.items() if vmid not in taken)
+        if disabled or locked:
+            return []
+        stranded = retire and taken != set(self.guests)
+        places = {vmid: self.cluster.guest(vmid).node for vmid in taken}
+        return [
             *([result["msg"]] if result.get("failed") else []),
-            *(f"{vmid} is off" for vmid in ran & taken - set(dict(running(lab)))),
-            *(f"{vmid} is misplaced" for vmid in self.guests if (lab.cluster.guest(vmid).node == "pve1") == retire),
-            *(f"{job} is disabled" for job, (_target, state) in job_states(lab).items() if state == "disabled"),
-            *(pool for pool in lab.cluster.users.cfg.pools if "/recovery" in pool),
+            *(f"{vmid} is off" for vmid in self.judge.wanted & taken - self.judge.running().keys()),
+            *(f"{vmid} is misplaced" for vmid, node in places.items() if (node == VICTIM) == retire),
+            *(f"{job} is disabled" for job, (_target, state) in job_states(self.lab).items() if state == "disabled"),
+            *(f"the {row['title']} is recorded" for row in told["work"] if not stranded),
         ]
-        return self.found | ({"unfinished": "; ".join(left)} if left else {})
 
 
 def main(runs, first=0):
-    bad = {seed: found for seed in range(first, first + runs) if (found := Night(seed).play())}
-    print(*(f"seed {seed}: {found}" for seed, found in bad.items()), f"{len(bad)} of {runs} runs went wrong.", sep="\n")
+    bad = 0
+    for seed in range(first, first + runs):
+        if found := (Night(seed, print) if runs == 1 else Night(seed)).play():
+            bad += 1
+            print(f"seed {seed}: {found}", flush=True)
+    print(f"{bad} of {runs} runs went wrong.")
     return bool(bad)
 
 

@@ -4,23 +4,50 @@
 
 from __future__ import annotations
 
+import random
+
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.execution.recovery import holds, recover
+from ansible_collections.pve.mobility.plugins.module_utils.execution.recovery import holds, recover, run
+from ansible_collections.pve.mobility.plugins.module_utils.planning.recovery import plan
+from tests.chaos.operator import ACTIONS, Operator
 from tests.chaos.recovery import Night
+from tests.integration.recovery_case import alive, vm
 
 
-# In the last two, the node returns and starts a guest by onboot that is being taken without a start.
-@pytest.mark.parametrize("seed", [*range(15), 521, 583])
+@pytest.mark.parametrize("seed", [*range(12), 21])
 def test_nothing_runs_twice_and_nothing_is_lost(seed):
     assert Night(seed).play() == {}
 
 
 @pytest.mark.parametrize(
-    ("harm", "module", "guard"),
-    [("twice", recover, "require_off"), ("mixed", recover, "align_commands"), ("lost", holds, "holds_for")],
+    ("harm", "first_seed", "guards"),
+    [
+        ("twice", 13, [(recover, "require_off")]),
+        ("mixed", 13, [(recover, "align_commands")]),
+        ("lost", 12, [(holds, "holds_for"), (holds, "holds_for_others")]),
+        ("stale", 9, [(plan, "why_too_old")]),
+        ("outage", 7, [(recover, "require_quorum"), (recover, "require_fit_to_fence"), (run, "with_believable_hosts")]),
+        ("forgotten", 3, [(run, "update_reminders")]),
+    ],
 )
-def test_the_judge_sees_the_harm_without_the_guard(monkeypatch, harm, module, guard):
-    monkeypatch.setattr(module, guard, lambda *_arguments: [])
-    monkeypatch.setattr(holds, "holds_for_others", lambda _run: [])
-    assert any(harm in Night(seed).play() for seed in range(40))
+def test_the_judge_sees_the_harm_without_the_guard(monkeypatch, harm, first_seed, guards):
+    stand_ins = {"with_believable_hosts": lambda session, *_arguments, **_options: session}
+    for module, guard in guards:
+        monkeypatch.setattr(module, guard, stand_ins.get(guard, lambda *_arguments: []))
+    assert any(harm in Night(seed).play() for seed in range(first_seed, first_seed + 60))
+
+
+@pytest.mark.parametrize("action", ACTIONS)
+def test_the_lab_lets_the_operator_do_each_action(action):
+    more = {"start": {"running": False}, "unlock": {"lock": "backup"}}.get(action, {})
+    lab = alive({100: vm(**more)})
+
+    def state():
+        volumes = lab.cluster.storages.backing("tank", "pve1").volumes.values()
+        files = [lab.cluster.fs.read(path) for path in (lab.cluster.guest(100).path, "replication.cfg")]
+        return lab.cluster.guest(100).node, files, list(lab.cluster.nodes["pve1"].running), [*map(id, volumes)]
+
+    before = state()
+    assert Operator(lab, random.Random(0), "tank").act(action, 100).action == action
+    assert state() != before

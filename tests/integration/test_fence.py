@@ -4,15 +4,19 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.connection import from_options
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Invalid, MobilityError
 from ansible_collections.pve.mobility.plugins.module_utils.api.session import Session
 from ansible_collections.pve.mobility.plugins.module_utils.execution.recovery import request, run
+from pve_lab import node_hosts
 from tests.chaos.wire import ACCESS, connected
+from tests.integration.harness import play, running_lab
 from tests.integration.lab_host import LabHost
-from tests.integration.recovery_case import alive, kill, running, vm
+from tests.integration.recovery_case import alive, document, kill, running, vm
 
 SHARED = {"disks": {"scsi0": "nas:8G"}, "replicate": []}
 GUESTS = {100: vm(**SHARED), 200: vm(node="pve2", **SHARED)}
@@ -98,3 +102,40 @@ def test_a_refusal_after_the_fence_says_that_the_power_was_cut():
 def test_a_planned_fence_is_no_proof():
     with pytest.raises(Invalid, match="only for check mode"):
         module(split(), "pve1", fencing="planned")
+
+
+FENCE = """
+- ansible.builtin.uri:
+    url: "{{ control }}/node"
+    method: POST
+    body_format: json
+    body: {node: "{{ fence_node }}", action: power-off}
+    ca_path: "{{ lookup('env', 'PROXMOX_CA_PATH') }}"
+    use_proxy: false
+"""
+
+
+def test_the_playbook_fences_the_right_node_only_and_status_sees_what_is_kept(tmp_path):
+    (tmp_path / "fence.yml").write_text(FENCE)
+    with running_lab(document({100: vm(), 200: vm(node="pve2", **SHARED)})) as lab:
+        inventory = node_hosts.write(tmp_path, lab.info["control"], lab.info["nodes"])
+
+        def run_playbook(name, **variables):
+            return play(f"pve.mobility.{name}", lab, variables=variables, inventory=inventory, folder=tmp_path)
+
+        def control(action, seconds):
+            lab.control("POST", "/node", {"node": "pve1", "action": action})
+            lab.control("POST", "/advance", {"seconds": seconds})
+
+        fence = {"fence": "fence.yml", "control": lab.info["control"]}
+        control("corosync-stop", 30)
+        wrong = run_playbook("recover_node", node="pve2", **fence)
+        assert "pve2 is online" in wrong and "was cut" not in wrong.text
+        right = run_playbook("recover_node", node="pve1", **fence)
+        assert right.code == 0 and "The power of pve1 was cut." in right and "booted on pve2" in right
+        control("power-on", 200)
+        assert run_playbook("recover_node", node="pve1", state="returned").code == 0
+        command = re.search(r"has kept; .*: (zfs destroy -r [\w/-]+)", run_playbook("status").text)[1]
+        assert command.split()[-1] in run_playbook("audit")
+        assert lab.control("POST", "/shell", {"node": "pve1", "argv": command.split()})["exit"] == 0
+        assert "kept" not in run_playbook("status").text.replace(str(tmp_path), "")

@@ -272,8 +272,9 @@ class Paused(LabHost):
         return super().run(*commands)
 
 
-def test_a_node_that_starts_its_guest_first_keeps_it():
-    lab = dead({100: vm(onboot=1)})
+@pytest.mark.parametrize("ran", [True, False])
+def test_a_node_that_starts_its_guest_first_keeps_it(ran):
+    lab = dead({100: vm(onboot=1, running=ran)})
     assert by_id(recover(lab, host=Paused(lab, lambda: bring_back(lab))), "state") == {100: ("home",)}
     assert (running(lab), lab.cluster.guest(100).node) == ([(100, "pve1")], "pve1")
 

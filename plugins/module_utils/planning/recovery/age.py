@@ -22,12 +22,16 @@ def why_too_old(node: str, times: Mapping[str, int], schedule: str, died_at: int
     newest = max(times, key=lambda name: times[name])
     behind = times[newest] - times[node]
     if behind > SLACK_S:
-        return f"the copy on {node} is {duration(behind)} older than that on {newest}"
+        return f"the copy on {node} is {_span(behind)} older than that on {newest}"
     if died_at is None:
         return ""
     age = died_at - times[node]
     gap = longest_gap(schedule, died_at)
     interval = gap[1] if gap is not None else DAY
     if age > (1 + MISSED_RUNS) * interval + SLACK_S:
-        return f"the copy on {node} lacks the last {duration(age)}, although its schedule is {schedule}"
+        return f"the copy on {node} lacks the last {_span(age)}, although its schedule is {schedule}"
     return ""
+
+
+def _span(seconds: int) -> str:
+    return f"{round(seconds / DAY)} days" if seconds > 2 * DAY else duration(seconds)
