@@ -222,7 +222,7 @@ class Night:
 
     def follow_advice(self, result):
         """Return whether there was something new to try."""
-        before, deeds = dict(self.options), len(self.operator.deeds)
+        before, deeds, restarted = dict(self.options), len(self.operator.deeds), False
         for name, value in advised_options(" ".join([result.get("msg", ""), *result.get("lines", ())])).items():
             if name == "lower_expected_votes" or self.dice.random() < 0.7:
                 self.options[name] = sorted({*before.get(name, ()), *value}) if name == "accept" else value
@@ -231,11 +231,17 @@ class Night:
             if restore and self.dice.random() < 0.3:
                 self.tell("operator:", restore[2])
                 self.operator.type_on(*restore.groups())
+        if f"Restart {VICTIM} now" in f"{result.get('msg')} {result.get('lines')}":
+            self.tell("operator: restarts", VICTIM)
+            self.cluster.power_off(self.node)
+            self.cluster.power_on(self.node)
+            self.lab.advance(200)
+            restarted = True
         for row in result.get("guests", ()) if self.meddles else ():
             if row["missing"] and row["state"] in ("booted", "stopped") and self.dice.random() < 0.6:
                 self.operator.act("add_disk", row["vmid"])
         self.account_for(deeds)
-        return self.options != before
+        return restarted or self.options != before
 
     def pause(self, most=2):
         self.lab.advance(self.dice.choice([0, 3, 70]))

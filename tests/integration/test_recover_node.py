@@ -255,6 +255,7 @@ def test_a_false_statement_is_found_out_when_the_node_returns():
     recover(lab)
     lab.cluster.reconnect(lab.cluster.nodes["pve1"])
     lab.advance(20)
+    assert "belongs to pve2, but runs on pve1" in recover(lab)["msg"]
     with pytest.raises(Blocked, match="100 still runs on pve1"):
         recover(lab, state="returned")
 

@@ -74,6 +74,8 @@ def recover(run: Recovery) -> None:
     if dead:
         _refresh(run, planned)
         holds.hold(run, holds.holds_for_others(run))
+    else:
+        _report_twins(run)
     # Last, because a backup server that died with the node takes long not to answer.
     lost = [rescue.item for rescue in rescues if rescue.state in ("no_copy", "blocked") and not rescue.target]
     name_backups(run, [item for item in lost if not item.elsewhere or "moved-away" in run.request.accept])
@@ -268,6 +270,18 @@ def takeover_line(rescue: Rescue, now: int) -> str:
     if scripts:
         lines.append(shlex.join(["sed", "-i", "-E", *(word for script in scripts for word in ("-e", script)), new]))
     return " && ".join(lines)
+
+
+def _report_twins(run: Recovery) -> None:
+    """The node may have started a guest just before an interrupted run took it, or it was never off."""
+    guests = filter(None, (run.state.guest(debt.vmid) for debt in run.record.away))
+    taken = {guest.vmid: guest for guest in guests if guest.node != run.node and not guest.lock}
+    for vmid in sorted(run.shell.running_on(run.node, taken)) if taken else ():
+        guest = taken[vmid]
+        run.result.failures.append(
+            f"{guest.label} belongs to {guest.node}, but runs on {run.node}. Restart {run.node} now, and do not start"
+            " the guest before."
+        )
 
 
 def _refresh(run: Recovery, planned: Sequence[Rescue]) -> None:
