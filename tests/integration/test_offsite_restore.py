@@ -173,6 +173,14 @@ def test_a_guest_of_a_dead_node_is_only_replaced_with_proof(site):
     assert (cluster.guest(104).node, cluster.fs.read("nodes/pve1/qemu-server/104.conf.lost")) == ("pve3", old)
 
 
+@pytest.mark.parametrize("options", [{"storage": "tnak"}, {"time": "2020-01-01_00:00:00"}])
+def test_no_node_is_named_for_fencing_if_the_restore_cannot_follow(site, options):
+    kill(site.lab)
+    with pytest.raises(MobilityError) as refusal:
+        site.restore(104, check=True, **options)
+    assert "offline_nodes" not in refusal.value.details
+
+
 def test_a_node_that_returns_during_the_restore_keeps_its_guest(site):
     kill(site.lab)
     before(site, "zfs receive", lambda: bring_back(site.lab))

@@ -121,7 +121,7 @@ class SiteRestore:
         if row is not None and not self.alone and not target.is_offline(row["node"]):
             self._note_existing(outcome, row)
             return
-        lost = target.require_free_id(vmid)
+        lost = target.lost_config(vmid)
         restore = outcome.restore = self._restore_of(outcome)
         restore.lost = lost
         target.require_storage(restore.copy.type)
@@ -136,6 +136,8 @@ class SiteRestore:
                 f"{target.storage} on {target.node} is too full: it has {gib(left)} free{others},"
                 f" {short.words(outcome.label)}. Free space there, or choose another storage."
             )
+        # Last, because this refusal makes the playbook cut the power of a node.
+        target.require_free_id(vmid)
         self.need += need
 
     def _note_existing(self, outcome: Outcome, row: Mapping[str, Any]) -> None:

@@ -52,7 +52,7 @@ class Target:
     @cached_property
     def guests(self) -> dict[int, dict[str, Any]]:
         """:raises Blocked: the node has no quorum, so it cannot know which guests exist."""
-        if any(row["type"] == "cluster" and not truth(row.get("quorate")) for row in self.status):
+        if not any(truth(row.get("quorate")) for row in self.host.api("/cluster/ha/status/current")):
             raise Blocked(f"{self.node} has no quorum, so it cannot create guests. Bring more nodes online.")
         return {int(row["vmid"]): row for row in self.host.api("/cluster/resources", "--type", "vm")}
 
@@ -64,12 +64,18 @@ class Target:
 
         :raises MobilityError: a guest that may run has the ID, or the node cannot know that.
         """
+        lost = self.lost_config(vmid)
+        if lost:
+            self._require_dead(self.guests[vmid])
+        return lost
+
+    def lost_config(self, vmid: int) -> str:
+        """As :meth:`require_free_id`, but without the proof that the node is off."""
         row = self.guests.get(vmid)
         if row is None:
             return ""
         if not self.is_offline(row["node"]):
             raise Conflict(f"{vmid} exists in the cluster, on {row['node']}. Remove it first, if it is really lost.")
-        self._require_dead(row)
         return config_path(row["node"], row["type"], vmid)
 
     def _require_dead(self, guest: Mapping[str, Any]) -> None:
