@@ -48,7 +48,9 @@ def _text(cluster: Cluster, program: str, path: str) -> str:
 
 @shell_command("realpath -e")
 def realpath(cluster: Cluster, _node: Node, words: list[str]) -> str:
-    _text(cluster, "realpath", words[0])
+    folder = f"{words[0].removeprefix(ETC)}/"
+    if not any(path.startswith(folder) for path, _content in cluster.fs.items()):
+        _text(cluster, "realpath", words[0])
     return f"{words[0]}\n"
 
 

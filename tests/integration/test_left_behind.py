@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import pytest
 
+from ansible_collections.pve.mobility.plugins.module_utils.api.errors import NotFound
 from ansible_collections.pve.mobility.plugins.module_utils.checks.left_behind import left_behind
 from ansible_collections.pve.mobility.plugins.module_utils.checks.scope import Scope
 from ansible_collections.pve.mobility.plugins.module_utils.execution import status
@@ -130,5 +131,16 @@ def test_a_retired_node_is_not_waited_for_and_can_be_retired_after_its_removal()
     for _again in range(2):
         result = recover(lab, state="retired")
         assert result["problems"] == [] and "Only pve2 and pve3 remain" in result["warnings"][-1]
-    assert "pvecm" not in str(result["leftovers"])
+    assert [row["command"] for row in result["leftovers"]] == ["rm -r /etc/pve/nodes/pve1"]
     assert (result["changed"], told(lab)["work"]) == (False, [])
+
+
+def test_a_removed_node_is_told_from_a_mistyped_one():
+    lab = dead({100: vm()})
+    recover(lab)
+    type_on(lab, "pve2", "pvecm delnode pve1")
+    assert told(lab)["work"][0]["command"].endswith("state=retired")
+    lab.advance(400)
+    assert [recover(lab, state="retired")["changed"] for _again in range(2)] == [True, False]
+    with pytest.raises(NotFound, match="no node pve9"):
+        recover(lab, state="retired", node="pve9", powered_off=[])

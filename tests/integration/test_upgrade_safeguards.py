@@ -4,6 +4,10 @@
 
 from __future__ import annotations
 
+from functools import partial
+
+import pytest
+
 from tests.integration import test_upgrade_steps as steps
 from tests.integration.test_upgrade_steps import CLUSTER, job
 from tests.integration.upgrade_job import operator_state, outdated
@@ -48,3 +52,17 @@ def test_a_check_says_that_its_window_starts_now(start):
     lab = start()
     assert "counts from now until 05:30" in job(lab, check=True, start_until="05:30").succeed().text
     assert "counts from now" not in job(lab, check=True, start_until="7h").succeed().text
+
+
+@pytest.mark.parametrize("own_tasks", [False, True])
+def test_no_node_is_restarted_under_a_guest_that_the_account_may_not_see(start, own_tasks):
+    users = {"ops@pve": {"tokens": {"t": {"privsep": False, "secret": "11111111-2222-4333-8444-555555555555"}}}}
+    acl = [
+        {"path": path, "who": "ops@pve", "role": role}
+        for path, role in (("/", "Administrator"), ("/vms/120", "NoAccess"))
+    ]
+    lab = start(guests={120: CLUSTER["guests"][120]}, users=users, acl=acl)
+    lab.request = partial(lab.request, auth="token:ops@pve!t")
+    process, restarted = lab.cluster.nodes["pve1"].running[120], []
+    assert "running on it: 120" in job(lab, **({"restart": restarted.append} if own_tasks else {})).run().error
+    assert (lab.cluster.nodes["pve1"].running[120], restarted) == (process, [])

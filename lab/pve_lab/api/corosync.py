@@ -84,7 +84,7 @@ def quorumtool(cluster: Cluster, node: Node, _words: list[str]) -> str:
 
 @shell_command("pvecm delnode")
 def delete_node(cluster: Cluster, node: Node, words: list[str]) -> None:
-    """Its folder, its guests and whatever else names it stay (pve-cluster API2/ClusterConfig.pm:delnode)."""
+    """Its folder, statistics, guests and all that names it stay (pve-cluster API2/ClusterConfig.pm:delnode)."""
     cluster.check_quorum(node)
     if words[0] == node.name:
         raise Die("Cannot delete myself from cluster!")
@@ -92,5 +92,5 @@ def delete_node(cluster: Cluster, node: Node, words: list[str]) -> None:
         raise Die(f"Node/IP: {words[0]} is not a known host of the cluster.")
     if cluster.nodes[words[0]].powered:
         raise Die("The lab only removes nodes that are off")
-    del cluster.nodes[words[0]]
+    cluster.file.setdefault("removed", {})[words[0]] = cluster.nodes.pop(words[0]).memory
     cluster.cache_quorum()

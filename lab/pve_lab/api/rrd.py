@@ -32,7 +32,8 @@ def _rows(call: Call, node: str, values: dict[str, int]) -> list[dict[str, Any]]
 @route("GET", "/nodes/{node}/rrddata", NODE, *_OPTIONS, permission=check("/nodes/{node}", "Sys.Audit"), proxyto=None,
        protected=True)  # fmt: skip
 def of_node(call: Call) -> list[dict[str, Any]]:
-    return _rows(call, call["node"], {"memtotal": call.cluster.node(call["node"]).memory})
+    memory = call.cluster.file.get("removed", {}).get(call["node"]) or call.cluster.node(call["node"]).memory
+    return _rows(call, call["node"], {"memtotal": memory})
 
 
 @route("GET", "/nodes/{node}/qemu/{vmid}/rrddata", NODE, VMID, *_OPTIONS, permission=_GUEST, proxyto=None,
@@ -45,7 +46,8 @@ def of_guest(call: Call) -> list[dict[str, Any]]:
     entry = cluster.guest(vmid)
     if entry is None:
         raise Die(f"RRD error: opening '/var/lib/rrdcached/db/pve-vm-9.0/{vmid}': No such file or directory")
-    running = cluster.file.get("last_seen", {}).get(entry.node, {}).get("running", cluster.nodes[entry.node].running)
+    seen = cluster.file.get("last_seen", {}).get(entry.node)
+    running = seen["running"] if seen else cluster.nodes[entry.node].running
     most = guest_memory(cluster.config(entry), entry.type)
     rows = _rows(call, entry.node, {"maxmem": most})
     for row in rows:

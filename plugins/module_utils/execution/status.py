@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import contextlib
 import re
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -16,11 +16,11 @@ from ..checks.finding import Finding
 from ..checks.left_behind import outstanding
 from ..model.cluster import Guest, Resources
 from ..model.codec import plain
-from ..model.left_behind import DATASET, FAILBACK, recorded
+from ..model.left_behind import DATASET, FAILBACK, LIST_DATASETS, recorded
 from ..model.privileges import RECORDS
 from ..model.quantity import duration, few
 from ..model.record import EMPTIED, FORMAT, REMINDER, RESTORED, RecordedGuest, WorkRecord, printable, summaries, utc
-from ..model.recovery import is_retiring
+from ..model.recovery import RETIRING, is_retiring
 from ..model.state import ClusterState
 from ..work.record import Records
 from ..work.report import label_of
@@ -69,7 +69,8 @@ def run(session: Session, host_of: HostOf | None = None) -> dict[str, Any]:
     # Journals are found by the cluster's name. A user who may not read it cannot have drained a node.
     with contextlib.suppress(PermissionDenied):
         found += unrecorded_drains(session, found)
-    work = [_row(records, record, guests) for record in found]
+    members = {node.name for node in resources.nodes}
+    work = [_row(records, _retiring_if_removed(record, members), guests) for record in found]
     if (comment := records.pools.read().get(OLD_UPGRADE_POOL)) is not None:
         step = f"an older version of pve.mobility has noted: {printable(comment)}"
         work.append(_row(records, WorkRecord("upgrade", step=step), guests) | {"state": "unknown"})
@@ -84,6 +85,13 @@ def run(session: Session, host_of: HostOf | None = None) -> dict[str, Any]:
         lines += ["Left to deal with:", *(f"  {item.message}; {item.remedy}" for item in left)]
     rows = [item.as_dict() for item in left]
     return {"changed": False, "work": work, "left_behind": rows, "complete": complete, "lines": lines}
+
+
+def _retiring_if_removed(record: WorkRecord, members: Container[str]) -> WorkRecord:
+    """A node cannot return after ``pvecm delnode``."""
+    if record.kind == "recovery" and record.subject not in members:
+        return replace(record, step=f"{RETIRING} {record.subject}")
+    return record
 
 
 def _left_behind(
@@ -102,7 +110,7 @@ def _left_behind(
     for node in sorted({item.node for item in items if item.kind == DATASET} & online):
         with contextlib.suppress(MobilityError):
             if host_of is not None:
-                datasets[node] = host_of(session, node).read("zfs", "list", "-H", "-o", "name").splitlines()
+                datasets[node] = host_of(session, node).read(*LIST_DATASETS).splitlines()
     return list(outstanding(state, datasets))
 
 

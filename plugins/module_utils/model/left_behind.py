@@ -18,6 +18,7 @@ from .record import REMINDER, RecordFlag, WorkRecord
 from .recovery import KIND
 
 GUEST, DATASET, FAILBACK, SOURCE = "guest", "dataset", "failback", "source"
+LIST_DATASETS = ("zfs", "list", "-H", "-o", "name")
 _KEPT = re.compile(r"[A-Za-z][\w.:/-]*/kept-\d{8}-\d{6}-(?:vm|base|subvol|basevol)-(\d{1,9})-[\w.-]+", re.ASCII)
 _SUBJECT = re.compile(r"([A-Za-z0-9][A-Za-z0-9-]*) (\S+)")
 

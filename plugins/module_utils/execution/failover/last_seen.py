@@ -37,7 +37,14 @@ def were_running(session: Session, guests: Sequence[Guest], died: int | None) ->
             if row.get("node") == guests[0].node:
                 end = whole(row, "endtime") or None
                 tasks.append(PastTask(str(row.get("type")), str(row.get("id")), whole(row, "starttime"), end=end))
-    return ran_before(seen, tasks, died)
+    # It may have stopped because it has moved to another cluster.
+    locked = {guest.vmid: seen[guest.vmid].running for guest in guests if guest.lock == "migrate"}
+    return ran_before(seen, tasks, died) | locked
+
+
+def was_member(session: Session, node: str) -> bool:
+    """The statistics of a node outlast ``pvecm delnode``."""
+    return bool(_reports(session, f"/nodes/{node}", "memtotal")[0])
 
 
 def _last_seen(session: Session, guest: Guest) -> LastSeen:

@@ -5,11 +5,10 @@
 from __future__ import annotations
 
 from collections.abc import Collection
-from contextlib import suppress
 
-from ...api.errors import Conflict, Lost
+from ...api.errors import Conflict
 from ...checks.left_behind import how_to_turn_on
-from ...model.left_behind import DATASET, FAILBACK, LeftBehind, kept_datasets, recorded
+from ...model.left_behind import DATASET, FAILBACK, LIST_DATASETS, LeftBehind, kept_datasets, recorded
 from ...model.record import REMINDER, printable
 from .context import Recovery
 
@@ -56,7 +55,7 @@ def _datasets(run: Recovery, before: Collection[LeftBehind]) -> list[LeftBehind]
     if run.request.state in ("returned", "retired"):
         asked = {node.name for node in run.state.nodes if node.online} - {gone}
     for node in sorted(asked):
-        with suppress(Lost):
-            seen = kept_datasets(node, run.shell.datasets(run.state, node))
-            found = [item for item in found if item.node != node] + seen
+        (output,) = run.shell.run(node, LIST_DATASETS)
+        if not output.rc:
+            found = [item for item in found if item.node != node] + kept_datasets(node, output.text.splitlines())
     return found

@@ -19,6 +19,7 @@ from ...model.state import ClusterState
 from ...planning.replication.replica_set import JobChange
 from ...work.record import Records
 from ...work.report import SILENT, Report
+from ..failover.last_seen import was_member
 from ..locate import find_node
 from ..node.host import Host
 from ..replication.read import check_rights
@@ -67,7 +68,7 @@ def _run(session: Session, request: RecoveryRequest, host: Host, report: Report,
     record = session.insist(lambda: records.find(KIND, node))
     jobs = [job for job in state.replication_jobs if node in (job.source, job.target)]
     # The administrator may have removed it from the cluster already.
-    if request.state in ("recovered", "returned") or (request.state == "abandoned" and not (record or jobs)):
+    if request.state in ("recovered", "returned") or not (record or jobs or _was_removed(session, state, node)):
         find_node(seen, node)
     request = replace(
         request,
@@ -111,6 +112,11 @@ def _run(session: Session, request: RecoveryRequest, host: Host, report: Report,
             "failure": TaskFailed(first).failure(),
         }
     return result
+
+
+def _was_removed(session: Session, state: ClusterState, node: str) -> bool:
+    """False for a name that is only mistyped."""
+    return state.node(node) is None and (bool(state.guests_on(node)) or was_member(session, node))
 
 
 def _with_removed_nodes(state: ClusterState) -> ClusterState:
