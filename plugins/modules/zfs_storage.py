@@ -105,13 +105,15 @@ nodes:
   description:
     - The storage and its pool on each node, with sizes in bytes. C(enabled) means that it is defined for the node,
       C(active) that it is available. C(health) is V(null) without a pool. C(dataset) says whether the dataset exists;
-      V(null) means unknown, with the reason in C(why). C(capacity) is the percentage of the pool in use.
+      V(null) means unknown, with the reason in C(why). C(capacity) is the percentage of the pool in use,
+      and C(reserved) the same with reservations.
   returned: success
   type: list
   elements: dict
   sample:
     [{node: pve1, enabled: true, active: true, total: 1992864825344, used: 1208925819614, avail: 783939005730, health:
-    ONLINE, dataset: true, pool_size: 1992864825344, pool_alloc: 1208925819614, capacity: 61, why: ""}]
+    ONLINE, dataset: true, pool_size: 1992864825344, pool_alloc: 1208925819614, capacity: 61,
+    reserved: 63, why: ""}]
 updated: {description: Options that were changed., returned: success, type: list, elements: str, sample: [nodes]}
 removed: {description: Options that were removed., returned: success, type: list, elements: str, sample: []}
 findings:

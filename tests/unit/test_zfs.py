@@ -185,6 +185,8 @@ def test_marks_on_datasets() -> None:
         "rpool/data\tcom.sun:auto-snapshot\ttrue\n"
         "rpool/data\torg.znapzend:src_plan\t1week=>1day\n"
         "rpool\tcom.sun:auto-snapshot\t-\n"
+        "tank\tcom.sun:auto-snapshot\tfalse\ntank\tsyncoid:sync\tfalse\n"
+        "tank\torg.znapzend:src_plan\t1d=>1h\ntank\torg.znapzend:enabled\toff\n"
         "rpool\tcompression\tlz4\n"
     )
     assert [(item.tool, item.where, item.detail) for item in property_markers(text)] == [

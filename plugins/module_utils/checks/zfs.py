@@ -31,6 +31,8 @@ HOLDS = Kind("zfs-hold", Severity.WARN, "release the hold (zfs release), and fin
 LEFTOVER = Kind("zfs-leftover", Severity.WARN, "make sure that no move is in progress, and destroy the snapshot")
 TOOLS = Kind("zfs-tools", Severity.WARN, "exclude the datasets of replicated guests in the configuration of the tool")
 POOL = Kind("zfs-pool-health", Severity.WARN, "check zpool status, and replace failed devices first")
+FULL = Kind("zfs-pool-full", Severity.WARN, "free space, move guests away, or add disks to the pool")
+FULL_PER_CENT = 80
 
 
 def zfs(scope: Scope) -> Iterator[Finding]:
@@ -54,8 +56,23 @@ _FOREIGN = frozenset(owner.value for owner in Owner if owner.foreign)
 
 def _pools(node: str, facts: ZfsFacts) -> Iterator[Finding]:
     for pool, health in sorted(facts.pools.items()):
-        if health != "ONLINE":
-            yield POOL.found(f"ZFS pool {pool} on {node} is {health}", node=node, pool=pool, health=health)
+        what, errors = f"ZFS pool {pool} on {node}", facts.errors.get(pool)
+        if errors:
+            yield POOL.found(
+                f"{what} is {health}, {'but' if health == 'ONLINE' else 'and'} has {errors}",
+                "see zpool status -v, restore what is damaged from a backup, and replace failing devices",
+                node=node,
+                pool=pool,
+                health=health,
+                errors=errors,
+            )
+        elif health != "ONLINE":
+            yield POOL.found(f"{what} is {health}", node=node, pool=pool, health=health)
+        filled = facts.filled.get(pool, 0)
+        taken = max(filled, facts.taken.get(pool, 0))
+        if taken >= FULL_PER_CENT:
+            how = "full" if filled >= FULL_PER_CENT else f"used or reserved, although data only fills {filled} per cent"
+            yield FULL.found(f"{what} is {taken} per cent {how}", node=node, pool=pool, per_cent=taken, data=filled)
 
 
 def _tools(scope: Scope, node: str, facts: ZfsFacts) -> Iterator[Finding]:

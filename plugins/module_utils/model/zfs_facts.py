@@ -4,11 +4,13 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from .codec import read
+from .quantity import count
 from .streams import StreamReceiver, reported_receivers
 
 
@@ -28,7 +30,8 @@ class ZfsFacts:
     """One node's pools (name to health), foreign snapshots and the tools that create or delete some.
 
     :ivar zsync_jobs: source (a guest or a dataset) and name of each job of pve-zsync.
-    :ivar datasets: all names.
+    :ivar datasets: all names. :ivar errors: of the pools that have some, whatever their health.
+    :ivar taken: per cent of each pool that data and reservations take. :ivar filled: per cent that data takes.
     """
 
     pools: Mapping[str, str]
@@ -37,6 +40,29 @@ class ZfsFacts:
     zsync_jobs: frozenset[tuple[str, str]] = frozenset()
     datasets: tuple[str, ...] = ()
     receivers: tuple[StreamReceiver, ...] = ()
+    errors: Mapping[str, str] = field(default_factory=dict)
+    taken: Mapping[str, int] = field(default_factory=dict)
+    filled: Mapping[str, int] = field(default_factory=dict)
+
+
+def pool_errors(result: Mapping[str, Any]) -> dict[str, str]:
+    """Return the errors that ``zpool status`` reports of each pool in a result of ``zfs_info``."""
+    found = {}
+    for row in result.get("pools") or ():
+        errors = str(row.get("errors") or "")
+        if number := re.match(r"(\d+) data error", errors):
+            found[str(row["name"])] = count(int(number[1]), "permanent data error")
+        elif errors.startswith("Permanent"):
+            found[str(row["name"])] = "permanent data errors"
+        elif "experienced an unrecoverable error" in str(row.get("status")):
+            found[str(row["name"])] = "a device with errors"
+    return found
+
+
+def _taken(result: Mapping[str, Any]) -> dict[str, int]:
+    """``zpool list`` leaves out reservations, but the top dataset of a pool counts them."""
+    tops = (row for row in result.get("datasets") or () if "/" not in str(row["name"]) and row.get("used"))
+    return {str(row["name"]): round(100 * row["used"] / (row["used"] + (row.get("available") or 0))) for row in tops}
 
 
 def zfs_facts(result: Mapping[str, Any]) -> ZfsFacts:
@@ -51,4 +77,7 @@ def zfs_facts(result: Mapping[str, Any]) -> ZfsFacts:
         zsync_jobs=frozenset((str(row["source"]), str(row["name"])) for row in result.get("pve_zsync_jobs") or ()),
         datasets=tuple(owners),
         receivers=reported_receivers(result),
+        errors=pool_errors(result),
+        taken=_taken(result),
+        filled={str(row["name"]): int(row.get("capacity") or 0) for row in result.get("pools") or ()},
     )

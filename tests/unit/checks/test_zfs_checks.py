@@ -4,11 +4,15 @@
 
 from __future__ import annotations
 
+import json
 from dataclasses import replace
+from functools import partial
+from pathlib import Path
 from typing import Any
 
 from ansible_collections.pve.mobility.plugins.module_utils.checks.judge import judge_scope
 from ansible_collections.pve.mobility.plugins.module_utils.checks.scope import Scope
+from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.output import number, pools
 from ansible_collections.pve.mobility.plugins.module_utils.model.guest_config import snapshot_disks
 from ansible_collections.pve.mobility.plugins.module_utils.model.zfs_facts import ForeignSnapshot, ZfsFacts, zfs_facts
 
@@ -42,7 +46,29 @@ def with_own_snapshot(name: str) -> Scope:
     return replace(known, state=replace(known.state, guest_configs=(config,)))
 
 
+def recorded(file: str, *notes: str) -> Scope:
+    """A node whose commands print what OpenZFS has printed."""
+    rows = json.loads((Path(__file__).parents[2] / "conformance/openzfs" / file).read_text(encoding="utf-8"))
+    printed = {" ".join(row["command"].split()[:2]): row["stdout"] for row in rows if row["note"] in notes}
+    facts = {"pools": pools(printed["zpool list"], printed["zpool status"])}
+    table = [line.split() for line in printed.get("zfs list", "").splitlines()[1:]]
+    facts["datasets"] = [
+        {"name": name, "used": number(used), "available": number(free)} for name, used, free, *_ in table
+    ]
+    return replace(told("pve1"), zfs={"pve1": zfs_facts(facts)})
+
+
+DAMAGED = partial(recorded, "pool-states-more.json", "permanent data errors")
+HEALTHY = partial(recorded, "pool-states.json", "scrubbing")
+
+
+def reserved() -> Scope:
+    return recorded("pool-states-more.json", "draid; old features with a checkpoint; full by reservation", "")
+
+
 FIXTURES = [
+    Fixture("zfs-pool-health", DAMAGED, HEALTHY),
+    Fixture("zfs-pool-full", reserved, HEALTHY),
     Fixture("zfs-foreign-snapshots", lambda: with_own_snapshot("other"), lambda: with_own_snapshot("before")),
     Fixture("zfs-foreign-snapshots", lambda: copied("pve1", "105"), lambda: copied("pve1", "104")),
     Fixture("zfs-replica-snapshots", lambda: copied("pve2", DATASET), lambda: told("pve2", OFFSITE, **REPLICATED)),
@@ -79,6 +105,13 @@ def test_snapshots_of_one_guest_are_counted_not_listed() -> None:
     (finding,) = (item for item in judge_scope(told("pve2", *many, **REPLICATED)) if item.guest == 104
                   and item.id.startswith("zfs"))  # fmt: skip
     assert finding.message == "the replica of 104 billing-db on pve2 has 21 snapshots by sanoid, an unknown tool"
+
+
+def test_pools_that_are_online_can_be_in_trouble() -> None:
+    assert [item.message for known in (DAMAGED(), reserved()) for item in judge_scope(known) if "pool" in item.id] == [
+        "ZFS pool tank1 on pve1 is ONLINE, but has 5 permanent data errors",
+        "ZFS pool tank3 on pve1 is 86 per cent used or reserved, although data only fills 0 per cent",
+    ]
 
 
 def test_snapshots_of_proxmox_ve_itself_are_not_foreign() -> None:

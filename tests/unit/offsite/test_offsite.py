@@ -79,6 +79,14 @@ def test_copies_with_all_disks_count() -> None:
     assert row["state"] == "warn"
 
 
+def test_copies_on_a_damaged_pool_are_not_ok() -> None:
+    facts = copied(*NIGHT_2)
+    for found in facts.values():
+        found["pools"] = [{"name": "vault", "health": "ONLINE", "errors": "1 data errors, use '-v' for a list"}]
+    (row,) = rows(facts)
+    assert (row["state"], row["problems"]) == ("warn", ["its pool has 1 permanent data error"])
+
+
 def test_a_copy_without_a_disk_is_none() -> None:
     (row,) = rows(copied(*NIGHT_1, NIGHT_2[0]))
     assert (row["copies"], row["age_s"], row["state"]) == (1, 34 * HOUR, "warn")

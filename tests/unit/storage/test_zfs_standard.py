@@ -147,10 +147,11 @@ def test_nothing_is_created_for_an_id_that_is_taken_and_no_disk_moves_there(ther
 
 
 def test_health_and_space_of_pools() -> None:
-    nodes = (on("pve1", health="DEGRADED"), on("pve2", pool_alloc=180 * GIB), on("pve3"))
+    nodes = (on("pve1", health="DEGRADED"), on("pve2", pool_alloc=180 * GIB), on("pve3", reserved=86))
     assert ids(audit([standard(row(), *nodes)], [], [])) == [
         ("pool-unhealthy", "block", "pve1"),
         ("pool-full", "warn", "pve2"),
+        ("pool-full", "warn", "pve3"),
     ]
     assert ids(audit([standard(row(), *nodes)], [], [], capacity=91))[-1][0] == "pool-unhealthy"
 

@@ -64,6 +64,7 @@ def on_nodes(answers: Mapping[str, NodeZfs], storage: str, dataset: str) -> tupl
 
 def _on_node(name: str, answers: NodeZfs, storage: str, dataset: str) -> StorageOnNode:
     pool = answers.row("pools", dataset.partition("/")[0])
+    top = answers.row("datasets", dataset.partition("/")[0])
     there: bool | None = None
     if "datasets" in answers.rows:
         there = dataset in answers.rows["datasets"]
@@ -77,6 +78,7 @@ def _on_node(name: str, answers: NodeZfs, storage: str, dataset: str) -> Storage
         dataset=there,
         pool_size=whole(pool, "size"),
         pool_alloc=whole(pool, "alloc"),
+        reserved=round(100 - 100 * whole(top, "free") / whole(top, "size")) if whole(top, "size") else None,
         why=answers.why.get("datasets", "") if there is None else "",
     )
 

@@ -20,6 +20,10 @@ PROPERTIES = {
     "zrepl:placeholder": "zrepl",
 }
 """Properties of datasets, and the tool that sets them."""
+_EXCLUSIONS = frozenset(
+    {("com.sun:auto-snapshot", "false"), ("org.znapzend:enabled", "off"), ("syncoid:sync", "false")}
+)
+"""Values that keep a tool away from a dataset. They are often set in case it is ever installed."""
 
 FILES = {
     "etc/sanoid/sanoid.conf": "sanoid",
@@ -49,10 +53,12 @@ class Marker:
 
 def property_markers(text: str) -> Iterator[Marker]:
     """Read ``zfs get -H -o name,property,value``."""
-    for line in text.splitlines():
-        values = line.split("\t")
-        if len(values) >= 3 and values[1] in PROPERTIES and values[2] not in ("-", ""):
-            yield Marker(PROPERTIES[values[1]], kind="property", where=values[0], detail=f"{values[1]}={values[2]}")
+    lines = (line.split("\t") for line in text.splitlines())
+    rows = [values[:3] for values in lines if len(values) >= 3 and values[1] in PROPERTIES]
+    excluded = {(dataset, PROPERTIES[name]) for dataset, name, value in rows if (name, value.lower()) in _EXCLUSIONS}
+    for dataset, name, value in rows:
+        if value not in ("-", "") and (dataset, PROPERTIES[name]) not in excluded:
+            yield Marker(PROPERTIES[name], kind="property", where=dataset, detail=f"{name}={value}")
 
 
 def bookmark_markers(text: str) -> Iterator[Marker]:

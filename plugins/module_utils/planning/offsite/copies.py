@@ -12,7 +12,8 @@ from typing import Any
 from ...model.cluster import Guest
 from ...model.disk import Disk
 from ...model.state import ClusterState
-from ..replication.freshness import AgeLimits, JobState, by_age
+from ...model.zfs_facts import pool_errors
+from ..replication.freshness import AgeLimits, JobState, by_age, worst
 from .layout import SNAPSHOT, holds_data, leaf, locate, names_collide, owner
 
 USUAL = AgeLimits(26 * 3600, 50 * 3600)
@@ -25,6 +26,7 @@ class OffsiteCopy:
 
     :ivar copies: how many have all disks. :ivar last: Unix time of the newest of them, 0 for none.
     :ivar missing: keys of disks that the newest one lacks. :ivar foreign: a snapshot that makes the next copy fail.
+    :ivar errors: of the pool that holds them.
     """
 
     guest: Guest
@@ -35,6 +37,7 @@ class OffsiteCopy:
     last: int
     missing: tuple[str, ...]
     foreign: str | None
+    errors: str | None = None
 
     def row(self, now: int | None, limits: AgeLimits) -> dict[str, Any]:
         """For results."""
@@ -46,6 +49,9 @@ class OffsiteCopy:
         if age is not None:
             limits = AgeLimits(limits.warn or USUAL.warn, limits.crit or max(limits.warn or 0, USUAL.crit or 0))
             state = by_age(age, limits.warn, limits.crit, failing=self.foreign is not None)
+        if self.errors:
+            problems.append(f"its pool has {self.errors}")
+            state = worst((state, JobState.WARN))
         return {
             "guest": self.guest.vmid,
             "label": self.guest.label,
@@ -110,6 +116,7 @@ def offsite_copies(facts: Mapping[str, Mapping[str, Any]], state: ClusterState) 
                 last=max((max(held.values()) for held in complete), default=0),
                 missing=tuple(disk.key for disk in disks if disk.key not in locate(disks, last)),
                 foreign=next((f"{volume}@{top}" for volume, top in tops.items() if not SNAPSHOT.match(top)), None),
+                errors=pool_errors(facts[host]).get(dataset.partition("/")[0]),
             )
 
 

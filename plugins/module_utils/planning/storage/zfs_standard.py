@@ -121,6 +121,14 @@ def _nodes(standard: Standard, capacity: int) -> Iterator[Finding]:
                 node=item.node,
                 capacity=item.capacity,
             )
+        elif item.reserved is not None and item.reserved >= capacity:
+            yield warn(
+                "pool-full",
+                f"the pool {pool} of {item.node} is {item.reserved} % used or reserved",
+                "free space, or move guests: snapshots of thick volumes fail without it, and replication with them",
+                node=item.node,
+                capacity=item.reserved,
+            )
         if item.enabled and not item.active and item.dataset:
             yield block(
                 "storage-inactive",

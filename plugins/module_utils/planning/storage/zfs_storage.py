@@ -20,7 +20,7 @@ class StorageOnNode:
     """A storage and its pool on a node. Bytes.
 
     :ivar health: of the pool, None when the node does not have it. :ivar dataset: whether it exists; None when that is
-        unknown, with the reason in ``why``.
+        unknown, with the reason in ``why``. :ivar reserved: percentage of the pool that data and reservations take.
     """
 
     node: str
@@ -33,6 +33,7 @@ class StorageOnNode:
     dataset: bool | None = None
     pool_size: int = 0
     pool_alloc: int = 0
+    reserved: int | None = None
     why: str = ""
 
     @property
