@@ -13,6 +13,7 @@ from ..model.disk_move import DiskMove
 from ..model.propstring import natural
 from ..model.quantity import count, gib
 from ..model.storage import DISK_CONTENT, takes_disks
+from ..model.zfs_space import SpaceNeed
 from .finding import Finding, Kind, Severity
 
 TARGET = Kind("disk-target", Severity.BLOCK)
@@ -231,19 +232,14 @@ def space(moves: Sequence[DiskMove]) -> Iterator[Finding]:
     place, guest = moves[0].target, moves[0].guest
     if not place.active:
         return
-    needs = [move.needs for move in moves]
-    most = sum(amount for amount, _certain in needs)
-    least = sum(amount for amount, certain in needs if certain)
-    if least <= place.avail and most <= place.avail:
+    short = SpaceNeed.total(move.needs for move in moves).shortage(place.avail)
+    if short is None:
         return
-    kind = SPACE if least > place.avail else SPACE_UNSURE
-    need = least if kind is SPACE else most
-    at_most = "" if kind is SPACE else "up to "
-    yield kind.found(
-        f"storage {place.id} has {gib(place.avail)} free, {at_most}{gib(need)} needed for"
-        f" {', '.join(move.disk.key for move in moves)} of {guest.label}",
+    what = f"{', '.join(move.disk.key for move in moves)} of {guest.label}"
+    yield (SPACE if short.certain else SPACE_UNSURE).found(
+        f"storage {place.id} has {gib(place.avail)} free, {short.words(what)}",
         node=guest.node,
         storage=place.id,
-        needed=need,
+        needed=short.needed,
         free=place.avail,
     )

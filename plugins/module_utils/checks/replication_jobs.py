@@ -12,13 +12,16 @@ from ..model.cluster import Guest
 from ..model.disk import DiskKind, is_foreign, owner_of
 from ..model.grouped import grouped
 from ..model.ha_config import allowed_nodes
-from ..model.quantity import are, few
+from ..model.quantity import are, few, gib
 from ..model.replication import ReplicationJob
 from ..model.state import ClusterState
+from ..model.travel import Route, travelling
 from ..model.zfs_facts import ZfsFacts
+from ..model.zfs_space import SpaceNeed
 from .finding import Finding, Kind, Severity
 from .replication import drills, exclusion, health, interval, replicated, spell, unreplicable
 from .scope import Scope
+from .space import needs, snapshots
 
 DURATION = Kind("replica-duration", Severity.WARN, "give the job a longer interval, a faster link or a higher rate")
 BUSY = Kind("replica-queue", Severity.WARN, "use longer intervals for the jobs, or spread the guests over more nodes")
@@ -40,6 +43,7 @@ UNUSED = Kind(
 )
 SKIPPED = Kind("replica-skipped", Severity.WARN, "put it on shared storage, or set replicate=0 if it needs no copy")
 CLONE = Kind("replica-clone", Severity.WARN)
+NO_SPACE = Kind("replica-space", Severity.WARN, "free space on the target, or replicate to another node")
 _FULL = 0.8
 """Share of the time that the jobs of a node may use together."""
 
@@ -55,6 +59,8 @@ def jobs(scope: Scope) -> Iterator[Finding]:
                 yield from _volumes(scope, guest, job)
                 yield from _purpose(scope, guest, job)
                 yield from gaps(scope.state, guest, job, scope.state.replication_jobs)
+                if job.seen and not job.last_sync:
+                    yield from first_copy(scope.state, guest, job.target, {})
 
 
 def _pace(scope: Scope, guest: Guest, job: ReplicationJob) -> Iterator[Finding]:
@@ -101,6 +107,44 @@ def gaps(state: ClusterState, guest: Guest, job: ReplicationJob, others: Sequenc
                     node=job.target,
                     **facts,
                 )
+
+
+def first_copy(
+    state: ClusterState, guest: Guest, target: str, taken: dict[tuple[str, str], SpaceNeed]
+) -> Iterator[Finding]:
+    """Check the space for a new replica, on both sides. ``certain`` in the evidence: it does not fit by itself.
+
+    :param taken: what other new replicas need, by node and pool. This one is added unless that is certain.
+    """
+    config, disks = state.config(guest.vmid), replicated(state, guest.vmid)
+    volumes = [
+        replace(volume, replica=False)
+        for volume in (travelling(state, config, target, {}) if config is not None else ())
+        if volume.disk in disks
+    ]
+    route = Route(state, guest.node, target)
+    yield from snapshots(route, guest, volumes)
+    for name, need in needs(route, volumes).items():
+        status, storage = state.storage_on(name, target), state.storage(name)
+        if status is None or storage is None or not status.active:
+            continue
+        pool = target, (storage.where or name).partition("/")[0]
+        what, short = f"{', '.join(need.keys)} of {guest.label}", need.space.shortage(status.avail)
+        certain = short is not None and short.certain
+        if not certain:
+            taken[pool] = taken.get(pool, SpaceNeed()) + need.space
+        if short is None:
+            what, short = f"{what} and the new replicas before it", taken[pool].shortage(status.avail)
+        if short is not None:
+            yield NO_SPACE.found(
+                f"storage {name} on {target} has {gib(status.avail)} free, {short.words(what)}",
+                guest=guest.vmid,
+                node=target,
+                storage=name,
+                needed=short.needed,
+                free=status.avail,
+                certain=certain,
+            )
 
 
 def unsupported(state: ClusterState, guest: Guest) -> Iterator[Finding]:

@@ -4,13 +4,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 
+from ..model.cluster import Guest
+from ..model.grouped import grouped
 from ..model.move import MoveFacts
 from ..model.quantity import count, gib
-from ..model.storage import Storage
-from ..model.travel import Travel, travelling
+from ..model.travel import Route, Travel, travelling
+from ..model.zfs_space import MOST_PER_BYTE, Shortage, SpaceNeed, snapshot_space
 from .finding import Finding, Kind, Severity
 
 SPACE = Kind(
@@ -22,21 +24,25 @@ SPACE_UNSURE = Kind(
     "check that the used space of the volumes fits (zfs list, lvs), because a full pool stops its other guests too",
 )
 HEADROOM = Kind("space-headroom", Severity.WARN, "free space on the target, or choose another one")
+SOURCE = Kind(
+    "space-source", Severity.WARN, "free space on the source, or make the volumes thin (zfs set refreservation=none)"
+)
 
 
 @dataclass(slots=True)
-class _Need:
-    """Bytes: ``sure`` are always needed, ``most`` if the disks are full. Keys of copied disks and updated replicas."""
+class StorageNeed:
+    """What goes to one storage. :ivar keys: of copied disks. :ivar replicas: keys of those that are only updated."""
 
-    sure: int = 0
-    most: int = 0
+    space: SpaceNeed = field(default_factory=SpaceNeed)
     keys: list[str] = field(default_factory=list)
     replicas: list[str] = field(default_factory=list)
 
 
 def space(move: MoveFacts) -> Iterator[Finding]:
-    """Check each storage that something is copied to."""
-    for name, need in _needs(move.volumes, move.live, move).items():
+    """Check each storage that something is copied to, and those that need a snapshot for it."""
+    route = Route(move.state, move.guest.node, move.target.name, live=move.live)
+    yield from snapshots(route, move.guest, move.volumes)
+    for name, need in needs(route, move.volumes).items():
         status = move.state.storage_on(name, move.target.name)
         if status is None or not status.active:
             continue
@@ -50,103 +56,91 @@ def space(move: MoveFacts) -> Iterator[Finding]:
                 free=free,
                 keys=need.replicas,
             )
-        if not need.most:
+        if not need.space.most:
             continue
-        others = _others(move, name, free - need.most)
-        if need.sure > free:
-            yield _short(move, SPACE, name, need, need.sure, free)
-        elif need.sure + others.sure > free:
-            yield _short(move, SPACE, name, need, need.sure + others.sure, free, others)
-        elif need.most > free:
-            yield _short(move, SPACE_UNSURE, name, need, need.most, free)
-        elif need.most + others.most > free:
-            yield _short(move, SPACE_UNSURE, name, need, need.most + others.most, free, others)
-        elif status.total and free - need.most - others.most < status.total * move.thresholds.storage_headroom / 100:
-            left = 100 * max(0, free - need.most - others.most) / status.total
+        together = need.space + _others(move, name, free - need.space.most)
+        alone, with_others = need.space.shortage(free), together.shortage(free)
+        # The snapshot of a migration, for which a thick volume needs more, goes when it has ended.
+        lasting = min(together.most, together.full)
+        if alone and (alone.certain or not (with_others and with_others.certain)):
+            yield _short(move, name, need, alone, free, "")
+        elif with_others:
+            others = f" and {count(len(move.arriving), 'more guest')} moving there"
+            yield _short(move, name, need, with_others, free, others)
+        elif status.total and free - lasting < status.total * move.thresholds.storage_headroom / 100:
+            left = 100 * max(0, free - lasting) / status.total
             yield HEADROOM.found(
                 f"storage {name} on {move.target.name} would only have {left:.0f} per cent free after the move of"
                 f" {move.guest.label}, less than {move.thresholds.storage_headroom:g}",
                 node=move.target.name,
                 storage=name,
-                needed=need.most + others.most,
+                needed=lasting,
                 free=free,
                 total=status.total,
                 headroom=move.thresholds.storage_headroom,
             )
 
 
-def _short(
-    move: MoveFacts, kind: Kind, name: str, need: _Need, wanted: int, free: int, others: _Need | None = None
-) -> Finding:
-    at_most = "" if kind is SPACE else "up to "
-    with_them = f" and {count(len(move.arriving), 'more guest')} moving there" if others is not None else ""
-    return kind.found(
-        f"storage {name} on {move.target.name} has {gib(free)} free, {at_most}{gib(wanted)} needed for"
-        f" {', '.join(need.keys)} of {move.guest.label}{with_them}",
+def _short(move: MoveFacts, name: str, need: StorageNeed, short: Shortage, free: int, others: str) -> Finding:
+    what = f"{', '.join(need.keys)} of {move.guest.label}{others}"
+    return (SPACE if short.certain else SPACE_UNSURE).found(
+        f"storage {name} on {move.target.name} has {gib(free)} free, {short.words(what)}",
         node=move.target.name,
         storage=name,
-        needed=wanted,
+        needed=short.needed,
         free=free,
         keys=need.keys,
     )
 
 
-def _others(move: MoveFacts, name: str, left: int) -> _Need:
+def _others(move: MoveFacts, name: str, left: int) -> SpaceNeed:
     """Return what other guests of the same work copy to the storage; nothing if there is clearly enough space."""
-    found = _Need()
-    state = move.state
-    if sum(state.local_sizes.get(vmid, 0) for vmid in move.arriving) <= left * (
-        1 - move.thresholds.storage_headroom / 100
-    ):
+    found, state = SpaceNeed(), move.state
+    if MOST_PER_BYTE * sum(state.local_sizes.get(vmid, 0) for vmid in move.arriving) <= left:
         return found
     for vmid in move.arriving:
         guest, config = state.guest(vmid), state.config(vmid)
         if guest is None or config is None:
             continue
-        volumes = travelling(state, config, move.target.name, move.storage_map)
-        need = _needs(volumes, guest.running and guest.type == "qemu", move).get(name)
+        route = Route(state, guest.node, move.target.name, live=guest.running and guest.type == "qemu")
+        need = needs(route, travelling(state, config, move.target.name, move.storage_map)).get(name)
         if need is not None:
-            found.sure += need.sure
-            found.most += need.most
+            found += need.space
     return found
 
 
-def _needs(volumes: tuple[Travel, ...], live: bool, move: MoveFacts) -> dict[str, _Need]:
-    found: dict[str, _Need] = {}
+def needs(route: Route, volumes: Iterable[Travel]) -> dict[str, StorageNeed]:
+    """Return what the volumes need, by their storage on the target."""
+    found: dict[str, StorageNeed] = {}
     for volume in volumes:
-        size = volume.full_copy
-        storage = move.state.storage(volume.to)
-        if storage is None or not (size or volume.replica):
+        if route.state.storage(volume.to) is None or not (volume.full_copy or volume.replica):
             continue
-        need = found.setdefault(volume.to, _Need())
+        need = found.setdefault(volume.to, StorageNeed())
         if volume.replica:
             need.replicas.append(volume.disk.key)
-            continue
-        need.keys.append(volume.disk.key)
-        sure, most = (size, size) if _whole(volume, storage, live) else _thin(volume, storage)
-        need.sure += sure
-        need.most += most
+        else:
+            need.keys.append(volume.disk.key)
+            need.space += route.space(volume)
     return found
 
 
-def _thin(volume: Travel, storage: Storage) -> tuple[int, int]:
-    """Return the least and the most that a copy with holes takes. Another type of storage may compress differently."""
-    source, used, size = volume.storage, volume.used, volume.full_copy
-    if used is None or source is None or source.type != storage.type:
-        return 0, size
-    # zfs send takes the reservation of a thick volume along.
-    reserved = source.type == "zfspool" and not source.sparse and volume.disk.format != "subvol"
-    return min(used, size), max(used, size) if volume.snapshots or reserved else used
-
-
-def _whole(volume: Travel, storage: Storage, live: bool) -> bool:
-    """Return whether a copy needs its full size, regardless of its content.
-
-    A mirror writes every block, and only sparse ZFS keeps holes. An offline copy keeps them on any thin storage.
-    """
-    if storage.type == "lvm":
-        return True
-    if storage.type != "zfspool" and volume.disk.options.get("discard") == "on":
-        # QEMU then turns the zeroes that it mirrors into holes.
-        return False
-    return volume.mirrored(live) and not (storage.type == "zfspool" and storage.sparse)
+def snapshots(route: Route, guest: Guest, volumes: Iterable[Travel]) -> Iterator[Finding]:
+    """Report storages of the source that may have no space for the snapshot from which thick volumes are sent."""
+    on_zfs = (volume for volume in volumes if volume.full_copy and volume.storage and volume.storage.type == "zfspool")
+    for name, group in grouped((str(volume.disk.storage), volume) for volume in on_zfs).items():
+        status = route.state.storage_on(name, route.source)
+        if status is None or not status.active or status.avail > MOST_PER_BYTE * sum(one.full_copy for one in group):
+            continue
+        sizes = {volume.disk.key: snapshot_space(route.copy_of(volume)) for volume in group}
+        needed, keys = sum(sizes.values()), [key for key, size in sizes.items() if size]
+        if needed > status.avail:
+            yield SOURCE.found(
+                f"storage {name} on {route.source} has {gib(status.avail)} free, up to {gib(needed)} needed for the"
+                f" snapshot from which {', '.join(keys)} of {guest.label} is sent, because the storage is thick",
+                guest=guest.vmid,
+                node=route.source,
+                storage=name,
+                needed=needed,
+                free=status.avail,
+                keys=keys,
+            )

@@ -14,6 +14,7 @@ from .disk import Disk, DiskKind
 from .propstring import truth, whole
 from .replication import ReplicationJob
 from .storage import Storage, storage
+from .zfs_space import Layout, SpaceNeed, VolumeCopy, ZfsPlace, block_size, zfs_space
 
 MIB = 2**20
 FILES = frozenset({"dir", "nfs", "cifs", "btrfs", "cephfs", "glusterfs"})
@@ -40,6 +41,7 @@ class StoragePlace:
         gives a volume whose own it cannot hold. :ivar nodes: where it is defined, None for everywhere.
     :ivar thin: volumes take only what is written to them. :ivar backing: see :attr:`Storage.backing`.
     :ivar layout: the other options that apply when a volume is created, such as ``data-pool`` and ``blocksize``.
+    :ivar pool: the dataset of a ZFS storage. :ivar vdevs: of its pool, if they were read.
     """
 
     id: str
@@ -57,6 +59,14 @@ class StoragePlace:
     krbd: bool = False
     backing: frozenset[str] = frozenset()
     layout: Mapping[str, str] = field(default_factory=dict)
+    pool: str | None = None
+    vdevs: Layout = ()
+
+    @property
+    def zfs(self) -> ZfsPlace | None:
+        if self.type != "zfspool":
+            return None
+        return ZfsPlace(self.vdevs, thin=self.thin, block=block_size(self.layout.get("blocksize")))
 
     def same_as(self, other: StoragePlace) -> bool:
         """Return whether a copy from one to the other would provably store the same data in the same way and place."""
@@ -106,6 +116,7 @@ def _place(row: Mapping[str, Any], definition: Mapping[str, Any]) -> StoragePlac
         krbd=truth(definition.get("krbd")),
         backing=_backing(defined, definition) if definition else frozenset(),
         layout={key: str(value) for key, value in definition.items() if key not in _NOT_LAYOUT and str(value) != "0"},
+        pool=defined.where if kind == "zfspool" else None,
     )
 
 
@@ -196,19 +207,29 @@ class DiskMove:
         return (self.volume.size if self.volume is not None else 0) or self.disk.size or 0
 
     @property
-    def needs(self) -> tuple[int, bool]:
-        """Return the bytes that it needs on the target, and whether that is exact rather than a maximum.
+    def needs(self) -> SpaceNeed:
+        """Return what it needs on the target.
 
         A copy on one node keeps holes (§3.1), so storage that allocates as needed takes what is really used.
         """
+        size = self.size
         if self.renamed:
-            return 0, True
+            return SpaceNeed()
         if self.disk.kind in SMALL:
-            return SMALL[self.disk.kind], True
-        thin = self.target.thin or (self.guest.type == "lxc" and self.target.type == "zfspool")
-        if not thin:
-            return self.size, True
+            return SpaceNeed.between(size, size, size)
         # What a linked clone shows as used leaves out what it has from its template.
-        if self.volume is not None and self.volume.used is not None and self.disk.base is None:
-            return min(self.volume.used, self.size) if self.size else self.volume.used, True
-        return self.size, False
+        used = self.volume.used if self.volume is not None and self.disk.base is None else None
+        if used is not None and size:
+            used = min(used, size)
+        if self.target.zfs is not None:
+            copy = VolumeCopy(
+                size=size,
+                used=used,
+                source=self.source.zfs if self.source is not None else None,
+                container=self.guest.type == "lxc",
+                snapshots=bool(self.jobs) and self.disk.replicate,
+            )
+            return zfs_space(copy, self.target.zfs)
+        if not self.target.thin:
+            return SpaceNeed.between(size, size, size)
+        return SpaceNeed.between(0, size, size) if used is None else SpaceNeed.between(used, used, size)

@@ -12,6 +12,7 @@ from typing import Any
 from .codec import read
 from .names import Address, NodeName, Path, StorageName, VolumeId
 from .propstring import properties, truth, words
+from .zfs_space import Vdev, ZfsPlace, block_size
 
 ALWAYS_SHARED = frozenset(
     {"iscsi", "nfs", "cifs", "rbd", "cephfs", "iscsidirect", "zfs", "drbd", "pbs", "glusterfs", "esxi"}
@@ -52,6 +53,13 @@ class Storage:
         """Enabled, and meant for the node; whether it is really there is :class:`StorageStatus`."""
         return not self.disabled and (self.nodes is None or node in self.nodes)
 
+    def zfs_place(self, status: StorageStatus | None) -> ZfsPlace | None:
+        """Return what decides the space of its volumes on a node; None if it is no ZFS pool."""
+        if self.type != "zfspool":
+            return None
+        layout = status.layout if status is not None else ()
+        return ZfsPlace(layout, thin=self.sparse, block=block_size(self.blocksize))
+
     @property
     def backing(self) -> frozenset[str]:
         """Return the names of what is behind the ID. Two IDs with a name in common hold the same volumes.
@@ -89,7 +97,10 @@ def same_volume(storages: Iterable[Storage], one: str, other: str) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class StorageStatus:
-    """A storage as one node sees it. Bytes; all 0 when it is not active."""
+    """A storage as one node sees it. Bytes; all 0 when it is not active.
+
+    :ivar layout: of a ZFS pool. It is only read where space may get short.
+    """
 
     storage: StorageName
     node: NodeName
@@ -98,6 +109,7 @@ class StorageStatus:
     total: int = 0
     used: int = 0
     avail: int = 0
+    layout: tuple[Vdev, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

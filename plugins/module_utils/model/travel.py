@@ -5,12 +5,13 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from .disk import Disk, DiskKind
 from .guest_config import GuestConfig
 from .state import ClusterState
 from .storage import Storage
+from .zfs_space import SpaceNeed, VolumeCopy, zfs_space
 
 _APART = frozenset({DiskKind.TPMSTATE, DiskKind.CLOUDINIT, DiskKind.VMSTATE, DiskKind.UNUSED})
 
@@ -42,6 +43,55 @@ class Travel:
     def full_copy(self) -> int:
         """Return the bytes that are sent for the whole volume; 0 if only the difference or nothing is copied."""
         return (self.disk.size or 0) if self.copied and not self.replica else 0
+
+
+@dataclass(frozen=True, slots=True)
+class Route:
+    """The way of a guest's volumes from one node to another. :ivar live: its disks are mirrored while it runs."""
+
+    state: ClusterState
+    source: str
+    target: str
+    live: bool = False
+
+    def copy_of(self, volume: Travel) -> VolumeCopy:
+        """Another type of storage may compress differently, so what the volume uses there says nothing."""
+        source, target = volume.storage, self.state.storage(volume.to)
+        alike = source is not None and target is not None and source.type == target.type
+        place = source.zfs_place(self.state.storage_on(source.id, self.source)) if source is not None else None
+        if place is not None and volume.disk.base is not None:
+            # A linked clone has no reservation.
+            place = replace(place, thin=True)
+        return VolumeCopy(
+            size=volume.full_copy,
+            used=volume.used if alike else None,
+            source=place,
+            stream=place is not None and alike and not volume.mirrored(self.live),
+            container=volume.disk.format == "subvol",
+            snapshots=volume.snapshots,
+        )
+
+    def space(self, volume: Travel) -> SpaceNeed:
+        """Return what the copy of a volume needs on the target."""
+        storage, size = self.state.storage(volume.to), volume.full_copy
+        if storage is None or not size:
+            return SpaceNeed(full=size)
+        copy = self.copy_of(volume)
+        if place := storage.zfs_place(self.state.storage_on(volume.to, self.target)):
+            return zfs_space(copy, place)
+        # A mirror writes every block, unless QEMU turns its zeroes into holes. An offline copy keeps them.
+        if storage.type == "lvm" or (volume.mirrored(self.live) and volume.disk.options.get("discard") != "on"):
+            return SpaceNeed.between(size, size, size)
+        if copy.used is None:
+            return SpaceNeed.between(0, size, size)
+        return SpaceNeed.between(min(copy.used, size), max(copy.used, size) if volume.snapshots else copy.used, size)
+
+    def full_size(self, volume: Travel) -> int:
+        """Return what plans set aside for a volume: its size, and more on a raidz."""
+        status = self.state.storage_on(volume.to, self.target)
+        if status is None or not any(vdev.parity for vdev in status.layout):
+            return volume.full_copy
+        return self.space(volume).full
 
 
 def travelling(

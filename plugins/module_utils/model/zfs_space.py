@@ -11,9 +11,10 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
-from functools import cache
+from functools import cache, lru_cache
 from typing import Any
 
+from . import propstring
 from .quantity import gib
 
 SECTOR = 4096
@@ -87,6 +88,11 @@ def growth(layout: Layout, block: int) -> float:
     """Return the bytes of free space that one byte in blocks of this size takes. It is 1 on a mirror."""
     shares = (vdev.sectors(block) / vdev.sectors(RECORD) * RECORD / max(block, SECTOR) for vdev in layout)
     return max([1.0, *shares])
+
+
+def block_size(option: str | None) -> int:
+    """Return the bytes of the option ``blocksize`` of a storage."""
+    return (propstring.size(option) if option else None) or DEFAULT_BLOCK
 
 
 @dataclass(frozen=True, slots=True)
@@ -179,6 +185,7 @@ RESERVED = "a thick volume with a snapshot takes its reservation plus its data"
 UNKNOWN_LAYOUT = "the layout of the pool is unknown, and raidz may need that much"
 
 
+@lru_cache(maxsize=4096)
 def zfs_space(copy: VolumeCopy, target: ZfsPlace) -> SpaceNeed:
     """Return the space that a copy needs on a pool."""
     source = copy.source or ZfsPlace(MIRROR)
@@ -212,7 +219,7 @@ def zfs_space(copy: VolumeCopy, target: ZfsPlace) -> SpaceNeed:
 
 def snapshot_space(copy: VolumeCopy) -> int:
     """Return the most that the first snapshot needs on the source: all data of a thick volume is reserved again."""
-    if copy.container or copy.source is None or copy.source.thin:
+    if copy.container or not copy.stream or copy.source is None or copy.source.thin:
         return 0
     return copy.size if copy.used is None else copy.used
 

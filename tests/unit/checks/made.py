@@ -17,6 +17,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.move import Mov
 from ansible_collections.pve.mobility.plugins.module_utils.model.replication import ReplicationJob
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import PARTS, ClusterState
 from ansible_collections.pve.mobility.plugins.module_utils.model.storage import Storage, StorageStatus
+from ansible_collections.pve.mobility.plugins.module_utils.model.zfs_space import MIRROR
 
 GIB = 2**30
 NOW = 1_795_000_000
@@ -36,7 +37,7 @@ CT_DISK = {"rootfs": "ceph:vm-200-disk-0,size=8G"}
 
 def status(storage: str, node: str, avail: int = 500 * GIB, total: int = 1000 * GIB) -> StorageStatus:
     """Of a storage that is active."""
-    return StorageStatus(storage, node, True, True, total, total - avail, avail)
+    return StorageStatus(storage, node, True, True, total, total - avail, avail, layout=MIRROR)
 
 
 def cluster(guest: Guest = VM, config: dict[str, Any] | None = None, **more: Any) -> ClusterState:

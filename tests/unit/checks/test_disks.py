@@ -156,7 +156,7 @@ def test_space_counts_all_disks_of_one_run() -> None:
 
 
 def test_a_subvolume_takes_what_it_uses_even_where_volumes_are_thick() -> None:
-    thick = replace(TANK, thin=False, avail=4 * GIB)
+    thick = replace(TANK, thin=False, avail=5 * GIB)
     volume = StoredVolume("nfs:200/vm-200-disk-0.raw", 200, 8 * GIB, 2 * GIB)
     disk = ct_disk("rootfs", "nfs:200/vm-200-disk-0.raw,size=8G")
     assert list(judge_disks([DiskMove(CT, disk, thick, "", source=NFS, volume=volume)])) == []

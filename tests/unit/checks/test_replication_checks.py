@@ -22,7 +22,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.storage import 
 from ansible_collections.pve.mobility.plugins.module_utils.model.zfs_facts import ZfsFacts
 
 from .fixtures import Fixture, ids
-from .made import CT, DISKS, NOW, STORAGES, TANK, VM, job, managed, move, scope, stopped
+from .made import CT, DISKS, NOW, STORAGES, TANK, VM, job, managed, move, scope, status, stopped
 
 ON_ZFS = {"scsi0": "tank:vm-104-disk-0,size=8G"}
 THIN = Storage("thin", "lvmthin", DISKS)
@@ -67,6 +67,11 @@ def beside(name: str, node: str) -> Scope:
 
 
 FIXTURES = [
+    Fixture(
+        "replica-space",
+        lambda: with_jobs(job(last_sync=0), storage_status=(status("tank", "pve2", 4 * 2**30),)),
+        lambda: with_jobs(job(), storage_status=(status("tank", "pve2", 4 * 2**30),)),
+    ),
     Fixture("replica-drill", lambda: beside("drill-104", "pve2"), lambda: beside("drill-104", "pve3")),
     Fixture("replica-missing", lambda: to("pve3", job()), lambda: to("pve2", job())),
     Fixture("replica-missing", lambda: to("pve3", job()), lambda: to("pve3", job(), guest=stopped(VM))),

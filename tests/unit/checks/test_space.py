@@ -39,7 +39,16 @@ def together(storage: str, free: int) -> MoveFacts:
     return disk(storage, free, stopped(VM), state=known, arriving=frozenset({105}))
 
 
+def leaving(free: int, guest: Guest) -> MoveFacts:
+    """A thick volume of 32 GiB, and some GiB free on its source."""
+    thick = Storage("thick", "zfspool", DISKS, where="thick")
+    statuses = (status("thick", "pve1", free * GIB), status("thick", "pve2"))
+    return disk("thick", 0, guest, state={"storages": (thick,), "storage_status": statuses})
+
+
 FIXTURES = [
+    Fixture("space-source", lambda: leaving(20, stopped(VM)), lambda: leaving(40, stopped(VM))),
+    Fixture("space-source", lambda: leaving(20, stopped(VM)), lambda: leaving(20, VM)),
     Fixture("space", lambda: disk("vg", 20), lambda: disk("vg", 90)),
     Fixture("space", lambda: disk("vg", 20, stopped(VM)), lambda: disk("vg", 90, stopped(VM))),
     Fixture("space", lambda: disk("thin", 20), lambda: disk("thin", 20, stopped(VM))),

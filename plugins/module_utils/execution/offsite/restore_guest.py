@@ -20,8 +20,7 @@ from ...model.meant import meant
 from ...model.propstring import truth, words
 from ...model.quantity import gib
 from ...model.storage import DISK_CONTENT, DISKS, takes_disks
-from ...model.zfs_space import DEFAULT_BLOCK, ZfsPlace
-from ...model.zfs_storage import block_bytes
+from ...model.zfs_space import ZfsPlace, block_size
 from ...planning.offsite.layout import Datasets
 from ...planning.offsite.restore import RestoredDisk, RestorePlan, SavedCopy, quota_for
 from ..node.host import Output
@@ -119,7 +118,7 @@ class Target:
 
     @cached_property
     def place(self) -> ZfsPlace:
-        block = block_bytes(self.definition.get("blocksize")) or DEFAULT_BLOCK
+        block = block_size(self.definition.get("blocksize"))
         return ZfsPlace(self.host.layout(self.pool), thin=truth(self.definition.get("sparse")), block=block)
 
     @cached_property

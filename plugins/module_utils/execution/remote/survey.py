@@ -39,7 +39,7 @@ def read_cluster(side: Side, role: str) -> ClusterFacts:
     """:param role: ``source`` or ``target``, for errors."""
 
     def look() -> ClusterFacts:
-        state = collect(side.session, SnapshotParts(EVERYTHING - {"guest_configs", "running"}))
+        state = collect(side.session, SnapshotParts(EVERYTHING - {"guest_configs", "running"}, space=True))
         for item in state.unknown:
             if item.part in _ESSENTIAL and item.node is None:
                 raise NodeUnreachable(f"{item.part} could not be read: {item.why}")

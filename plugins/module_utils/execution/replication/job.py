@@ -35,7 +35,7 @@ from ...work.report import SILENT, Report
 from ..datacenter.newest_node import newest_first
 from ..locate import find_guest, find_node, read_resources
 from ..rights import explained
-from .read import check_rights, check_schedule, job_row, read_disks, read_jobs, with_gaps
+from .read import check_rights, check_schedule, job_row, read_disks, read_jobs, with_gaps, without_space
 from .replicator import POLL, Replicator, awaited
 from .request import ReplicationRequest
 from .writes import Raced, write
@@ -151,9 +151,9 @@ def _decide(session: Session, request: ReplicationRequest) -> GuestPlan:
         check_rights(session, [todo.guest])
     if todo.created:
         state = read_disks(session, resources, [todo])
-        _refuse_impossible(state, todo)
+        _refuse_impossible(session, state, todo)
         cloned = any(config.bases for config in state.guest_configs)
-        todo = with_gaps(state, todo, replication_jobs(session) if cloned else ())
+        (todo,) = with_gaps(state, [todo], replication_jobs(session) if cloned else ())
     if (request.sync_now or request.wait_for_sync) and (held := [job for job in todo.held if job in todo.kept]):
         raise Conflict(f"Job {held[0].id} cannot run while a recovery holds it. See pve.mobility.status.")
     _refuse_unreachable(todo, request)
@@ -195,10 +195,10 @@ def _target(session: Session, guest: Guest, target: str, jobs: Mapping[str, Repl
     )
 
 
-def _refuse_impossible(state: ClusterState, todo: GuestPlan) -> None:
-    """:raises Unsupported: Proxmox VE refuses any job of the guest. :raises Blocked: a target lacks a storage."""
+def _refuse_impossible(session: Session, state: ClusterState, todo: GuestPlan) -> None:
+    """:raises Unsupported: Proxmox VE refuses any job of it. :raises Blocked: a target lacks a storage or space."""
     targets = [job.target for job in todo.created]
-    found = obstacles(state, todo.guest, targets)
+    found = obstacles(state, todo.guest, targets) or without_space(session, state, todo.guest, targets)
     if found:
         raise (Blocked if found[0].node else Unsupported)(
             f"{todo.guest.label} cannot be replicated: {'; '.join(item.message for item in found)} ({found[0].id}):"

@@ -31,7 +31,7 @@ from ..rights import Rights, read_rights, require
 from ..selector import Selector
 from ..snapshot.reader import Reader
 from .policy_request import PolicyRequest
-from .read import check_rights, check_schedule, read_disks, with_gaps
+from .read import check_rights, check_schedule, read_disks, with_gaps, without_space
 from .writes import Raced, write
 
 ROUNDS = 3
@@ -127,6 +127,7 @@ def _plan(session: Session, request: PolicyRequest) -> PolicyPlan:
         for item in changing:
             targets = [job.target for job in item.created]
             found = obstacles(state, item.guest, targets) if targets else []
+            found += without_space(session, state, item.guest, targets)
             # A finding without a node is about the guest itself.
             refused[item.guest.vmid] = frozenset(
                 target for target in targets if any(finding.node in (None, target) for finding in found)
@@ -135,7 +136,7 @@ def _plan(session: Session, request: PolicyRequest) -> PolicyPlan:
         seen = {job.id: job for job in state.replication_jobs}
         plans = plan_policy(resources.guests, rules, [job.with_state(seen.get(job.id)) for job in jobs], refused, nodes)
         planned = [*jobs, *(job for item in plans for job in item.created)]
-        plans = [with_gaps(state, item, planned) for item in plans]
+        plans = with_gaps(state, plans, planned)
     return PolicyPlan(resources, rules=rules, plans=plans, cannot=cannot)
 
 

@@ -17,12 +17,14 @@ from ...api import read
 from ...api.errors import ApiError, Invalid, NodeUnreachable
 from ...api.read import ANALYZE
 from ...api.session import Session
-from ...checks.replication_jobs import gaps
+from ...checks.finding import Finding
+from ...checks.replication_jobs import first_copy, gaps
 from ...model.cluster import Guest, Resources
 from ...model.release import NEWEST_KNOWN, parse_version
 from ...model.replication import ReplicationJob
 from ...model.schedule import longest_gap, normal_form
 from ...model.state import ClusterState
+from ...model.zfs_space import SpaceNeed
 from ...planning.replication.replica_set import GuestPlan, effective
 from ..rights import read_rights, require
 from ..selector import Selector
@@ -94,13 +96,35 @@ def read_disks(session: Session, resources: Resources, plans: list[GuestPlan], *
     """Read what decides whether guests can be replicated: their disks, and the storages there and on the targets."""
     nodes = frozenset(name for item in plans for name in (item.guest.node, *item.targets))
     guests = Selector(vmids=frozenset(item.guest.vmid for item in plans))
-    return collect(session, SnapshotParts(PARTS | frozenset(more), guests, nodes=nodes), resources)
+    return collect(session, SnapshotParts(PARTS | frozenset(more), guests, nodes=nodes, space=True), resources)
 
 
-def with_gaps(state: ClusterState, plan: GuestPlan, jobs: Sequence[ReplicationJob]) -> GuestPlan:
-    """Return the plan with warnings about disks that its new jobs will not copy. :param jobs: of the cluster."""
-    found = [item for job in plan.created for item in gaps(state, plan.guest, job, jobs)]
-    return replace(plan, gaps=tuple(sorted({f"{item.message} ({item.id}); {item.remedy}." for item in found})))
+def without_space(session: Session, state: ClusterState, guest: Guest, targets: Sequence[str]) -> list[Finding]:
+    """Report targets that cannot take the data of a guest. One that has kept an old replica may only need changes."""
+    found = (item for target in targets for item in first_copy(state, guest, target, {}))
+    return [item for item in found if item.evidence.get("certain") and not _may_have_replica(session, item)]
+
+
+def _may_have_replica(session: Session, finding: Finding) -> bool:
+    try:
+        return bool(read.volumes(session, str(finding.node), str(finding.storage), finding.guest))
+    except ApiError:
+        return True
+
+
+def with_gaps(state: ClusterState, plans: Sequence[GuestPlan], jobs: Sequence[ReplicationJob]) -> list[GuestPlan]:
+    """Return the plans with warnings about disks that their new jobs will not copy, or that may not fit.
+
+    :param jobs: of the cluster.
+    """
+    taken: dict[tuple[str, str], SpaceNeed] = {}
+    warned = []
+    for plan in plans:
+        found = [item for job in plan.created for item in gaps(state, plan.guest, job, jobs)]
+        found += [item for job in plan.created for item in first_copy(state, plan.guest, job.target, taken)]
+        texts = {f"{item.message} ({item.id}); {item.remedy}." for item in found}
+        warned.append(replace(plan, gaps=tuple(sorted(texts))))
+    return warned
 
 
 MOST = 100

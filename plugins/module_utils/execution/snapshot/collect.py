@@ -8,7 +8,7 @@ machine versions, and the processes of a node only where their machine version c
 another node, or a guest has a VNC clipboard. A local storage with cloud-init drives, or with hook scripts, is 1 more
 for each node, and so is one with unused disks or disks of stopped or HA guests, for their nodes. A guest with snapshots
 costs 1 more, and 1 for each snapshot. Nodes and guests alone are 1 request. Ceph is 7 more where the nodes run it.
-See also :mod:`usage` and ``FEW_GUESTS``.
+See also :mod:`usage`, :mod:`layouts` and ``FEW_GUESTS``.
 
 A guest that moves while it is being read is looked up again, once; one that vanishes is left out.
 """
@@ -32,6 +32,7 @@ from .ceph import ceph_part
 from .cluster import ClusterReading
 from .guests import GuestReading
 from .history import HistoryReading
+from .layouts import LayoutReading
 from .nodes import NodeReading
 from .reader import Reader
 from .usage import UsageReading
@@ -53,6 +54,7 @@ class SnapshotParts:
 
     :ivar nodes: those that are asked about themselves, None for all.
     :ivar configs: the guests whose configurations are read, None for all that are selected.
+    :ivar space: also read what predicts the space of copies, as for moves. Without configurations, all layouts.
     """
 
     parts: frozenset[str] = EVERYTHING
@@ -60,6 +62,7 @@ class SnapshotParts:
     history: int = 10
     nodes: frozenset[str] | None = None
     configs: frozenset[int] | None = None
+    space: bool = False
 
 
 def collect(session: Session, wanted: SnapshotParts, seen: Resources | None = None) -> ClusterState:
@@ -121,11 +124,14 @@ def _read(reader: Reader, wanted: SnapshotParts, asked: tuple[Node, ...], guests
             volumes.verify(configs.found[guest.vmid], guest.running and not guest.managed)
     later += volumes.steps(nodes.storages)
     usage = UsageReading(reader, cluster)
-    if for_moves:
+    layouts = LayoutReading(reader, cluster.storages)
+    if for_moves or wanted.space:
         later += usage.steps(configs.found.values(), nodes.storages)
+        later += layouts.steps(configs.found.values() if "guest_configs" in parts else None, nodes.storages)
     if "history" in parts:
         later += history.steps()
     reader.each(later)
+    nodes.storages = {node: layouts.completed(statuses) for node, statuses in nodes.storages.items()}
     _note_silent_nodes(reader, parts, asked, by_node)
     return {
         **cluster.fields(guests, nodes.jobs),

@@ -18,6 +18,7 @@ from ...model.disk_move import FILES
 from ...model.guest_config import GuestConfig
 from ...model.propstring import whole
 from ...model.storage import StorageStatus, takes_disks
+from ...model.zfs_space import MOST_PER_BYTE
 from .cluster import ClusterReading
 from .reader import Reader
 
@@ -46,7 +47,8 @@ class UsageReading:
             size = sum(disk.size or 0 for disk in disks)
             for disk in disks:
                 name = disk.storage or ""
-                if size > least.get(types[name], math.inf) and self._cluster.sees_volumes(name, config.vmid):
+                most = size * MOST_PER_BYTE if types[name] == "zfspool" else size
+                if most > least.get(types[name], math.inf) and self._cluster.sees_volumes(name, config.vmid):
                     yield partial(self._read, config, disk)
 
     def measured(self, config: GuestConfig) -> GuestConfig:

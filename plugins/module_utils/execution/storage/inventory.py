@@ -25,6 +25,7 @@ from ...model.storage import DISKS
 from ...model.storage import storage as storage_of
 from ...planning.storage.content import Inventory
 from ..snapshot.collect import SnapshotParts, collect
+from ..snapshot.layouts import with_layouts
 from .orphans import snapshot_configs
 
 PARTS = frozenset({"nodes", "guests", "guest_configs", "replication", "running"})
@@ -73,6 +74,9 @@ def read_storage(session: Session, storage: str) -> StorageReading:
             unseen[node.name] = error.message
     shared = any(row[storage].shared for row in known.values() if storage in row)
     volumes = _contents(session, storage, shared, known, unseen)
+    for name, row in known.items():
+        stored = next(iter(volumes.values()), ()) if shared else volumes.get(name, ())
+        known[name] = with_layouts(session, name, row, sum(volume.size for volume in stored))
     snapshots = _snapshots(session, state, storage, volumes)
     return StorageReading(
         state,

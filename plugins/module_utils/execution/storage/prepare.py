@@ -40,6 +40,7 @@ from ..changes import refuse_blocking
 from ..controller import is_controller
 from ..locate import find_guest, read_resources
 from ..move.prepare import note_untouched
+from ..snapshot.layouts import with_layouts
 from .in_progress import running_move, running_stop, take_up, was_stopped
 from .inventory import StorageReading
 from .orphans import Orphans, find_orphans, snapshot_configs, volids
@@ -225,8 +226,11 @@ def _facts(
     rows = session.get("/storage", fresh=60.0) or ()
     defined = [storage(row) for row in rows]
     known = places(session.get(f"/nodes/{guest.node}/storage", {"format": True}), rows)
-    target = _target(guest, request, known)
     sources = {str(disk.storage) for disk in disks}
+    if request.storage in known and known[request.storage].zfs is not None:
+        concerned = {name: place for name, place in known.items() if name in (*sources, request.storage)}
+        known |= with_layouts(session, guest.node, concerned, sum(disk.size or 0 for disk in disks))
+    target = _target(guest, request, known)
     stored, snapshots = (reading.of(guest, config) if reading is not None else None) or (
         [item for name in sorted(sources) for item in _listed(session, decision, name)],
         snapshot_configs(session, guest),

@@ -12,6 +12,7 @@ from ...model.cluster import Node
 from ...model.move import MoveFacts
 from ...model.state import ClusterState, Load
 from ...model.thresholds import Thresholds
+from ...model.travel import Route
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,7 +36,8 @@ def need_of(facts: MoveFacts) -> ResourceNeed:
     disks = Counter[str]()
     for volume in facts.volumes:
         if volume.full_copy:
-            disks[volume.to] += volume.full_copy
+            route = Route(facts.state, facts.guest.node, facts.target.name, live=facts.live)
+            disks[volume.to] += route.full_size(volume)
     return ResourceNeed(facts.guest.maxmem if facts.guest.running else 0, disks)
 
 

@@ -16,7 +16,7 @@ from ...model.ha import HaStatus
 from ...model.node_facts import NodeFacts
 from ...model.state import ClusterState
 from ...model.storage import StorageStatus
-from ...model.travel import travelling
+from ...model.travel import Route, travelling
 
 Mapped = Mapping[str, str]
 
@@ -103,7 +103,8 @@ def _storage(state: ClusterState, moves: Mapping[int, str], mapping: Mapped) -> 
             continue
         for volume in travelling(state, config, target, {} if state.managed(guest) else mapping):
             if volume.full_copy and volume.storage is not None:
-                change[volume.to, target] += volume.full_copy
+                route = Route(state, guest.node, target, live=guest.running and guest.type == "qemu")
+                change[volume.to, target] += route.full_size(volume)
                 change[volume.storage.id, guest.node] -= volume.full_copy
     if not change:
         return state.storage_status

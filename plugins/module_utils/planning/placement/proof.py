@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from ...model.cluster import Guest
 from ...model.grouped import grouped
@@ -18,7 +18,7 @@ from ...model.move import Mode
 from ...model.quantity import gib, joined
 from ...model.release import Version, parse_version
 from ...model.state import ClusterState
-from ...model.travel import travelling
+from ...model.travel import Route, travelling
 from .affinity import Affinity
 from .plan import Fate, How, Move, Proof, Room, Stay, Step, StepKind, rounds_of
 from .policy import Policy
@@ -158,7 +158,8 @@ def _room(replay: _Replay, guest: Guest, move: Move, node: str) -> Counter[Place
         if not volume.copied or storage is None:
             continue
         if not (replicated and volume.disk.replicate and storage.type == "zfspool" and volume.to == storage.id):
-            found[node, volume.to] += volume.disk.size or 0
+            route = Route(replay.state, move.source, node, live=move.mode is Mode.ONLINE)
+            found[node, volume.to] += route.full_size(replace(volume, replica=False))
     return found
 
 

@@ -150,6 +150,11 @@ def _size(items: Sequence[FoundDisk]) -> int:
     return sum(item.volume.size for item in items if item.volume is not None)
 
 
+def _need(moves: Sequence[DiskMove]) -> int:
+    """Return the space to set aside. Beyond what full disks take, the move itself warns."""
+    return sum(max(move.needs.least, min(move.needs.most, move.needs.full)) for move in moves)
+
+
 def _kept(inventory: Inventory, item: Found) -> tuple[str, str]:
     """Return why a volume stays that is no disk in use, and how to fix it."""
     name, free = item.guest.label if item.guest is not None else "", f"(pvesm free {item.volid} on {item.node})"
@@ -302,8 +307,7 @@ class _Placing:
             moves = [self._move(item, target) for item in items]
             if self._obstacle(moves):
                 continue
-            need = sum(move.needs[0] for move in moves)
-            where = _where(target, guest.node)
+            need, where = _need(moves), _where(target, guest.node)
             self._taken[where] = self._taken.get(where, 0) + need
             self._going.update(item.volid for item in items)
             return PlannedMove(
@@ -343,7 +347,7 @@ class _Placing:
             unasked = found.id == REPLICATION.id and not self.options.targets
             if (found.severity is Severity.BLOCK or unasked) and found.id not in self.options.accept:
                 return f"{found.message} ({found.id})"
-        need, free = sum(move.needs[0] for move in moves), self._free(target, guest.node)
+        need, free = _need(moves), self._free(target, guest.node)
         if need and need > free:
             return f"{gib(need)} needed, {gib(max(0, free))} free after the earlier moves"
         return ""

@@ -1,0 +1,70 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The layouts of ZFS pools. One request for each pool, and only if the disks at hand might not fit on one of them.
+
+A layout that cannot be read stays unknown, and findings about space say so where it matters.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import replace
+from functools import partial
+
+from ...api.errors import ApiError
+from ...api.session import Session
+from ...model.disk_move import StoragePlace
+from ...model.guest_config import GuestConfig
+from ...model.storage import Storage, StorageStatus
+from ...model.zfs_space import MOST_PER_BYTE, Layout, layout_of_tree
+from .reader import Reader
+
+
+def read_layout(session: Session, node: str, dataset: str) -> Layout:
+    try:
+        return layout_of_tree(session.get(f"/nodes/{node}/disks/zfs/{dataset.partition('/')[0]}", fresh=60.0) or {})
+    except ApiError:
+        return ()
+
+
+def with_layouts(session: Session, node: str, places: Mapping[str, StoragePlace], size: int) -> dict[str, StoragePlace]:
+    """Return the storages of a node with their layouts. :param size: bytes of the disks that may be copied."""
+    pools = [place for place in places.values() if place.pool and place.active]
+    if all(size * MOST_PER_BYTE <= place.avail for place in pools):
+        return dict(places)
+    return {
+        **places,
+        **{place.id: replace(place, vdevs=read_layout(session, node, str(place.pool))) for place in pools},
+    }
+
+
+class LayoutReading:
+    """For a snapshot of the cluster."""
+
+    def __init__(self, reader: Reader, storages: Iterable[Storage]) -> None:
+        self._reader = reader
+        self._local = {item.id for item in storages if not item.shared}
+        self._pools = {
+            item.id: item.where.partition("/")[0] for item in storages if item.type == "zfspool" and item.where
+        }
+        self._found: dict[tuple[str, str], Layout] = {}
+
+    def steps(
+        self, configs: Iterable[GuestConfig] | None, statuses: Mapping[str, Iterable[StorageStatus]]
+    ) -> list[Callable[[], None]]:
+        """:param configs: of the guests that may be copied, None if unknown. :param statuses: by node."""
+        active = [row for rows in statuses.values() for row in rows if row.active and row.storage in self._pools]
+        if configs is not None:
+            size = sum(disk.size or 0 for config in configs for disk in config.disks if disk.storage in self._local)
+            if all(size * MOST_PER_BYTE <= row.avail for row in active):
+                return []
+        return [partial(self._read, *key) for key in sorted({(row.node, self._pools[row.storage]) for row in active})]
+
+    def completed(self, statuses: Iterable[StorageStatus]) -> tuple[StorageStatus, ...]:
+        return tuple(
+            replace(row, layout=self._found.get((row.node, self._pools.get(row.storage, "")), ())) for row in statuses
+        )
+
+    def _read(self, node: str, pool: str) -> None:
+        if node not in self._reader.dead:
+            self._found[node, pool] = read_layout(self._reader.session(), node, pool)
