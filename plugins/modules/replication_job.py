@@ -19,6 +19,8 @@ description:
   - A job is identified by its guest and target, not by its number.
   - The last usable copy is only removed after a new one is complete. Failed copies and copies on offline nodes do not
     count as usable.
+  - A new job is refused if the data of the guest cannot fit on its target. If space on either side only may get short,
+    there is a warning.
   - The module waits until a job is really removed. Proxmox VE first marks it, and the scheduler of the guest's node
     cleans up at the next full minute.
   - The task prints its progress, one line per step.
