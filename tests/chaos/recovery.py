@@ -105,6 +105,7 @@ class Night:
         self.meddles = dice.random() < 0.7
         self.options, self.tell, self.fenced = {}, tell, False
         self.ticks, self.kill_at, self.return_at, self.calm = 0, None, None, True
+        self.booted_by = 0.0
 
     # ------------------------------------------------ faults
 
@@ -114,6 +115,7 @@ class Night:
             self.return_at = None
             self.tell(VICTIM, "is switched on")
             self.cluster.power_on(self.node, self.dice.uniform(0, 3))
+            self.booted_by = self.lab.now + 3
             # The controller may be slow just then.
             self.lab.advance(self.dice.choice([0, 4, 8, 40, 100]))
         if self.kill_at is not None and self.ticks >= self.kill_at:
@@ -178,6 +180,9 @@ class Night:
         self.tell(name, "is fenced")
         self.judge.fences(name)
         self.fenced, self.return_at = True, None
+        # The lab cannot cut the power of a node that is still booting.
+        if self.lab.now < self.booted_by:
+            self.lab.advance(self.booted_by - self.lab.now)
         if self.cluster.nodes[name].powered:
             self.cluster.power_off(self.cluster.nodes[name])
         self.lab.advance(10)

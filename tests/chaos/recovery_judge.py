@@ -93,6 +93,9 @@ class Judge:
             self.wanted.add(deed.vmid)
         elif deed.action in ("stop", "restore_backup", "recreate"):
             self.wanted.discard(deed.vmid)
+        elif deed.action == "move" and deed.vmid not in self.running():
+            # Whoever moves a guest that is off knows that it is.
+            self.wanted.discard(deed.vmid)
         if deed.action in ("move", "restore_backup", "recreate"):
             self.touched.add(deed.vmid)
             on_victim = self.victim.name in (deed.detail, getattr(self.cluster.guest(deed.vmid), "node", ""))
