@@ -79,6 +79,14 @@ def test_that_is_also_known_when_all_nodes_were_off():
     assert running(lab) == [(100, "pve2"), (101, "pve2")]
 
 
+def test_a_node_that_was_up_again_for_a_moment_has_not_stopped_its_guests():
+    lab = alive({100: vm(), 101: vm(running=False)})
+    lab.advance(180)
+    bring_back(kill(lab), seconds=90)
+    recover(kill(lab))
+    assert running(lab) == [(100, "pve2")]
+
+
 def test_guests_that_were_stopped_before_a_crash_stay_off_until_start_is_all():
     lab = kill(shut_down(three(), 100, 101, node=False))
     assert "-e start=all" in str(recover(lab)["lines"])

@@ -41,17 +41,21 @@ def ran_before(seen: Mapping[int, LastSeen], tasks: Sequence[PastTask], died_at:
     ran = {vmid: last.running for vmid, last in seen.items()}
     stopped = {vmid: last.stopped_by for vmid, last in seen.items() if last.stopped_by is not None}
     last_tasks = {task.id: task for task in sorted(tasks, key=lambda task: task.start) if task.type in _STOPS + _STARTS}
+    by_task = set()
     for vmid in seen:
         task = last_tasks.get(str(vmid))
         if task is not None and task.type in _STOPS and not ran[vmid]:
             stopped[vmid] = task.start
+            by_task.add(vmid)
     if died_at is None:
         return ran
     began = _start_of_shutdown(tasks, died_at)
     with_node = [vmid for vmid, time in stopped.items() if began is not None and time >= began]
-    maybe_in_order = began is not None or not 0 < len(tasks) < LISTED_TASKS
-    if not with_node and maybe_in_order and not any(ran.values()):
-        # The task is not known, or a script has stopped the guests before it.
+    if began is None and len(tasks) < LISTED_TASKS:
+        # There was no shutdown of the node, so somebody wanted these to be off.
+        stopped = {vmid: time for vmid, time in stopped.items() if vmid not in by_task}
+    if not with_node and not any(ran.values()):
+        # The shutdown is not listed, a script has stopped the guests before it, or the node was up again for a moment.
         with_node = _stopped_in_a_row(stopped, began or died_at)
     return ran | dict.fromkeys(with_node, True)
 
