@@ -224,9 +224,5 @@ def zfs_diff(cluster: Cluster, node: Node, words: list[str]) -> str:
     dataset, snapshot = zfs.open_snapshot(cluster, node, first)
     if dataset.kind == "volume" or zfs.lacks_key(cluster, node, dataset.name):
         raise zfs.refusal("Cannot diff an unmounted snapshot: operation not applicable to datasets of this type")
-    later, changed = dataset.after(snapshot), dataset.written > dataset.volume.touched
-    if rest and "@" in rest[0]:
-        beyond = dataset.after(zfs.open_snapshot(cluster, node, rest[0])[1])
-        later, changed = later[: len(later) - len(beyond)], False
-    changed = changed or any(dataset.written_before(item) and not item.only_touched for item in later)
-    return f"M\t/{dataset.name}/data\n" if changed else ""
+    end = zfs.open_snapshot(cluster, node, rest[0])[1] if rest and "@" in rest[0] else None
+    return f"M\t/{dataset.name}/data\n" if dataset.changed(snapshot, end) else ""

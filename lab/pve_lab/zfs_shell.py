@@ -154,7 +154,11 @@ def zfs_set(cluster: Cluster, node: Node, words: list[str]) -> None:
     *pairs, name = arguments(node, words, least=2).names
     failure, dataset = f"cannot set property for '{name}'", zfs.find(cluster, node, name)
     if dataset is not None:
-        if refused := apply(dataset, settings(pairs, dataset.kind, failure, 255)):
+        values = settings(pairs, dataset.kind, failure, 255)
+        refused = apply(dataset, values)
+        if dataset.volume.overrides is not None:
+            dataset.volume.overrides = [*dataset.volume.overrides, *(values.keys() - dict(refused).keys())]
+        if refused:
             raise zfs.refusal(*(f"{failure}: {why}" for _name, why in refused), code=255)
     elif place := zfs.place_of(cluster, node, name):
         place.properties |= settings(pairs, "filesystem", failure, 255)

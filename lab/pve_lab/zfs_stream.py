@@ -18,6 +18,9 @@ from pve_lab.zfs_list import own_properties
 from pve_lab.zfs_options import arguments, settings
 from pve_lab.zfs_shell import apply, exists
 
+EMPTY_STREAM = 624
+"""Bytes of a stream without a change."""
+
 
 class OutOfSpace(Exception):
     """The pool is full."""
@@ -47,6 +50,8 @@ def zfs_send(cluster: Cluster, node: Node, words: list[str]) -> str:
     """``zfs send [-R] [-p] [-i|-I BASE] SNAPSHOT``."""
     given = arguments(node, words, "iI", least=1)
     name, complete = given.names[0], "R" in given or "p" in given
+    if "@" not in name and "i" in given:
+        return _present_state(cluster, node, name, given.value("i"))
     dataset, last = zfs.open_snapshot(cluster, node, name)
     if zfs.lacks_key(cluster, node, dataset.name):
         raise zfs.refusal(f"warning: cannot send '{name}': source key must be loaded")
@@ -56,16 +61,17 @@ def zfs_send(cluster: Cluster, node: Node, words: list[str]) -> str:
         )
     every = [dataclasses.replace(item, written=dataset.written_before(item)) for item in dataset.volume.snapshots]
     names = [item.name for item in every]
-    sent, base = every[: names.index(last.name) + 1], None
+    sent, base, start = every[: names.index(last.name) + 1], None, last
     if since := given.value("I", given.value("i")).rpartition("@")[2]:
         if since not in names[: len(sent) - 1]:
             raise zfs.refusal(f"cannot send '{name}': incremental source (@{since}) is not an earlier snapshot")
-        base, sent = every[names.index(since)].guid, sent[names.index(since) + 1 :]
+        start = dataset.volume.snapshots[names.index(since)]
+        base, sent = start.guid, sent[names.index(since) + 1 :]
     if "I" not in given and ("R" not in given or "i" in given):
         sent = [dataclasses.replace(sent[-1], written=sum(item.written or 0 for item in sent))]
     volume = dataclasses.replace(
         dataset.volume, snapshots=[], dirty=0, parent=None, origin=None, shared=0, touched=0, busy=False,
-        rolled_back=0.0, reservation=0, properties={},
+        rolled_back=0.0, reservation=0, properties={}, overrides=None,
     )  # fmt: skip
     values = own_properties(dataset.volume) | {"refreservation": str(dataset.place.reservation(dataset.volume))}
     if dataset.kind == "filesystem":
@@ -74,10 +80,28 @@ def zfs_send(cluster: Cluster, node: Node, words: list[str]) -> str:
     origin = dataset.origin if complete and base is None else None
     stream = {
         "volume": dataclasses.asdict(volume), "snapshots": list(map(dataclasses.asdict, sent)), "base": base,
+        "size": EMPTY_STREAM + (last.referenced if base is None else dataset.changed(start, last)),
         "properties": values if complete else {}, "origin": origin and origin.guid,
         "all": list(map(dataclasses.asdict, every)) if "R" in given else None,
     }  # fmt: skip
     return json.dumps(stream) + "\n"
+
+
+def _present_state(cluster: Cluster, node: Node, name: str, since: str) -> str:
+    """The stream from a snapshot to a volume that nobody uses. The lab can measure it, but not receive it."""
+    dataset, start = zfs.open_snapshot(cluster, node, f"{name}@{since.rpartition('@')[2]}")
+    if dataset.in_use or dataset.kind == "filesystem" or zfs.lacks_key(cluster, node, name):
+        raise zfs.refusal(f"warning: cannot send '{name}': target is busy; if a filesystem, it must not be mounted")
+    return json.dumps({"size": EMPTY_STREAM + dataset.changed(start, None)}) + "\n"
+
+
+@shell_command("wc -c")
+def count_bytes(_cluster: Cluster, _node: Node, words: list[str]) -> str:
+    """A stream counts as the bytes that it stands for."""
+    try:
+        return f"{json.loads(words[-1])['size']}\n"
+    except (ValueError, KeyError, TypeError):
+        return f"{len(words[-1].encode())}\n"
 
 
 @shell_command("zfs recv")
@@ -91,15 +115,25 @@ def zfs_receive(cluster: Cluster, node: Node, words: list[str]) -> str:
     name = given.names[0]
     try:
         stream = json.loads(words[-1])
-    except ValueError:
+        receiving = _whole if stream["base"] is None else _changes
+    except (ValueError, KeyError, TypeError):
         raise zfs.refusal("cannot receive: failed to read from stream") from None
     if zfs.lacks_key(cluster, node, name):
         raise zfs.refusal("cannot receive new filesystem stream: inherited key must be loaded")
-    receiving = _whole if stream["base"] is None else _changes
+    old = zfs.find(cluster, node, name)
+    # A stream whose snapshots are there already is skipped.
+    is_new = old is None or any(old.snapshot(row["name"]) is None for row in stream["snapshots"])
     dataset = receiving(cluster, node, name, stream, "F" in given)
-    values = {key: value for key, value in stream["properties"].items() if key not in given.options.get("x", ())}
+    values = {}
+    if is_new and stream["properties"]:
+        dataset.volume.overrides = dataset.volume.overrides or []
+        ignored = {*given.options.get("x", ()), *dataset.volume.overrides}
+        values = {key: value for key, value in stream["properties"].items() if key not in ignored}
     values |= settings(given.options.get("o", []), dataset.kind, "cannot receive")
-    return "".join(f"cannot receive {key} property on {name}: {why}\n" for key, why in apply(dataset, values))
+    refused = [f"cannot receive {key} property on {name}: {why}" for key, why in apply(dataset, values)]
+    if "F" in given and stream["all"] is not None and any(item.doomed for item in dataset.volume.snapshots):
+        raise zfs.refusal(*refused)
+    return "".join(f"{line}\n" for line in refused)
 
 
 def _whole(cluster: Cluster, node: Node, name: str, stream: dict[str, Any], force: bool) -> zfs.Dataset:
@@ -138,9 +172,9 @@ def _changes(cluster: Cluster, node: Node, name: str, stream: dict[str, Any], fo
     failure, dataset = "cannot receive incremental stream", zfs.find(cluster, node, name)
     if dataset is None:
         raise zfs.refusal(f"{failure}: destination '{name}' does not exist")
-    volume, content = dataset.volume, True
+    volume = dataset.volume
     if force and stream["all"] is not None and any(item.guid == stream["base"] for item in volume.snapshots):
-        content = dataset.drop_unsent([Snapshot(**row) for row in stream["all"]])
+        dataset.drop_unsent([Snapshot(**row) for row in stream["all"]])
     previous = stream["base"]
     for snapshot in (Snapshot(**row) for row in stream["snapshots"]):
         base = next((item for item in volume.snapshots if item.guid == previous), None)
@@ -152,7 +186,7 @@ def _changes(cluster: Cluster, node: Node, name: str, stream: dict[str, Any], fo
         if base is None:
             raise zfs.refusal(f"{failure}: most recent snapshot of {name} does not", "match incremental source")
         later = dataset.after(base)
-        if not force and (dataset.written or any(map(dataset.written_before, later))):
+        if not force and {dataset.written, *map(dataset.written_before, later)} - {0, zfs.LOG_HEADER}:
             raise zfs.refusal(f"{failure}: destination {name} has been modified", "since most recent snapshot")
         if force and any(map(dataset.pinned, later)):
             raise zfs.refusal(f"{failure}: dataset is busy")
@@ -162,6 +196,4 @@ def _changes(cluster: Cluster, node: Node, name: str, stream: dict[str, Any], fo
         volume.snapshots.append(zfs.as_received(cluster, snapshot))
         volume.used, volume.dirty, volume.touched = max(0, snapshot.referenced - volume.shared), 0, 0
         volume.notes = stream["volume"]["notes"]
-    if not content:
-        raise zfs.refusal()
     return dataset

@@ -231,6 +231,14 @@ def test_a_second_attempt_goes_on_with_the_copy_of_the_first(fails):
     assert re.findall(r"@_*([a-z]+)", names) == ["replicate", "autosnap", "kept"]
 
 
+def test_what_a_rollback_has_written_is_not_kept_by_the_next_attempt():
+    lab = dead({100: vm()}, faults=[{"shell": "^mv ", "effect": {"fail": "Permission denied"}}])
+    assert states(recover(lab)) == {100: "failed"}
+    assert sh(lab, "pve2", f"zfs list -o written {FIRST}") == "8192\n"
+    lab.cluster.faults.clear(None)
+    assert (states(recover(lab)), kept(lab, "pve2")) == ({100: "booted"}, [])
+
+
 def test_a_real_interruption_between_two_disks_leaves_one_copy():
     lab = kill(half_replicated(alive({100: vm(disks=TWO_DISKS)}), "100-0", "pve2"))
     recover(lab)

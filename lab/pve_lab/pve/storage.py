@@ -76,6 +76,7 @@ class Volume:
     :ivar properties: other ZFS properties of its own; None: those that Proxmox VE sets. Replace them, never edit them.
     :ivar touched: bytes of access times since the last snapshot. :ivar busy: a process other than its guest uses it.
     :ivar rolled_back: when ``zfs rollback`` last set it back.
+    :ivar overrides: properties that were set since it first received some; streams do not change those.
     :ivar system: what can be booted from it; None: what the guest's traits say.
     :ivar vm: of a file that describes a VM of another hypervisor, what it says (:mod:`pve_lab.pve.vmware`).
     """
@@ -102,6 +103,7 @@ class Volume:
     touched: int = 0
     busy: bool = False
     rolled_back: float = 0.0
+    overrides: list[str] | None = None
 
     @classmethod
     def load(cls, row: dict[str, Any]) -> Volume:

@@ -21,6 +21,9 @@ if TYPE_CHECKING:
     from pve_lab.pve.cluster import Cluster
     from pve_lab.pve.node import Node
 
+LOG_HEADER = 8192
+"""Bytes that a rollback writes, to clear the intent log of a snapshot that was taken here. They change no data."""
+
 
 def refusal(*lines: str, code: int = 1) -> Exit:
     return Exit(code, "".join(f"{line}\n" for line in lines))
@@ -143,6 +146,13 @@ class Dataset:
         number = self.volume.snapshots.index(snapshot)
         return between(self.volume, self.volume.snapshots[number - 1].created if number else 0.0, snapshot.created)
 
+    def changed(self, start: Snapshot, end: Snapshot | None) -> int:
+        """Return the bytes of data that were written between a snapshot and a later one, or the present."""
+        later = self.after(start)
+        steps = later[: later.index(end) + 1] if end is not None and end in later else later
+        size = sum(self.written_before(item) for item in steps if not item.only_touched)
+        return size if end is not None else size + self.written - self.volume.touched
+
     def clones(self, snapshots: Sequence[Snapshot]) -> list[str]:
         places = (self.place, *self.place.siblings)
         found = [path_of(place, clone) for item in snapshots for place in places for clone in place.clones(item)]
@@ -231,7 +241,7 @@ class Dataset:
                 self.destroy_snapshot(item)
         if held := self.after(snapshot):
             raise refusal(*(f"cannot destroy '{self.name}@{item.name}': dataset is busy" for item in held))
-        self.volume.dirty = self.volume.touched = 0
+        self.volume.dirty, self.volume.touched = 0, 0 if snapshot.copy else LOG_HEADER
         self.volume.rolled_back = self.cluster.engine.now
 
     def drop_unsent(self, sent: Sequence[Snapshot]) -> bool:

@@ -167,7 +167,7 @@ class Copy:
         copy = replace(volume, name=new, dirty=0, origin=None, shared=0, touched=0, busy=False, rolled_back=0.0)
         old = there.volumes.get(new) if self.base is not None else None
         if old is None:
-            copy.created, copy.reservation = cluster.engine.now, 0
+            copy.created, copy.reservation, copy.overrides = cluster.engine.now, 0, []
             copy.snapshots = [zfs.as_received(cluster, item) for item in volume.snapshots]
             there.volumes[new] = copy
             if reservation <= there.avail:
@@ -187,6 +187,9 @@ class Copy:
         copy.snapshots += [own.get(item.guid) or zfs.as_received(cluster, item) for item in volume.snapshots]
         copy.created, copy.reservation, copy.busy = old.created, old.reservation, old.busy
         there.volumes[new] = copy
+        copy.overrides = old.overrides or []
+        if "refreservation" not in copy.overrides and reservation - there.reservation(copy) <= there.avail:
+            copy.reservation = reservation
         return content
 
     def _estimates(self, volume: Volume, dataset: str, sent: str, size: int) -> list[str]:

@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What the listing of a node's datasets does not show: the tags of holds, and whether files have changed."""
+"""What the listing of a node's datasets does not show: the tags of holds, and whether data has changed."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ import itertools
 import shlex
 from collections.abc import Collection, Iterator
 from dataclasses import replace
+from typing import NamedTuple
 
 from ...planning.recovery.datasets import Dataset, NodeDatasets
 from ..zfs.output import holds
@@ -15,21 +16,27 @@ from .shell import ClusterShell
 
 DIFF_S = 20
 """A filesystem counts as changed if it takes longer to compare."""
+FEW_BLOCKS = 2**17
+"""Bytes. A volume to which more was written has changed."""
+EMPTY_STREAM = "624"
+"""Bytes of a stream that has only its first and its last record."""
 _AT_A_TIME = 200
 
 
 def with_details(shell: ClusterShell, node: str, datasets: NodeDatasets, vmids: Collection[int]) -> dict[str, Dataset]:
     """Return the datasets, with the details for the disks of guests that are on other nodes.
 
-    Reading the files of a container's replica writes access times. They do not count as ``written``.
+    Reading the files of a container's replica writes access times, and a rollback may write a header. Neither counts
+    as ``written``.
     """
     disks = [disk for disk in datasets.values() if disk.owner in vmids]
     held = [f"{disk.name}@{item.name}" for disk in disks for item in disk.snapshots if item.held]
     listings = [("zfs", "holds", "-H", *held[start : start + _AT_A_TIME]) for start in range(0, len(held), _AT_A_TIME)]
     tags = holds("\n".join(output.text for output in shell.run(node, *listings)))
-    steps = [step for disk in disks for step in _steps_to_compare(disk)]
-    outputs = shell.run(node, *(_first_change(*step) for step in steps))
-    same = {end for (_start, end), output in zip(steps, outputs, strict=True) if not (output.rc or output.text.strip())}
+    steps = [step for disk in disks for step in _comparisons(disk)]
+    outputs = shell.run(node, *(("bash", "-o", "pipefail", "-c", step.line) for step in steps))
+    answers = zip(steps, outputs, strict=True)
+    same = {step.end for step, output in answers if not output.rc and output.text.strip() == step.if_same}
     found = dict(datasets)
     for disk in disks:
         snapshots = []
@@ -42,17 +49,23 @@ def with_details(shell: ClusterShell, node: str, datasets: NodeDatasets, vmids: 
     return found
 
 
-def _steps_to_compare(disk: Dataset) -> Iterator[tuple[str, str]]:
-    """Yield the start and the end of each step after the last replication in which something was written."""
+class _Comparison(NamedTuple):
+    """:ivar end: a snapshot or a disk. :ivar if_same: what the line prints if that has the data of the state before."""
+
+    end: str
+    line: str
+    if_same: str
+
+
+def _comparisons(disk: Dataset) -> Iterator[_Comparison]:
+    """Yield one for each step after the last replication in which something was written."""
     last = next((item for item in reversed(disk.snapshots) if item.time), None)
-    if last is None or not disk.filesystem or disk.locked_by:
+    if last is None or disk.locked_by:
         return
     states = [(f"{disk.name}@{item.name}", item.written) for item in (last, *disk.after(last.name))]
     for (start, _before), (end, written) in itertools.pairwise([*states, (disk.name, disk.written)]):
-        if written != 0:
-            yield start, end
-
-
-def _first_change(start: str, end: str) -> tuple[str, ...]:
-    compare = shlex.join(["timeout", str(DIFF_S), "zfs", "diff", "-H", start, end])
-    return "bash", "-o", "pipefail", "-c", f"{compare} | head -n 1"
+        ends = shlex.join([start, end])
+        if written and disk.filesystem:
+            yield _Comparison(end, f"timeout {DIFF_S} zfs diff -H {ends} | head -n 1", "")
+        elif written and written <= FEW_BLOCKS:
+            yield _Comparison(end, f"timeout {DIFF_S} zfs send -i {ends} | wc -c", EMPTY_STREAM)
