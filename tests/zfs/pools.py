@@ -159,7 +159,7 @@ class RealPools:
 
     def take_over(self, monkeypatch):
         self._monkeypatch = monkeypatch
-        self.use_real("zfs", "zpool")
+        self.use_real("zfs", "zpool", "wc")
         replicate, free = Run._replicate, Storages.free
 
         def real_run(run, state):
@@ -191,7 +191,7 @@ class RealPools:
         if words[:2] == ["zfs", "send"] and not any(re.fullmatch(r"-\w*n\w*", word) for word in words):
             file = f"/tmp/stream-{next(self._streams)}"
             redirection = f" >{file}"
-        elif words[:2] in (["zfs", "receive"], ["zfs", "recv"]):
+        elif words[:2] in (["zfs", "receive"], ["zfs", "recv"], ["wc", "-c"]):
             source, _newline, words[-1] = real.pop().partition("\n")
             redirection = f" <{shlex.quote(source or '/dev/null')}"
         elif words == ["zpool", "status"]:
