@@ -9,6 +9,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from pve_lab.control import BadOrder, execute
+from pve_lab.errors import Die
 from pve_lab.guests.create import allocate
 from pve_lab.guests.drives import Drive
 from tests.conformance.client import Cut
@@ -73,7 +74,7 @@ class Operator:
         entry = self.cluster.guest(vmid)
         if entry is None or not self._is_usable(self.cluster.nodes[entry.node]):
             return None
-        with suppress(Refused):
+        with suppress(Refused, Die):
             self.deeds.append(Deed(action, vmid, getattr(self, action)(vmid) or ""))
             return self.deeds[-1]
         return None

@@ -22,6 +22,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.transport import 
 from ansible_collections.pve.mobility.plugins.module_utils.surface import result_of
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
 from ansible_collections.pve.mobility.plugins.modules import recover_node, status
+from tests.chaos.dataset_troubles import DatasetTroubles
 from tests.chaos.operator import Operator, advised_options
 from tests.chaos.recovery_judge import Judge
 from tests.chaos.wire import ACCESS, connected, scratch
@@ -93,9 +94,11 @@ class Night:
             }
             for vmid in self.guests
         ]
+        self.troubles = DatasetTroubles(seed, tell)
         self.lab = alive(
             self.guests | {300: neighbour},
             nodes=self.hosts,
+            storages=self.troubles.storages,
             volumes=backups,
             seed=seed,
             qdevice=len(self.hosts) == 2 and dice.random() < 0.5,
@@ -137,6 +140,7 @@ class Night:
             job = dice.choice(sorted(enabled))
             with suppress(AssertionError):
                 half_replicated(lab, job, enabled[job], 100)
+        self.troubles.begin_stream(lab, VICTIM)
         fate = dice.choice(["crash", "crash", "cut off", "shutdown", "corosync", "corosync"])
         self.tell(VICTIM, "fails:", fate)
         if fate == "shutdown":
@@ -156,6 +160,7 @@ class Night:
             cluster.leave(cluster.nodes[BYSTANDER])
             self.hosts = [BYSTANDER, *self.hosts[:-1]]
         lab.advance(dice.choice([10, 10, 400]))
+        self.troubles.strike(lab, set(self.hosts) - {VICTIM})
 
     # ------------------------------------------------ runs
 
@@ -236,6 +241,8 @@ class Night:
             if restore and self.dice.random() < 0.3:
                 self.tell("operator:", restore[2])
                 self.operator.type_on(*restore.groups())
+                # On a full pool the restore fails, after the configuration has gone. The operator sees that.
+                self.judge.wanted &= set(self.cluster.fs.vmlist)
         if f"Restart {VICTIM} now" in f"{result.get('msg')} {result.get('lines')}":
             self.tell("operator: restarts", VICTIM)
             self.cluster.power_off(self.node)
@@ -246,7 +253,7 @@ class Night:
             if row["missing"] and row["state"] in ("booted", "stopped") and self.dice.random() < 0.6:
                 self.operator.act("add_disk", row["vmid"])
         self.account_for(deeds)
-        return restarted or self.options != before
+        return self.troubles.relieve(self.lab, result) or restarted or self.options != before
 
     def pause(self, most=2):
         self.lab.advance(self.dice.choice([0, 3, 70]))
@@ -283,6 +290,7 @@ class Night:
         proof = {"fence": True} if self.node.powered or dice.random() < 0.3 else {"powered_off": [VICTIM]}
         self.return_at = self.ticks + dice.randint(1, 600) if dice.random() < 0.4 else None
         result = self.insist(restore_redundancy=dice.random() < 0.2, **proof)
+        judge.found |= self.troubles.harm(lab, result, judge.touched)
         lab.advance(10)
         taken = {vmid for vmid in self.guests if getattr(self.cluster.guest(vmid), "node", VICTIM) != VICTIM}
         # Without a quorum, or after an early return, nothing may have been recorded.
@@ -292,7 +300,9 @@ class Night:
             judge.found["unfinished"] = f"recovered: {result['msg']}"
         self.pause(most=4)
         retire = seen and dice.random() < 0.3
+        self.troubles.end(lab)
         self.repair(retire)
+        self.troubles.strike(lab, {VICTIM})
         self.options = {"discard": "all"} if dice.random() < 0.4 else {}
         self.pause()
         result = self.insist(state="retired" if retire else "returned")

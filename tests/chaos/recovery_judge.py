@@ -10,8 +10,13 @@ from __future__ import annotations
 from pve_lab.guests.replication.jobs import jobs
 from tests.chaos.operator import volumes_of
 
-KINDS = ("twice", "mixed", "lost", "outage", "stale", "untrue", "forgotten", "unfinished", "changed_again")
+KINDS = ("twice", "mixed", "lost", "outage", "stale", "untrue", "forgotten", "unfinished", "changed_again", "piled_up")
 DAY = 86400
+
+
+def replicated(disk):
+    """Other tools take snapshots too, of the same data."""
+    return [snap for snap in disk.snapshots if snap.name.startswith("__replicate_")]
 
 
 class Processes(dict):
@@ -59,8 +64,8 @@ class Judge:
                 disk.notes = f"last writes to {disk.name}"
                 self.precious[disk.notes] = disk.vmid
         survivors = [disk for name in self.cluster.nodes if name != self.victim.name for disk in self.disks(name)]
-        for disk in sorted((disk for disk in survivors if disk.snapshots), key=lambda one: one.snapshots[-1].created):
-            self.newest[disk.name] = disk.vmid, disk.snapshots[-1]
+        for disk in sorted(filter(replicated, survivors), key=lambda one: replicated(one)[-1].created):
+            self.newest[disk.name] = disk.vmid, replicated(disk)[-1]
 
     def starts(self, vmid, node):
         if self.cluster.config(self.cluster.guest(vmid)).current.get("lock") == "migrate":
@@ -71,7 +76,7 @@ class Judge:
             return
         disks = volumes_of(self.cluster, vmid).values()
         self.started_from[vmid] = {snap.guid for disk in disks for snap in disk.snapshots}
-        before = [[snap for snap in disk.snapshots if snap.created <= self.died] for disk in disks]
+        before = [[snap for snap in replicated(disk) if snap.created <= self.died] for disk in disks]
         last = {snaps[-1].name: int(snaps[-1].name.strip("_").rpartition("_")[2]) for snaps in before if snaps}
         if len(last) > 1:
             self.found["mixed"] = f"{vmid} starts from {sorted(last)}"

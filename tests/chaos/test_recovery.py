@@ -8,8 +8,8 @@ import random
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.execution.recovery import holds, recover, run
-from ansible_collections.pve.mobility.plugins.module_utils.planning.recovery import plan
+from ansible_collections.pve.mobility.plugins.module_utils.execution.recovery import holds, receivers, recover, run
+from ansible_collections.pve.mobility.plugins.module_utils.planning.recovery import plan, set_back
 from tests.chaos.operator import ACTIONS, Operator
 from tests.chaos.recovery import Night
 from tests.integration.recovery_case import alive, vm
@@ -25,8 +25,10 @@ def test_nothing_runs_twice_and_nothing_is_lost(seed):
     ("harm", "first_seed", "guards"),
     [
         ("twice", 13, [(recover, "require_off")]),
-        ("mixed", 13, [(recover, "align_commands")]),
-        ("lost", 12, [(holds, "holds_for"), (holds, "holds_for_others")]),
+        ("mixed", 21, [(recover, "align_commands")]),
+        ("lost", 21, [(holds, "holds_for"), (holds, "holds_for_others")]),
+        ("lost", 50, [(receivers, "receivers")]),
+        ("untrue", 11, [(set_back.SetBack, "obstacle")]),
         ("stale", 9, [(plan, "why_too_old")]),
         ("outage", 7, [(recover, "require_quorum"), (recover, "require_fit_to_fence"), (run, "with_believable_hosts")]),
         ("forgotten", 3, [(run, "update_reminders")]),
