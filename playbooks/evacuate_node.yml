@@ -16,17 +16,13 @@
 # Variables, with defaults in parentheses (lists can be separated by commas):
 #   node: the node to empty
 #   targets (all other nodes): nodes that may take guests (list)
-#   parallel (4): how many guests to move at the same time
+#   policy: how guests move; its options, such as parallel, max_down, max_pause, bwlimit and target_storage, are also
+#     variables of their own, as in the module migrate (dictionary)
 #   pinned (fail): what to do with running guests that cannot move: fail, stop or skip
 #   exclude: guests that stay where they are, such as 111 or tags=gpu (list)
-#   max_down: for each tag, how many of its guests may be down at once, such as dns=1 (dictionary)
-#   max_pause: cancel a live migration that would pause its VM for longer, such as 2s
-#   with_conntrack_state (true): transfer the firewall's connection tracking state
 #   maintenance (false): turn on HA maintenance mode afterwards
 #   node_host (the host with the name of the node): inventory host for maintenance mode, used if no API host runs
 #     pve-manager 9.2.33 or newer
-#   target_storage: for disks on local storage
-#   bwlimit: limit of each move, such as 100M
 #   accept: IDs of findings to accept
 #   report: a file, .html, .md or .json
 #   journal: journal file
@@ -57,21 +53,16 @@
         role: drain_node
         role_names: {node: name, targets: to, node_host: host}
         needs: [node]
+        moves_guests: true
         takes:
           targets: []
-          parallel: 4
           pinned: fail
-          target_storage:
-          bwlimit: "0"
           accept: []
           maintenance: false
           node_host: ""
           report: ""
           journal: ""
           exclude: []
-          max_down: {}
-          max_pause: ""
-          with_conntrack_state: true
           take_over: false
           record: ""
           state: drained
@@ -92,19 +83,14 @@
         drain_node_name: "{{ variables.given.node }}"
         drain_node_state: "{{ variables.given.state }}"
         drain_node_to: "{{ variables.given.targets }}"
-        drain_node_parallel: "{{ variables.given.parallel }}"
+        drain_node_policy: "{{ variables.given.policy }}"
         drain_node_pinned: "{{ variables.given.pinned }}"
-        drain_node_target_storage: "{{ variables.given.target_storage }}"
-        drain_node_bwlimit: "{{ variables.given.bwlimit }}"
         drain_node_accept: "{{ variables.given.accept }}"
         drain_node_maintenance: "{{ variables.given.maintenance }}"
         drain_node_host: "{{ variables.given.node_host }}"
         drain_node_report: "{{ variables.given.report }}"
         drain_node_journal: "{{ variables.given.journal }}"
         drain_node_exclude: "{{ variables.given.exclude }}"
-        drain_node_max_down: "{{ variables.given.max_down }}"
-        drain_node_max_pause: "{{ variables.given.max_pause }}"
-        drain_node_with_conntrack_state: "{{ variables.given.with_conntrack_state }}"
         drain_node_take_over: "{{ variables.given.take_over }}"
         drain_node_record: "{{ variables.given.record }}"
         drain_node_require_empty: "{{ variables.given.pinned != 'skip' }}"

@@ -15,11 +15,9 @@
 # Variables, with defaults in parentheses (lists can be separated by commas):
 #   guest: IDs, ranges or names of the guests to move, or conditions such as tags=web (list)
 #   target: the node to move them to, or several, best first (list)
-#   parallel (4): how many guests to move at the same time
+#   policy: how guests move; its options, such as parallel, max_down, max_pause, bwlimit and target_storage, are also
+#     variables of their own, as in the module migrate (dictionary)
 #   mode (auto): online, restart or offline, as in the module migrate
-#   target_storage: for disks on local storage
-#   bwlimit: limit of each move, such as 100M
-#   max_pause: cancel a live move that does not converge when its allowed pause exceeds this, such as 2s
 #   accept: IDs of findings to accept
 #   move_timeout (0): how long to wait, such as 1h; 0 means no limit
 #   pve_hosts (localhost): inventory hosts that represent clusters
@@ -30,12 +28,9 @@
     - name: Read the variables
       pve.mobility.variables:
         needs: [guest, target]
+        moves_guests: true
         takes:
-          parallel: 4
           mode: auto
-          target_storage:
-          bwlimit: ""
-          max_pause: ""
           accept: []
           # Ansible warns about a variable with the name timeout, but it works too.
           move_timeout: "{{ timeout | default('0') }}"
@@ -45,11 +40,8 @@
       pve.mobility.migrate:
         guest: "{{ variables.given.guest }}"
         target: "{{ variables.given.target }}"
-        parallel: "{{ variables.given.parallel }}"
+        policy: "{{ variables.given.policy }}"
         mode: "{{ variables.given.mode }}"
-        target_storage: "{{ variables.given.target_storage or omit }}"
-        bwlimit: "{{ variables.given.bwlimit or omit }}"
-        max_pause: "{{ variables.given.max_pause or omit }}"
         accept: "{{ variables.given.accept }}"
         timeout: "{{ variables.given.move_timeout }}"
       register: migrated

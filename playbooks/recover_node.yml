@@ -31,7 +31,8 @@
 #   proof: port or command that proves that a guest has booted (by default as in failover_drill)
 #   proof_by_tag: the same for guests with a tag (dictionary)
 #   boot_timeout (5m): how long to wait for the proof of each guest
-#   parallel (4): how many starts, or moves home, run at the same time
+#   policy: how guests move; its options, such as parallel, max_down, max_pause, bwlimit and target_storage, are also
+#     variables of their own, as in the module migrate (dictionary)
 #   restore_redundancy (false): replace the replicas on the dead node by new ones on the remaining nodes
 #   move_home (true): with state=returned, whether the guests move back
 #   take_over (false): resume at once although another run seems to be at work
@@ -64,7 +65,7 @@
       proof: "{{ variables.given.proof }}"
       proof_by_tag: "{{ variables.given.proof_by_tag }}"
       boot_timeout: "{{ variables.given.boot_timeout }}"
-      parallel: "{{ variables.given.parallel }}"
+      policy: "{{ variables.given.policy }}"
       restore_redundancy: "{{ variables.given.restore_redundancy }}"
       move_home: "{{ variables.given.move_home }}"
       take_over: "{{ variables.given.take_over }}"
@@ -73,6 +74,7 @@
     - name: Read the variables
       pve.mobility.variables:
         needs: [node]
+        moves_guests: true
         takes:
           node: ""
           state: recovered
@@ -91,7 +93,6 @@
           proof: ""
           proof_by_tag: {}
           boot_timeout: 5m
-          parallel: 4
           restore_redundancy: false
           move_home: true
           take_over: false

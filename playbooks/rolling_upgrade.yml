@@ -26,14 +26,14 @@
 #   max_nodes (0): how many nodes this run upgrades; 0 for all
 #   start_until: start no node after this time of the cluster (05:30) or duration (4h)
 #   parallel_nodes (1): how many nodes may be away together, or auto
-#   max_down: by tag, how many guests may be down at once (dictionary)
+#   policy: how guests move; its options, such as parallel, max_down, max_pause, bwlimit and target_storage, are also
+#     variables of their own, as in the module migrate (dictionary)
 #   keep_stopped (false): keep restarts from starting stopped guests that have onboot
 #   record: file keeps the record of the upgrade on this machine, not in the cluster
 #   folder: folder for the journals
 #   pinned (fail): what to do with running guests that cannot move: fail, stop or skip
+#   reboot (auto): when a node is restarted: auto, always or never
 #   homing (never): when guests move back: never, end or each
-#   parallel (4): how many guests to move at the same time
-#   target_storage, bwlimit, max_pause, with_conntrack_state: as in evacuate_node
 #   accept: IDs of findings to accept
 #   accept_checks: checks of cluster_ready or of Ceph to accept
 #   node_hosts: inventory host of each node, if the names differ
@@ -68,6 +68,7 @@
       pve.mobility.variables:
         role: rolling_upgrade
         role_names: {targets: to, node_hosts: hosts, report: reports}
+        moves_guests: true
         takes:
           nodes: []
           targets: []
@@ -79,17 +80,12 @@
           max_nodes: 0
           start_until: ""
           parallel_nodes: "1"
-          max_down: {}
           keep_stopped: false
           record: ""
           folder: ""
           pinned: fail
+          reboot: auto
           homing: never
-          parallel: 4
-          target_storage:
-          bwlimit: "0"
-          max_pause: "0"
-          with_conntrack_state: true
           accept: []
           accept_checks: []
           node_hosts: {}
@@ -120,17 +116,13 @@
         rolling_upgrade_max_nodes: "{{ variables.given.max_nodes }}"
         rolling_upgrade_start_until: "{{ variables.given.start_until }}"
         rolling_upgrade_parallel_nodes: "{{ variables.given.parallel_nodes }}"
-        rolling_upgrade_max_down: "{{ variables.given.max_down }}"
         rolling_upgrade_keep_stopped: "{{ variables.given.keep_stopped }}"
         rolling_upgrade_record: "{{ variables.given.record }}"
         rolling_upgrade_folder: "{{ variables.given.folder }}"
         rolling_upgrade_pinned: "{{ variables.given.pinned }}"
+        rolling_upgrade_reboot: "{{ variables.given.reboot }}"
         rolling_upgrade_homing: "{{ variables.given.homing }}"
-        rolling_upgrade_parallel: "{{ variables.given.parallel }}"
-        rolling_upgrade_target_storage: "{{ variables.given.target_storage }}"
-        rolling_upgrade_bwlimit: "{{ variables.given.bwlimit }}"
-        rolling_upgrade_max_pause: "{{ variables.given.max_pause }}"
-        rolling_upgrade_with_conntrack_state: "{{ variables.given.with_conntrack_state }}"
+        rolling_upgrade_policy: "{{ variables.given.policy }}"
         rolling_upgrade_accept: "{{ variables.given.accept }}"
         rolling_upgrade_accept_checks: "{{ variables.given.accept_checks }}"
         # Ansible warns about a variable with the name hosts, but it works too.

@@ -30,14 +30,18 @@ _HEAD = """\
 Playbooks
 =========
 
-Run a playbook by its name, and set its variables with ``-e`` or in the inventory. All playbooks support ``--check``.
+Run a playbook by its name, and set its variables with ``-e``. All playbooks support ``--check``.
 
+* In the inventory, put the name of the playbook in front: ``migrate_parallel``. ``evacuate_node`` takes the variables
+  of its role, ``drain_node``. A name without a prefix works there too, with a warning: other playbooks would read it.
 * The connection comes from the environment, as on the page :ref:`ansible_collections.pve.mobility.docsite.install`, or
   from the variables ``pve_api_host``, ``pve_api_user``, ``pve_api_token_id``, ``pve_api_token_secret`` and
   ``pve_ca_path``.
 * ``pve_hosts`` selects the inventory hosts that represent clusters, by default ``localhost``. See
   :ref:`ansible_collections.pve.mobility.docsite.scale`.
 * Lists can be separated by commas. Singular and plural are the same variable: ``target=pve2``, ``targets=pve2,pve3``.
+  ``to`` is another name for ``targets``.
+* A variable that should limit the work, such as ``guests`` or ``max_down``, is obeyed or refused, never ignored.
 * A misspelt variable is refused with a suggestion. If it is really for something else, set the suggested one too.
 * ``pve_notify_url`` is the address of a webhook that is called after long work, and when copies of guests are too old.
   ``pve_notify_fields`` adds fields to its message.
@@ -78,7 +82,7 @@ def _variables(plays: list[dict[str, Any]], described: dict[str, tuple[str, str]
     options = task["pve.mobility.variables"]
     for name in options.get("needs", []):
         yield f"``{name}``", "str", "**required**", described[name][1]
-    for name, value in options.get("takes", {}).items():
+    for name, value in (options.get("takes", {}) | ({"policy": {}} if options.get("moves_guests") else {})).items():
         if name in options.get("needs", []):
             # Here it only says that it is text.
             continue

@@ -19,6 +19,7 @@ sections:
       - failover_drills
       - recovery
       - first_drain
+      - placement
       - rolling_upgrade
       - packages
       - ceph

@@ -18,6 +18,7 @@ from ..module_utils.checks.finding import Severity
 from ..module_utils.checks.judge import kinds
 from ..module_utils.compat.preflight import scope_of
 from ..module_utils.execution.accepting import judging, unread_zfs
+from ..module_utils.inputs.placement import parse_placement, placement_of
 from ..module_utils.model.quantity import and_more
 from ..module_utils.model.snapshot import to_plain
 from ..module_utils.model.state import ClusterState
@@ -44,7 +45,10 @@ class ActionModule(JudgingAction):
     def judged(self, options: dict[str, Any], state: ClusterState) -> dict[str, Any]:
         state = replace(state, unknown=state.unknown + unread_zfs(options))
         own = rules.parse(options["rules"], kinds())
-        verdict = _verdict(options, state, judging(options, {*kinds(), *(rule.id for rule in own)}))
+        nodes = [node.name for node in state.nodes]
+        placement = placement_of(parse_placement(options["placement"]), {}, state.guests, nodes)
+        judge = replace(judging(options, {*kinds(), *(rule.id for rule in own)}), placement=placement)
+        verdict = _verdict(options, state, judge)
         if own:
             plain = to_plain(state)
             verdict = verdict.with_more(found for rule in own for found in rule.findings(plain))

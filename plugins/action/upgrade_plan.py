@@ -16,6 +16,7 @@ from ..module_utils.api.errors import Blocked, Invalid
 from ..module_utils.api.session import Session
 from ..module_utils.execution.controller import controller_warnings
 from ..module_utils.execution.node.api_hosts import api_nodes
+from ..module_utils.execution.policy import for_cluster
 from ..module_utils.execution.upgrade.policy import refuse_blind, upgrade_policy
 from ..module_utils.inputs.files import parse_json, read_text
 from ..module_utils.model.state import ClusterState
@@ -33,7 +34,7 @@ class ActionModule(JudgingAction):
 
     def judged(self, options: dict[str, Any], state: ClusterState) -> dict[str, Any]:
         refuse_blind(state)
-        policy = upgrade_policy(options)
+        policy = for_cluster(upgrade_policy(options), state.guests, state.nodes)
         if policy.parallel_nodes != 1 and not options["facts"]:
             policy = replace(policy, api_nodes=api_nodes(Session(from_options(options))))
         plan = plan_upgrade(state, policy)

@@ -14,12 +14,13 @@ from ansible.errors import AnsibleError
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible.utils.vars import load_extra_vars
 
+from ..module_utils.execution.policy import POLICY, WHOLE
 from ..module_utils.execution.upgrade.request import from_variables
 from ..module_utils.execution.upgrade.run import UpgradeTask
 from ..module_utils.execution.upgrade.steps import run_step
 from ..module_utils.model.errors import Invalid
 from ..module_utils.model.meant import spelled
-from ..module_utils.surface import Call, Work, settle
+from ..module_utils.surface import Call, Work, settle, with_policy
 from ..module_utils.work.owner import playbook_owner
 from ..plugin_utils.action import ROLES, Action
 from ..plugin_utils.node_host import host_of
@@ -76,6 +77,8 @@ class ActionModule(Action):
         if checked.error_messages:
             raise Invalid(checked.error_messages[0])
         found = {name.removeprefix(PREFIX): value for name, value in settle(checked.validated_parameters, spec).items()}
+        policy = {**dict.fromkeys(POLICY), **self.with_placement(POLICY, {})}
+        found = with_policy(WHOLE, policy | found)
         nodes = [node["name"] for node in self._vars.get(f"{PREFIX}cluster", {}).get("nodes", ())]
         return found | {name: [spelled(node.strip(), nodes) for node in found[name] if node] for name in _NODE_LISTS}
 

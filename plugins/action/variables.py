@@ -8,6 +8,7 @@ from __future__ import annotations
 import contextlib
 import re
 from collections.abc import Callable, Iterable, Mapping
+from pathlib import Path
 from typing import Any
 
 from ansible import context
@@ -16,19 +17,29 @@ from ansible.parsing.dataloader import DataLoader
 from ansible.utils.display import Display
 from ansible.utils.vars import load_extra_vars
 
+from ..module_utils.execution.policy import POLICY, WHOLE
 from ..module_utils.inputs.files import read_text
+from ..module_utils.inputs.guests import SELECTING, as_conditions
 from ..module_utils.model.errors import Invalid
 from ..module_utils.model.quantity import joined
 from ..module_utils.surface import CONNECTION_SPEC, GUESTS, as_meant
 from ..plugin_utils.action import ROLES, Action
-from ..plugin_utils.extra_vars import cut_message, refuse_dry_run, refuse_misspelt, uncut, unused
+from ..plugin_utils.extra_vars import (
+    cut_message,
+    refuse_dry_run,
+    refuse_ignored,
+    refuse_misspelt,
+    spelled_as,
+    uncut,
+    unused,
+)
 from ..plugin_utils.stats import STATS
 
 _COMMON = frozenset(
-    {STATS, "pve_hosts", "pve_notify_url", "pve_notify_fields", *(f"pve_{name}" for name in CONNECTION_SPEC)}
+    {STATS, *(f"pve_{name}" for name in ("hosts", "notify_url", "notify_fields", "placement", *CONNECTION_SPEC))}
 )
-_MOVING = {"migrate": "guests", "move_disk": "disks", "rolling_upgrade": "nodes"}
-"""Playbooks that would move what ``exclude`` was meant to protect, and the variable that selects there."""
+_READING = ("audit", "failover_check", "replication_audit", "status")
+"""Playbooks that change nothing: a variable that they ignore does no harm."""
 _CHOICES = ("state", "fail_on")
 """Playbooks compare these themselves, before a module can correct their letter case."""
 
@@ -63,30 +74,59 @@ class ActionModule(Action):
 
     def act(self) -> dict[str, Any]:
         options = self.options()
+        of_policy = dict.fromkeys(WHOLE) if options["moves_guests"] else {}
         takes = {
             **dict.fromkeys(options["needs"]),
             **{str(name): default for name, default in options["takes"].items()},
+            **of_policy,
         }
         given = load_extra_vars(self._loader)
         roles = _role_variables(self._loader)
-        whole = self._checked(given, takes, roles)
+        of_role = roles.get(options["role"], {})
+        prefix = options["role"] or self.playbook.stem
+        whole = self._checked(given, takes, roles, prefix)
         found = {}
         for name, default in takes.items():
-            # What was typed just now counts more than another spelling in the inventory.
-            of_role = f"{options['role']}_{options['role_names'].get(name, name)}" if options["role"] else ""
-            source = of_role if of_role in given else _spelled(name, given) or _spelled(name, self._vars) or of_role
+            prefixed = f"{prefix}_{options['role_names'].get(name, name)}"
+            source = self._source(name, prefixed, given)
+            if name in of_policy and name != "policy" and source in of_role:
+                # The role reads it itself.
+                continue
             value = whole.get(source, self._vars.get(source))
             found[name] = _as(name, default, None if value is None else self._templar.template(value))
-            if name in _CHOICES or "choices" in roles.get(options["role"], {}).get(of_role, {}):
+            if name in _CHOICES or "choices" in of_role.get(prefixed, {}):
                 found[name] = _lower(found[name])
             if name in options["needs"] and found[name] in (None, "", []):
                 raise Invalid(f"{name} is missing. Set it with -e {name}=….")
+        if of_policy:
+            single = {name: value for name in POLICY if (value := found.pop(name, None)) is not None}
+            if single and f"{prefix}_policy" in given.keys() & of_role.keys():
+                raise Invalid(f"{prefix}_policy would replace {joined(list(single))}. Put everything into it.")
+            found["policy"] = _as("policy", {}, found["policy"]) | single
         return {"changed": False, "given": found}
+
+    def _source(self, name: str, prefixed: str, typed: Mapping[str, Any]) -> str:
+        """Return the variable that gives the value. What was typed just now counts more than the inventory."""
+        if prefixed in typed:
+            return prefixed
+        if spelling := spelled_as(name, typed):
+            return spelling
+        if not (spelling := spelled_as(name, self._vars, synonyms=False)):
+            return prefixed
+        host = self._vars.get("inventory_hostname")
+        if spelling in self._vars.get("hostvars", {}).get(host, {}):
+            Display().warning(
+                f"The playbook {self.playbook.stem} takes {spelling} from the variables of the host {host} in the"
+                f" inventory. That is deprecated, because other playbooks read it too: name it {prefixed} there."
+            )
+        return spelling
 
     def check_extra_vars(self) -> None:
         """Leave it to :meth:`_checked`, which knows the variables of the playbook."""
 
-    def _checked(self, given: Mapping[str, Any], takes: Mapping[str, Any], roles: Mapping[str, Any]) -> dict[str, str]:
+    def _checked(
+        self, given: Mapping[str, Any], takes: Mapping[str, Any], roles: Mapping[str, Any], prefix: str
+    ) -> dict[str, str]:
         """Warn of variables on the command line that have no effect. Return the whole of values that Ansible has cut.
 
         :raises Invalid: the playbook would not do what was probably meant.
@@ -96,8 +136,13 @@ class ActionModule(Action):
         # The user's own playbook, and files of tasks such as those of hooks, may use other variables.
         files = {str(self.playbook), *context.CLIARGS.get("args", ()), *values}
         text = "".join(_playbook_text(file) for file in files)
-        taken = {spelling for name in takes if (spelling := _spelled(name, given))}
-        ours = {*taken, *_COMMON, *_names_in(_playbook_text(str(self.playbook)))}
+        taken = {spelling for name in takes if (spelling := spelled_as(name, given))}
+        ours = {
+            *taken,
+            *_COMMON,
+            *(f"{prefix}_{name}" for name in takes),
+            *_names_in(_playbook_text(str(self.playbook))),
+        }
         ours.update(*(names for role, names in roles.items() if f"pve.mobility.{role}\n" in text))
         used = ours | _names_in(" ".join([text, *values]))
         whole = uncut(context.CLIARGS.get("extra_vars", ()), given, used)
@@ -107,13 +152,11 @@ class ActionModule(Action):
         if not self._task.check_mode:
             refuse_dry_run(given, ours)
         others = [name for name in unused(given, used) if not any(f" {name}=" in value for value in whole.values())]
-        there = {*given, *(name for name in takes if _spelled(name, given))}
+        there = {*given, *(name for name in takes if spelled_as(name, given))}
         refuse_misspelt(others, {*takes, *_COMMON}.union(*roles.values()), there)
-        if "exclude" in others and given["exclude"] and self.playbook.stem in _MOVING:
-            raise Invalid(
-                f"The playbook {self.playbook.stem} has no variable exclude, and would not leave anything out."
-                f" Use {_MOVING[self.playbook.stem]} to name what it should work on."
-            )
+        if self.playbook.stem not in _READING and not _runs_other_playbook(self.playbook, [*files, text]):
+            ignored = {name: given[name] for name in others if name in given}
+            refuse_ignored(self.playbook.stem, ignored, takes, prefix, roles.get(prefix, {}))
         if others:
             Display().warning(
                 f"The playbook {self.playbook.stem} does not use {joined(others)}. It takes: {', '.join(takes)}."
@@ -121,15 +164,18 @@ class ActionModule(Action):
         return whole
 
 
-def _spelled(name: str, given: Iterable[str]) -> str | None:
-    """Return the name by which a variable was given: its own, or its singular or plural."""
-    return next((item for item in (name, name.removesuffix("s"), f"{name}s") if item in given), None)
+def _runs_other_playbook(playbook: Path, texts: Iterable[str]) -> bool:
+    """Whether the run has another playbook of the collection, for which a variable may be meant."""
+    named = re.findall(r"(?:^|import_playbook: +)pve\.mobility\.(\w+)", "\n".join(texts), re.MULTILINE)
+    return bool(set(named) - {playbook.stem})
 
 
 def _as(name: str, default: Any, value: Any) -> Any:
     """Convert a value to the type of the default: on the command line, everything is text."""
     if value is None:
         return default
+    if isinstance(default, list) and isinstance(value, Mapping) and name in SELECTING:
+        return as_conditions(value, name)
     if isinstance(default, list) and isinstance(value, str):
         # Only the names of files have blanks.
         return [

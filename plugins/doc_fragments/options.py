@@ -174,9 +174,6 @@ options:
     type: list
     elements: str
     default: []
-  target_storage:
-    description: As in M(pve.mobility.migrate). Not used for guests under HA, because the HA manager ignores it.
-    type: raw
   with_local_disks:
     description: Whether a live migration also copies disks on local storage.
     type: bool
@@ -226,29 +223,6 @@ options:
       migration: {description: "For migrations, including local disks.", type: str}
       move: {description: For moving disks., type: str}
       restore: {description: For restores from backups., type: str}
-"""
-
-    MOVING = r"""
-options:
-  bwlimit:
-    description:
-      - Limit of each move in KiB/s; V(0) means no limit. Without special privileges, you can only go below the limits
-        of the datacenter and the storages.
-      - The HA manager ignores it. M(pve.mobility.migrate) therefore refuses it for guests under HA.
-    type: str
-  restart_timeout:
-    description:
-      - Seconds to wait for a container to shut down for its move. As with O(bwlimit), not for guests under HA.
-    type: str
-  sync_first:
-    description:
-      - Run the replication job to the target before a guest moves, so that little is left to copy.
-      - By default, this happens if such a job exists and its last run is older than O(sync_max_age).
-    type: bool
-  sync_max_age:
-    description: Age in seconds from which a replica is updated before the move.
-    type: str
-    default: 15m
 """
 
     REPORT = r"""

@@ -24,10 +24,10 @@ from .api.session import Session
 from .api.writes import Writes
 from .execution.rights import explained
 from .failure import BUGS, bug_result, failure_result, with_changes
-from .inputs.guests import KEYS, parse_guests
+from .inputs.guests import KEYS, SELECTING, as_conditions, parse_guests
 from .inputs.nodes import respell_nodes, typed_nodes
 from .inputs.storages import filters_by_storage, respell_storages, typed_storages
-from .model.meant import spelled
+from .model.meant import meant, spelled
 from .model.quantity import kib, megabytes, seconds
 from .model.thresholds import Thresholds
 from .work.report import Report
@@ -133,6 +133,28 @@ def settle(options: dict[str, Any], spec: Mapping[str, Any]) -> dict[str, Any]:
     return options
 
 
+def with_policy(spec: Spec, options: dict[str, Any]) -> dict[str, Any]:
+    """Put the entries of the option ``policy`` among the others; the options are changed in place, and returned.
+
+    :raises Invalid: the module has no such option, or a value is of the wrong type.
+    """
+    if "policy" not in spec or not options["policy"]:
+        return options
+    own = {name: row for name, row in spec.items() if name != "policy" and name not in CONNECTION_SPEC}
+    names = {alias: name for name, row in own.items() for alias in (name, *row.get("aliases", ()))}
+    for name in options["policy"].keys() - names.keys():
+        raise Invalid(f"policy: this task has no option {name}, and would ignore it.{meant(str(name), names)}")
+    # Roles leave what is not set empty.
+    given = {names[name]: value for name, value in options["policy"].items() if value not in (None, "")}
+    rows = {name: own[name] | {"aliases": []} for name in given}
+    given = as_meant(rows, given)
+    checked = None if (wrong := bad_value(rows, given)) else ArgumentSpecValidator(rows).validate(given)
+    if checked is None or checked.error_messages:
+        raise Invalid(f"policy: {wrong if checked is None else checked.error_messages[0]}")
+    options.update(checked.validated_parameters)
+    return options
+
+
 def as_meant(spec: Spec, arguments: Mapping[str, Any]) -> dict[str, Any]:
     """Return the arguments of a task as Ansible checks them: selectors as dictionaries, choices in their letter case.
 
@@ -140,6 +162,9 @@ def as_meant(spec: Spec, arguments: Mapping[str, Any]) -> dict[str, Any]:
     """
     found = dict(arguments)
     for name, row in spec.items():
+        for typed in (name, *row.get("aliases", ())) if name in SELECTING and row.get("type") == "list" else ():
+            if isinstance(found.get(typed), Mapping):
+                found[typed] = as_conditions(found[typed], typed)
         value = found.get(name)
         if row is GUESTS and value is not None and not (isinstance(value, str) and value.startswith("{")):
             selector = found[name] = parse_guests(value, name)
@@ -196,7 +221,7 @@ def observes(work: Work) -> Work:
 def result_of(spec: Spec, work: Work, params: dict[str, Any], *, check: bool, report: Report) -> dict[str, Any]:
     """Do the work and return the module's result; an error becomes one sentence and its facts."""
     try:
-        settle(params, spec)
+        settle(with_policy(spec, params), spec)
         session = Session(from_options(params))
     except MobilityError as error:
         return failure_result(error, Writes(mention_none=False))

@@ -19,7 +19,7 @@ description:
     would choose the node itself and move them back later. Guests that an HA rule would move back at once are left for
     maintenance mode and listed in RV(maintenance).
   - Each move is checked again just before it starts. If it fails, the next best target is tried. A guest that cannot be
-    moved does not stop the others; O(policy.pinned) decides what happens to it.
+    moved does not stop the others; O(pinned) decides what happens to it.
   - The drain is recorded in the cluster, so any controller can resume it or bring the guests back. After an
     interruption, run the same task again. It waits for moves in progress, and moves no guest twice. A second run at
     the same time fails, and reports who is at work.
@@ -27,7 +27,7 @@ description:
     are waited for, and moved on.
 notes:
   - "Privileges: those of M(pve.mobility.migrate) for each guest, those of M(pve.mobility.cluster_info) to plan, and
-    C(Sys.Audit) on the node to see other users' moves. With O(policy.pinned=stop) also C(VM.PowerMgmt) on the guests to
+    C(Sys.Audit) on the node to see other users' moves. With O(pinned=stop) also C(VM.PowerMgmt) on the guests to
     shut down and, if they are under HA, C(Sys.Console) on C(/). Missing privileges are reported before anything moves."
 extends_documentation_fragment:
   - pve.mobility.api
@@ -36,8 +36,9 @@ extends_documentation_fragment:
   - pve.mobility.deprecated.for_seconds
   - pve.mobility.deprecated.wait
   - pve.mobility.options.judging
-  - pve.mobility.options.moving
   - pve.mobility.options.report
+  - pve.mobility.policy
+  - pve.mobility.policy.placement
   - pve.mobility.record
 options:
   node:
@@ -46,7 +47,7 @@ options:
   state:
     description:
       - V(drained) moves all guests off the node.
-      - V(restored) starts the guests that were shut down because of O(policy.pinned=stop).
+      - V(restored) starts the guests that were shut down because of O(pinned=stop).
       - V(returned) also moves back the guests that the last drain of the node has moved. Guests that cannot return are
         listed in RV(left). Without a recorded drain, it fails if the node looks drained, and otherwise warns.
       - V(abandoned) gives the drain up. It starts the guests that were shut down, lists those that are away in
@@ -54,55 +55,32 @@ options:
     type: str
     choices: [drained, restored, returned, abandoned]
     default: drained
-  policy:
-    description: How to empty the node.
-    type: dict
-    default: {}
-    suboptions:
-      pinned:
-        description:
-          - What to do with running guests that cannot move. V(fail) fails before anything moves, V(stop) shuts them
-            down after all others have left, V(skip) leaves them running on the node.
-        type: str
-        choices: [fail, stop, skip]
-        default: fail
-      parallel:
-        description: Maximum number of simultaneous moves from one node; V(0) means no limit.
-        type: int
-        default: 4
-      parallel_target:
-        description: Maximum number of simultaneous moves to one node; V(0) means no limit.
-        type: int
-        default: 4
-      parallel_cluster:
-        description: Maximum number of simultaneous moves in the cluster; V(0) means no limit.
-        type: int
-        default: 0
-      to:
-        description: The only nodes that may take guests.
-        type: list
-        aliases: [target, targets]
-        elements: str
-      order:
-        description: IDs of guests to move first, in this order.
-        type: list
-        elements: int
-      stopped:
-        description: Whether to move stopped guests too.
-        type: bool
-        default: true
+  pinned:
+    description:
+      - What to do with running guests that cannot move. V(fail) fails before anything moves, V(skip) leaves them
+        running on the node. V(stop) shuts them down after all others have left, and not if a move has failed.
+    type: str
+    choices: [fail, stop, skip]
+    default: fail
+  to:
+    description: The only nodes that may take guests.
+    type: list
+    aliases: [target, targets]
+    elements: str
+  order:
+    description: IDs of guests to move first, in this order.
+    type: list
+    elements: int
+  stopped:
+    description: Whether to move stopped guests too.
+    type: bool
+    default: true
   exclude:
     description:
       - Guests that are neither moved nor shut down, such as V(111), V(100-105), V(web*) or V(tags=gpu). A drain lists
         them in RV(left), and RV(empty) is V(false) while one of them runs on the node.
     type: list
     elements: str
-  max_down:
-    description:
-      - "Disruption budgets. For each tag, how many of its guests may be down at once, such as V({dns: 1})."
-      - Containers are down while they move. Guests that are shut down, or already down, count too. A budget that
-        cannot be kept is a problem of the plan, and nothing is moved.
-    type: dict
   maintenance:
     description:
       - Record that M(pve.mobility.node_maintenance) turns on HA maintenance mode next, so that the role C(drain_node)
@@ -117,19 +95,8 @@ options:
   step:
     description: Number of the step in O(plan) to run. Defaults to the step for O(node).
     type: int
-  max_pause:
-    description:
-      - Cancel a live migration when Proxmox VE would pause the VM for longer than this, such as V(2s). The VM then
-        stays on the node. This is a best effort, as in M(pve.mobility.migrate).
-    type: str
-  with_conntrack_state:
-    description:
-      - Whether live migrations transfer the firewall's connection tracking state, where both nodes can.
-      - For guests under HA, Proxmox VE up to 9.2 drops this, and 9.3 may do so too.
-    type: bool
-    default: true
   stop_timeout:
-    description: Seconds to wait for a guest to shut down with O(policy.pinned=stop).
+    description: Seconds to wait for a guest to shut down with O(pinned=stop).
     type: str
     default: 3m
   journal:
@@ -319,41 +286,26 @@ from ..module_utils.compat.short_calls import FOLLOW, FOR_SECONDS, WAIT, short_c
 from ..module_utils.execution.drain.drain import run as drain
 from ..module_utils.execution.drain.request import from_options
 from ..module_utils.execution.drain.restore import abandon, bring_back, restore
+from ..module_utils.execution.policy import WHOLE
 from ..module_utils.surface import THRESHOLDS, Call, main, spec
 from ..module_utils.work.record import RECORD_OPTIONS
 
 SPEC = spec(
     node={"type": "str"},
     state={"type": "str", "choices": ["drained", "restored", "returned", "abandoned"], "default": "drained"},
-    policy={
-        "type": "dict",
-        "default": {},
-        "options": {
-            "pinned": {"type": "str", "choices": ["fail", "stop", "skip"], "default": "fail"},
-            "parallel": {"type": "int", "default": 4},
-            "parallel_target": {"type": "int", "default": 4},
-            "parallel_cluster": {"type": "int", "default": 0},
-            "to": {"type": "list", "elements": "str", "aliases": ["target", "targets"]},
-            "order": {"type": "list", "elements": "int"},
-            "stopped": {"type": "bool", "default": True},
-        },
-    },
+    pinned={"type": "str", "choices": ["fail", "stop", "skip"], "default": "fail"},
+    to={"type": "list", "elements": "str", "aliases": ["target", "targets"]},
+    order={"type": "list", "elements": "int"},
+    stopped={"type": "bool", "default": True},
+    **WHOLE,
     exclude={"type": "list", "elements": "str"},
-    max_down={"type": "dict"},
     maintenance={"type": "bool", "default": False},
     plan={"type": "raw"},
     step={"type": "int"},
-    bwlimit={"type": "str"},
-    restart_timeout={"type": "str"},
-    max_pause={"type": "str"},
-    with_conntrack_state={"type": "bool", "default": True},
-    sync_first={"type": "bool"},
-    sync_max_age={"type": "str", "default": "15m"},
     stop_timeout={"type": "str", "default": "3m"},
     accept={"type": "list", "elements": "str", "default": []},
     isolated={"type": "bool", "default": False},
     report={"type": "path"},
-    target_storage={"type": "raw"},
     thresholds=THRESHOLDS,
     with_local_disks={"type": "bool", "default": True},
     journal={"type": "path"},
@@ -368,7 +320,7 @@ SPEC = spec(
 @short_calls("node")
 def work(call: Call) -> dict[str, Any]:
     params = call.params
-    request = from_options({**params, **(params["policy"] or {})})
+    request = from_options(params)
     if params["state"] == "drained":
         return drain(call.session, request, call.report, check=call.check)
     settle = {"restored": restore, "returned": bring_back, "abandoned": abandon}[params["state"]]

@@ -38,28 +38,27 @@ extends_documentation_fragment:
   - pve.mobility.attributes
   - pve.mobility.deprecated
   - pve.mobility.options.findings
-  - pve.mobility.options.moving
+  - pve.mobility.policy
+  - pve.mobility.policy.placement
 options:
   guest:
     description:
       - ID (VMID) of the guest, or its name if that is unique in the cluster.
-      - V(100-105), V(web*) and V(tags=web) select several.
+      - V(100-105), V(web*), V(tags=web) and V(all) select several.
         See R(Input, ansible_collections.pve.mobility.docsite.input).
       - With several guests, RV(guests) has the result for each, and one that fails does not stop the others.
     type: list
     aliases: [guests]
     elements: str
     required: true
-  parallel:
-    description: How many guests to move at the same time.
-    type: int
-    default: 4
   target:
     description:
       - One or more nodes, best first. A guest that is on any of them stays there. Otherwise it moves to the first node
-        that no finding blocks. Nodes with the warning C(memory), C(space-unsure) or C(cpu-vendor) come last.
+        that no finding blocks. Nodes with the warning C(placement-preferred) come later, and those with C(memory),
+        C(space-unsure) or C(cpu-vendor) last.
+      - Several guests are spread over the nodes as in a drain, by replicas, placement rules and load.
     type: list
-    aliases: [targets]
+    aliases: [targets, to]
     elements: str
     required: true
   mode:
@@ -74,16 +73,6 @@ options:
     description: Whether a live migration also copies disks on local storage.
     type: bool
     default: true
-  target_storage:
-    description:
-      - Target storage for disks on local storage. Give one storage for all disks, or a mapping of source to target
-        storage, also in the notation of Proxmox VE, such as V(tank:other,nfs). There, the last one is for all sources
-        that are not listed.
-      - The move is blocked if the storage does not exist, is not available on the target, or does not allow disks.
-      - Disks on shared storage and disks that are replicated to the target keep their storage. The finding
-        C(mapping-ignored) reports this.
-      - Not supported for guests under HA, because the HA manager ignores it.
-    type: raw
   migration_type:
     description:
       - Whether to encrypt the traffic. Overrides the datacenter's setting and requires V(root@pam) with a password.
@@ -93,21 +82,6 @@ options:
     description:
       - Network for the traffic, in CIDR notation. Overrides the datacenter's setting and requires V(root@pam) with a
         password.
-    type: str
-  with_conntrack_state:
-    description:
-      - Whether a live migration transfers the firewall's connection tracking state, so that connections survive.
-      - By default it does if both nodes run Proxmox VE 9.0 or later, as in the web interface.
-      - The HA manager drops it before 9.3. From 9.3 on, V(true) sends the move of an HA guest to the HA manager
-        directly, which needs C(Sys.Console) on C(/).
-    type: bool
-  max_pause:
-    description:
-      - If a VM changes its memory faster than it is sent, Proxmox VE keeps doubling the time for which the VM may be
-        paused at the end. Cancel the move when that time exceeds this one, such as V(500ms) or V(2s). The VM then
-        keeps running on its node. By default, or with V(0), there is no limit.
-      - This is a best effort. If the move ends before it is cancelled, a warning reports the longer pause.
-      - For guests under HA, it needs C(Sys.Modify) on C(/nodes/{node}).
     type: str
   wait:
     description:
@@ -273,29 +247,22 @@ from typing import Any
 
 from ..module_utils.compat.handles import await_move
 from ..module_utils.compat.short_calls import FOLLOW
-from ..module_utils.execution.accepting import check_minimum
 from ..module_utils.execution.locate import read_resources
 from ..module_utils.execution.move.migrate import run as migrate
 from ..module_utils.execution.move.request import from_options
 from ..module_utils.execution.move.several import migrate_all
+from ..module_utils.execution.policy import WHOLE, move_policy
 from ..module_utils.inputs.guests import select_guests, single_guests
 from ..module_utils.surface import FINDINGS, Call, main, spec
 
 SPEC = spec(
     guest={"type": "list", "elements": "str", "aliases": ["guests"], "required": True},
-    parallel={"type": "int", "default": 4},
-    target={"type": "list", "elements": "str", "aliases": ["targets"], "required": True},
+    target={"type": "list", "elements": "str", "aliases": ["targets", "to"], "required": True},
     mode={"type": "str", "choices": ["auto", "online", "restart", "offline"], "default": "auto"},
     with_local_disks={"type": "bool", "default": True},
-    target_storage={"type": "raw"},
-    bwlimit={"type": "str"},
     migration_type={"type": "str", "choices": ["secure", "insecure"]},
     migration_network={"type": "str"},
-    with_conntrack_state={"type": "bool"},
-    max_pause={"type": "str"},
-    restart_timeout={"type": "str"},
-    sync_first={"type": "bool"},
-    sync_max_age={"type": "str", "default": "15m"},
+    **WHOLE,
     **FINDINGS,
     wait={"type": "bool", "default": True},
     timeout={"type": "str", "default": "1h"},
@@ -307,16 +274,15 @@ SPEC = spec(
 def work(call: Call) -> dict[str, Any]:
     if call.params.get("follow"):
         return await_move(call)
-    check_minimum(call.params, parallel=1)
+    policy = move_policy(call.params, parallel_in_all=True)
     typed = call.params["guest"]
     guests = singles = single_guests(typed, "guest")
     if guests is None:
         guests = [str(guest.vmid) for guest in select_guests(typed, read_resources(call.session).guests, "guest")]
     request = from_options({**call.params, "guest": "".join(guests[:1])}, call.session.connection)
     if len(guests) > 1 or singles is None:
-        parallel = call.params["parallel"]
-        return migrate_all(call.session, request, call.report, guests, parallel, call.check)
-    return migrate(call.session, request, call.report, check=call.check, wait=call.params["wait"])
+        return migrate_all(call.session, request, call.report, guests, policy, call.check)
+    return migrate(call.session, request, call.report, check=call.check, wait=call.params["wait"], policy=policy)
 
 
 if __name__ == "__main__":

@@ -28,6 +28,7 @@ extends_documentation_fragment:
   - pve.mobility.options.facts
   - pve.mobility.options.judging
   - pve.mobility.options.report
+  - pve.mobility.policy.placement
 options:
   scope:
     description:
@@ -45,6 +46,9 @@ options:
   target:
     description: With O(scope=move), the target node.
     type: str
+  target_storage:
+    description: As in M(pve.mobility.migrate). Not used for guests under HA, because the HA manager ignores it.
+    type: raw
   mode:
     description: With O(scope=move), how the guest would move. As in M(pve.mobility.migrate).
     type: str
@@ -54,7 +58,7 @@ options:
     description: With O(scope=drain), the node to empty.
     type: str
   targets:
-    description: With O(scope=drain), the only nodes that guests may go to. As O(pve.mobility.drain#module:policy.to).
+    description: With O(scope=drain), the only nodes that guests may go to. As O(pve.mobility.drain#module:to).
     type: list
     elements: str
   accept_note:
@@ -149,6 +153,13 @@ findings:
     remedy: {description: How to fix it., type: str, sample: stop the guest}
     evidence: {description: The values behind it., type: dict, sample: {key: hostpci0}}
     accepted: {description: Whether it is in O(accept)., type: bool, sample: true}
+repair:
+  description: With O(scope=cluster), few moves that make the placement rules hold again, in their order. Each has
+    C(guest), C(source) and C(target). Empty if the rules hold, or if no move helps.
+  returned: always
+  type: list
+  elements: dict
+  sample: [{guest: 201, source: pve1, target: pve2}]
 accepted:
   description: Findings accepted with O(accept), how many there are, and who accepted them.
   returned: always

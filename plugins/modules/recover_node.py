@@ -26,6 +26,8 @@ notes:
 extends_documentation_fragment:
   - pve.mobility.api
   - pve.mobility.attributes
+  - pve.mobility.policy
+  - pve.mobility.policy.placement
   - pve.mobility.record
 options:
   node:
@@ -67,6 +69,7 @@ options:
   to:
     description: The only nodes that get guests and new replicas.
     type: list
+    aliases: [target, targets]
     elements: str
     default: []
   accept:
@@ -116,10 +119,6 @@ options:
     description: Seconds to wait for the proof of each guest, or a duration such as V(10m).
     type: str
     default: 5m
-  parallel:
-    description: How many starts, or moves home, run at the same time.
-    type: int
-    default: 4
   restore_redundancy:
     description: Replace each replica on the dead node by a new one on a remaining node, and wait for it.
     type: bool
@@ -232,6 +231,7 @@ failure:
 from typing import Any
 
 from ..module_utils.execution.node.host import Host
+from ..module_utils.execution.policy import WHOLE
 from ..module_utils.execution.recovery.request import from_options
 from ..module_utils.execution.recovery.run import run
 from ..module_utils.planning.recovery.plan import RISKS
@@ -246,7 +246,7 @@ SPEC = spec(
     lower_expected_votes={"type": "bool", "default": False},
     guests={"type": "raw"},
     exclude={"type": "raw"},
-    to={"type": "list", "elements": "str", "default": []},
+    to={"type": "list", "elements": "str", "aliases": ["target", "targets"], "default": []},
     accept={"type": "list", "elements": "str", "choices": list(RISKS), "default": []},
     accept_old_copy={"type": "raw"},
     discard={"type": "raw"},
@@ -255,7 +255,7 @@ SPEC = spec(
     proof={"type": "str", "default": ""},
     proof_by_tag={"type": "dict", "default": {}},
     boot_timeout={"type": "str", "default": "5m"},
-    parallel={"type": "int", "default": 4},
+    **WHOLE,
     restore_redundancy={"type": "bool", "default": False},
     move_home={"type": "bool", "default": True},
     timeout={"type": "str", "default": "0"},

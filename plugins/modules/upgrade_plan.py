@@ -34,6 +34,8 @@ extends_documentation_fragment:
   - pve.mobility.options.facts
   - pve.mobility.options.judging
   - pve.mobility.options.report
+  - pve.mobility.policy
+  - pve.mobility.policy.placement
 attributes:
   check_mode:
     details:
@@ -42,9 +44,6 @@ attributes:
     details:
       - Shows how the plan in O(dest) changes.
 options:
-  bwlimit:
-    description: Limit of each move for the estimates, in KiB/s or such as V(100M). Not for guests under HA.
-    type: str
   nodes:
     description: The only nodes to upgrade. Defaults to all that need it.
     type: list
@@ -93,10 +92,6 @@ options:
     description: Whether to move stopped guests too.
     type: bool
     default: false
-  parallel:
-    description: Maximum number of simultaneous moves from one node.
-    type: int
-    default: 4
   parallel_nodes:
     description:
       - Maximum number of nodes that are upgraded at the same time, or V(auto), with which rounds grow with the number
@@ -106,18 +101,6 @@ options:
         the only known API host is the node that gave the snapshot.
     type: str
     default: "1"
-  max_down:
-    description: By tag, the maximum number of guests that may be down at once. See M(pve.mobility.drain).
-    type: dict
-    default: {}
-  parallel_target:
-    description: Maximum number of simultaneous moves to one node.
-    type: int
-    default: 4
-  parallel_cluster:
-    description: Maximum number of simultaneous moves in the cluster; V(0) means no limit.
-    type: int
-    default: 0
   restart_seconds:
     description: Estimated seconds to upgrade and restart a node.
     type: float

@@ -12,10 +12,13 @@ short_description: Read the variables of a playbook in a forgiving way
 version_added: 1.0.0
 author: pve.mobility contributors (@pve-mobility)
 description:
-  - Returns the variables of a playbook, with their defaults. Singular and plural names are the same variable. Lists may
-    be separated by commas, and C(-e auto=no) means false.
-  - A misspelt variable on the command line is refused with a suggestion. So is C(dry_run) outside check mode. Other
-    unknown variables get a warning, because they may be for something else.
+  - Returns the variables of a playbook, with their defaults. Singular and plural names are the same variable, and so
+    are C(to) and C(targets). Lists may be separated by commas, and C(-e auto=no) means false.
+  - A misspelt variable on the command line is refused with a suggestion. So is C(dry_run) outside check mode, and one
+    that should limit the work but would be ignored. Other unknown variables get a warning, because they may be for
+    something else.
+  - In the inventory, a variable has the name of the playbook or of its role in front, such as C(migrate_parallel).
+    Without that it works too, but is deprecated.
   - A value that Ansible has cut at a blank, as in C(-e rpo="15 min"), is returned whole.
   - The playbooks of the collection use it.
 notes:
@@ -37,6 +40,11 @@ options:
     description: Names and defaults of optional variables. The default also sets the type, if it is a list or a boolean.
     type: dict
     default: {}
+  moves_guests:
+    description: The playbook moves guests, and takes each option of the policy, such as C(parallel) or C(max_down),
+      as a variable. Those that are set are returned together, as C(policy).
+    type: bool
+    default: false
   role:
     description: The role to which the playbook hands its variables. One that is not set is taken from the role's
       variable, for example C(bwlimit) from C(drain_node_bwlimit) in the inventory.
@@ -53,15 +61,14 @@ EXAMPLES = r"""
     needs: [node]
     takes:
       targets: []
-      parallel: 4
+    moves_guests: true
   register: variables
 
 - name: Empty the node
   pve.mobility.drain:
     node: "{{ variables.given.node }}"
-    policy:
-      to: "{{ variables.given.targets }}"
-      parallel: "{{ variables.given.parallel }}"
+    to: "{{ variables.given.targets }}"
+    policy: "{{ variables.given.policy }}"
 """
 
 RETURN = r"""
@@ -69,7 +76,7 @@ given:
   description: The value of each variable, by its name in the playbook.
   returned: success
   type: dict
-  sample: {"node": "pve1", "targets": ["pve2"], "parallel": 4}
+  sample: {"node": "pve1", "targets": ["pve2"], "policy": {"parallel": 2}}
 failure:
   description: Details. C(kind) is one of R(these errors, ansible_collections.pve.mobility.docsite.errors).
   returned: failure

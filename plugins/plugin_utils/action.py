@@ -7,7 +7,7 @@ from __future__ import annotations
 import gc
 import os
 import sys
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager
 from functools import cache
 from importlib import import_module
@@ -29,7 +29,17 @@ from ..module_utils.api.writes import Writes
 from ..module_utils.failure import failure_result
 from ..module_utils.inputs.files import read_document
 from ..module_utils.model.errors import Invalid, MobilityError
-from ..module_utils.surface import CONNECTION_SPEC, Work, as_meant, bad_value, invalid, masked, result_of, settle
+from ..module_utils.surface import (
+    CONNECTION_SPEC,
+    Work,
+    as_meant,
+    bad_value,
+    invalid,
+    masked,
+    result_of,
+    settle,
+    with_policy,
+)
 from ..module_utils.work.report import SILENT, Report
 from .extra_vars import cut_message, uncut
 from .reports import lists as list_report
@@ -130,6 +140,12 @@ class Action(ActionBase):
         )
         return dict(arguments) if other else {**there, **arguments}
 
+    def with_placement(self, spec: Collection[str], arguments: Mapping[str, Any]) -> dict[str, Any]:
+        """Return the arguments, with the variable ``pve_placement`` if the module takes rules and the task has none."""
+        if "placement" not in spec or "placement" in arguments or "pve_placement" not in self._vars:
+            return dict(arguments)
+        return {**arguments, "placement": self._templar.template(self._vars["pve_placement"])}
+
     @property
     def name(self) -> str:
         """The module of the task."""
@@ -141,14 +157,14 @@ class Action(ActionBase):
         spec |= {name: row for name, row in CONNECTION_SPEC.items() if name in spec}
         if "api_host" in spec:
             self._task.args = self.connected(self._task.args)
-        self._task.args = as_meant(spec, self._task.args)
+        self._task.args = as_meant(spec, self.with_placement(spec, self._task.args))
         if wrong := bad_value(spec, self._task.args):
             raise Invalid(wrong)
         try:
             _result, options = self.validate_argument_spec(argument_spec=spec)
         except AnsibleActionFail as problem:
             raise Invalid(problem.message) from None
-        return settle(options, spec)
+        return settle(with_policy(spec, options), spec)
 
     def act(self) -> dict[str, Any]:
         """Run the module of the task, and write its report whatever the work came to.
@@ -186,7 +202,8 @@ class Action(ActionBase):
         Then nothing is packed, copied and started, and progress is printed as it happens. Everywhere else Ansible runs
         the same ``work`` as an ordinary module.
         """
-        arguments = as_meant(import_module(f"{MODULES}.{name}").SPEC, self.connected(arguments))
+        spec = import_module(f"{MODULES}.{name}").SPEC
+        arguments = as_meant(spec, self.with_placement(spec, self.connected(arguments)))
         if isinstance(arguments.get("previous"), str):
             arguments["previous"] = read_document(arguments["previous"], "earlier result", _with_jobs)
         found = self._inside(name, arguments) if self._is_here() else None

@@ -4,13 +4,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Container, Iterable, Mapping
 from typing import Any
 
 from ansible.module_utils.parsing.convert_bool import BOOLEANS_FALSE
 from ansible.parsing.splitter import parse_kv, split_args
 
-from ..module_utils.inputs.guests import selector_key
+from ..module_utils.execution.policy import WHOLE
+from ..module_utils.inputs.guests import SELECTING, selector_key
 from ..module_utils.model.errors import Invalid
 from ..module_utils.model.meant import misspelt
 
@@ -18,7 +19,15 @@ _DRY_RUN = frozenset(
     {"dry", "dryrun", "check", "checkmode", "checkonly", "ansiblecheckmode", "noop", "planonly", "simulate", "whatif"}
 )
 _OF_OTHERS = ("_", "ansible_", "awx_", "tower_")
-_GUESTS = ("guest", "guests", "exclude")
+_TARGETS = ("to", "target", "targets")
+_LIMITING = frozenset({*SELECTING, *_TARGETS, *WHOLE})
+"""Whoever sets one of these expects that less happens."""
+
+
+def spelled_as(name: str, given: Container[str], *, synonyms: bool = True) -> str | None:
+    """Return the name by which a variable was given: its own, its singular or plural, or a synonym."""
+    spellings = (name, name.removesuffix("s"), f"{name}s", *(_TARGETS if synonyms and name in _TARGETS else ()))
+    return next((item for item in spellings if item in given), None)
 
 
 def uncut(arguments: Iterable[str], given: Mapping[str, Any], known: Collection[str] = ()) -> dict[str, str]:
@@ -34,7 +43,7 @@ def uncut(arguments: Iterable[str], given: Mapping[str, Any], known: Collection[
         name = ""
         for word in () if not argument or argument[0] in "@[{" else split_args(argument):
             for key, value in parse_kv(word).items():
-                selects = name in _GUESTS and "=" in words[name][0] and key not in known and selector_key(key)
+                selects = name in SELECTING and "=" in words[name][0] and key not in known and selector_key(key)
                 if key == "_raw_params" or selects:
                     words.setdefault(name, [""]).append(word.strip())
                 else:
@@ -68,6 +77,21 @@ def refuse_dry_run(given: Mapping[str, Any], known: Collection[str]) -> None:
 def unused(given: Iterable[str], known: Collection[str]) -> list[str]:
     """Return the names that are neither known nor set by Ansible or AWX."""
     return [name for name in given if name not in known and not name.startswith(_OF_OTHERS)]
+
+
+def refuse_ignored(
+    playbook: str, ignored: Mapping[str, Any], takes: Collection[str], role: str, of_role: Container[str]
+) -> None:
+    """:raises Invalid: a variable that the playbook does not use was meant to limit what it does."""
+    for name in (name for name, value in ignored.items() if value not in (None, "", [], {})):
+        if same := spelled_as(name, takes):
+            raise Invalid(f"{name} is another name for {same}, which is set too. Set only one of them.")
+        if f"{role}_{name}" in of_role:
+            raise Invalid(f"The playbook {playbook} has no variable {name}, and would ignore it. Set {role}_{name}.")
+        if name in _LIMITING:
+            raise Invalid(
+                f"The playbook {playbook} has no variable {name}, and would ignore it. It takes: {', '.join(takes)}."
+            )
 
 
 def refuse_misspelt(names: Iterable[str], known: Collection[str], there: Collection[str]) -> None:

@@ -42,6 +42,7 @@ def result(state: ClusterState, verdict: PreflightVerdict, who: Mapping[str, Any
         },
         "collected_at": state.collected_at,
         "node_failures": [_node_failure(item) for item in verdict.node_failures],
+        "repair": verdict.repair.as_dict()["moves"] if verdict.repair is not None else [],
         **({"plan": verdict.plan.as_dict()} if verdict.plan is not None else {}),
     }
 

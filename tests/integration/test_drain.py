@@ -200,7 +200,7 @@ def test_a_failed_task_says_that_something_was_changed(journal: Path) -> None:
     options = {"node": "pve1", "journal": str(journal)}
     first, again = (call(lab, "drain", options).result for _run in range(2))
     assert (first["failed"], first["changed"]) == (True, True)
-    assert (again["failed"], again["changed"]) == (True, False)
+    assert (again["failed"], again["changed"]) == (True, True), "it has started the move again"
 
 
 def test_a_lock_that_goes_away_is_waited_for(lab: Lab, journal: Path) -> None:
@@ -222,7 +222,7 @@ def test_a_pinned_guest_stops_the_plan_before_anything_moves(journal: Path) -> N
     with pytest.raises(Blocked) as error:
         drain(lab, journal)
     assert "120 gpu cannot leave pve1" in error.value.message
-    assert error.value.message.endswith("Nothing was changed.")
+    assert error.value.is_refusal
     assert lab.gateway.log.writes == 0
     assert [row["vmid"] for row in error.value.details["left"]] == [120]
 
@@ -310,6 +310,14 @@ def killed_at(wanted: int) -> Callable[[int], None]:
     return kill
 
 
+def killed_in_a_move(lab: Lab) -> Callable[[int], None]:
+    def kill(_number: int) -> None:
+        if any(task.type.endswith("migrate") for task in lab.cluster.tasks.running("pve1")):
+            raise Killed
+
+    return kill
+
+
 def test_runs_that_are_out_of_time_do_the_same_as_a_long_one(journal: Path, tmp_path: Path) -> None:
     alone, lab = start(), start()
     drain(alone, tmp_path / "alone.jsonl")
@@ -330,7 +338,7 @@ def test_runs_that_are_out_of_time_do_the_same_as_a_long_one(journal: Path, tmp_
 def test_after_a_crash_the_same_plan_is_gone_on_with(lab: Lab, journal: Path) -> None:
     planned = {move["guest"]: move["target"] for move in drain(lab, journal, check=True)["plan"]["moves"]}
     with pytest.raises(Killed):
-        drain(lab, journal, session(lab, after=killed_at(95)))
+        drain(lab, journal, session(lab, after=killed_in_a_move(lab)))
     under_way = list(lab.cluster.tasks.running("pve1"))
     assert under_way, "it was killed in the middle"
     result = drain(lab, journal)
@@ -343,7 +351,7 @@ def test_after_a_crash_the_same_plan_is_gone_on_with(lab: Lab, journal: Path) ->
 
 def test_other_options_are_refused_until_the_work_is_finished(lab: Lab, journal: Path) -> None:
     with pytest.raises(Killed):
-        drain(lab, journal, session(lab, after=killed_at(95)), to=["pve3", "pve2"])
+        drain(lab, journal, session(lab, after=killed_in_a_move(lab)), to=["pve3", "pve2"])
     given = {"to": ["pve2", "pve3"]}
     for options, before in (
         ({}, "to: pve2,pve3"),
@@ -361,7 +369,7 @@ def test_other_options_are_refused_until_the_work_is_finished(lab: Lab, journal:
 def test_a_drain_resumes_with_another_target_storage(journal: Path) -> None:
     lab = start(storages={**CLUSTER["storages"], "fast": {**CLUSTER["storages"]["tank"], "pool": "fast"}})
     with pytest.raises(Killed):
-        drain(lab, journal, session(lab, after=killed_at(80)), parallel=1)
+        drain(lab, journal, session(lab, after=killed_in_a_move(lab)), parallel=1)
     assert where(lab)[102] == "pve1"
     assert drain(lab, journal, target_storage={"tank": "fast"})["resumed"] is True
     assert lab.get(f"/nodes/{where(lab)[102]}/qemu/102/config")["scsi0"].startswith("fast:")
@@ -369,7 +377,7 @@ def test_a_drain_resumes_with_another_target_storage(journal: Path) -> None:
 
 def test_a_torn_last_line_of_the_journal_is_no_obstacle(lab: Lab, journal: Path) -> None:
     with pytest.raises(Killed):
-        drain(lab, journal, session(lab, after=killed_at(95)))
+        drain(lab, journal, session(lab, after=killed_in_a_move(lab)))
     with journal.open("ab") as file:
         file.write(b'{"event":"moved","mo')
     assert drain(lab, journal)["empty"] is True
@@ -400,7 +408,7 @@ def test_a_second_run_stops_even_if_it_cannot_see_the_record(lab: Lab, journal: 
 
 def test_what_a_dead_run_has_left_is_waited_for_without_its_journal(lab: Lab, journal: Path, tmp_path: Path) -> None:
     with pytest.raises(Killed):
-        drain(lab, journal, session(lab, after=killed_at(95)))
+        drain(lab, journal, session(lab, after=killed_in_a_move(lab)))
     assert list(lab.cluster.tasks.running("pve1"))
     result = drain(lab, tmp_path / "elsewhere.jsonl")
     assert result["empty"] is True

@@ -11,6 +11,8 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.move.attach
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.migrate import run
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.request import MoveRequest
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.several import migrate_all
+from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.plan import ParallelLimits
+from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Policy
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT, Report, Row
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.progress import line
 from tests.conformance.client import Lab
@@ -23,7 +25,9 @@ GUESTS = ["web", "102", "app1", "dns"]
 def migrate(lab: Lab, guests: list[str], check: bool = False, **options: Any) -> dict[str, Any]:
     used = session(lab)
     with reading(used):
-        return migrate_all(used, MoveRequest("", ("pve2",), **options), SILENT, guests, 2, check)
+        return migrate_all(
+            used, MoveRequest("", ("pve2",), **options), SILENT, guests, Policy(limits=ParallelLimits(2, 2, 2)), check
+        )
 
 
 def test_all_move_two_at_a_time() -> None:
@@ -108,5 +112,7 @@ def test_guests_on_their_way_take_memory_on_the_target() -> None:
     for check in (True, False):
         used = session(lab)
         with reading(used):
-            result = migrate_all(used, MoveRequest("", ("pve2", "pve3")), SILENT, ["100", "101", "102"], 3, check)
-        assert [row["target"] for row in result["guests"]] == ["pve2", "pve2", "pve3"]
+            result = migrate_all(
+                used, MoveRequest("", ("pve2", "pve3")), SILENT, ["100", "101", "102"], Policy(), check
+            )
+        assert [row["target"] for row in result["guests"]] == ["pve2", "pve3", "pve2"]

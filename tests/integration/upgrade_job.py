@@ -16,10 +16,12 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.connection import
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import MobilityError
 from ansible_collections.pve.mobility.plugins.module_utils.api.session import Session
 from ansible_collections.pve.mobility.plugins.module_utils.execution.packages import run as packages
+from ansible_collections.pve.mobility.plugins.module_utils.execution.policy import POLICY, WHOLE
 from ansible_collections.pve.mobility.plugins.module_utils.execution.upgrade.request import from_variables
 from ansible_collections.pve.mobility.plugins.module_utils.execution.upgrade.run import UpgradeTask
 from ansible_collections.pve.mobility.plugins.module_utils.execution.upgrade.steps import run_step
 from ansible_collections.pve.mobility.plugins.module_utils.model.record import RecordOwner
+from ansible_collections.pve.mobility.plugins.module_utils.surface import with_policy
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import Report
 from ansible_collections.pve.mobility.plugins.plugin_utils.reports.upgrade import of_journal
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.plan import upgrade_lines
@@ -69,7 +71,7 @@ class Job(Report):
     def task(self, node=None):
         return UpgradeTask(
             session=self.session(),
-            request=from_variables(self.variables),
+            request=from_variables(with_policy(WHOLE, dict.fromkeys(POLICY) | self.variables)),
             owner=self.owner,
             host=LabHost(self.lab.cluster, node or self.looked["shell"]),
             report=self,

@@ -101,6 +101,9 @@ def _plugins(checkout: Path) -> Iterator[str]:
                 shared = _documented(checkout / f"plugins/doc_fragments/{file}.py", section.upper())
                 options |= {name: row | options.get(name, {}) for name, row in (shared.get("options") or {}).items()}
         yield owner
+        if "policy" in options and "suboptions" not in options["policy"]:
+            # It takes every other option of the module.
+            yield from _options(owner, {name: row | {"required": False} for name, row in options.items()}, "policy.")
         yield from _options(owner, options)
         results = _documented(path, "RETURN")
         yield from _results(owner, results)
@@ -137,6 +140,8 @@ def _playbooks(checkout: Path) -> Iterator[str]:
         if declared:
             yield from (f"{owner} option {name} (required)" for name in declared.get("needs", ()))
             names = {*declared.get("takes", ()), *(used & {"pve_hosts", "hosts", "timeout", "until"})}
+            if declared.get("moves_guests"):
+                names |= set(_documented(checkout / "plugins/doc_fragments/policy.py", "DOCUMENTATION")["options"])
             names -= set(declared.get("needs", ()))
         else:
             header = text.partition("# Variables:")[2].partition("\n- ")[0]

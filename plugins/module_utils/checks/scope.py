@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 
 from ..model.cluster import Guest, Node
 from ..model.node_facts import NodeFacts
+from ..model.placement import Placement
 from ..model.state import ClusterState
 from ..model.thresholds import Thresholds
 from ..model.zfs_facts import ZfsFacts
@@ -29,6 +30,7 @@ class Scope:
     only_guests: frozenset[int] | None = None
     zfs: Mapping[str, ZfsFacts] = field(default_factory=dict)
     isolated: bool = False
+    placement: Placement = field(default_factory=Placement)
 
     @property
     def now(self) -> int:

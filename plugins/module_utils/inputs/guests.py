@@ -11,10 +11,15 @@ from typing import Any
 
 from ..model.cluster import Guest
 from ..model.errors import Invalid
+from ..model.grouped import grouped
 from ..model.meant import meant, spelled
 
 KEYS = ("vmids", "names", "tags", "pools", "nodes", "listed")
 """Of a selector. ``listed`` holds the IDs, ranges and names that were typed without a key."""
+SELECTING = ("guest", "guests", "exclude")
+"""The options and variables that take a selector."""
+ALL = "all"
+"""Selects every guest, unless one has this name."""
 _RANGE = re.compile(r"([0-9]{1,9})(?:[-\u2013]([0-9]{1,9}))?")
 
 
@@ -55,6 +60,11 @@ def parse_guests(typed: Any, option: str = "guests") -> dict[str, list[str]]:
     return found
 
 
+def as_conditions(selector: Mapping[str, Any], option: str) -> list[str]:
+    """Return a dictionary such as ``{tags: [web]}`` as it would be typed, for options that are lists."""
+    return [f"{key}={','.join(values)}" for key, values in parse_guests(selector, option).items()]
+
+
 def _words(typed: Any) -> list[str]:
     items = typed if isinstance(typed, list | tuple | set | frozenset) else [typed]
     text = " ".join(str(item) for item in items if item is not None)
@@ -65,7 +75,7 @@ def single_guests(typed: Any, option: str = "guests") -> list[str] | None:
     """Return the IDs and names, each once, if none of them can stand for several guests; otherwise None."""
     selector = parse_guests(typed, option)
     words = selector.pop("listed", [])
-    several = selector or any(_is_pattern(word) or _is_range(word) for word in words)
+    several = selector or any(_is_pattern(word) or _is_range(word) or word.lower() == ALL for word in words)
     return None if several else list(dict.fromkeys(words))
 
 
@@ -77,43 +87,59 @@ def select_guests(
     :param guests: all of the cluster. :param among: which guests these are. :return: none if nothing was typed.
     :raises Invalid: a value matches no guest, so that a typing error never leaves a guest out unnoticed.
     """
-    known = sorted(guests, key=lambda guest: guest.vmid)
-    selector = parse_guests(typed, option)
-    first, *others = [_matching(key, values, known, option, among) for key, values in selector.items()] or [{}]
-    found = tuple(guest for vmid, guest in first.items() if all(vmid in other for other in others))
-    if selector and not found:
-        conditions = " and ".join(f"{key}={','.join(values)}" for key, values in selector.items())
-        raise Invalid(f"{option} selects no guest: none matches {conditions} together.")
-    return found
+    return GuestIndex(guests).select(typed, option)
 
 
-def _matching(key: str, values: Sequence[str], guests: Sequence[Guest], option: str, among: str) -> dict[int, Guest]:
-    by_word: dict[str, list[Guest]] = {}
-    for guest in guests:
-        for word in words_of(guest, key):
-            by_word.setdefault(word, []).append(guest)
-    by_id = {str(guest.vmid): [guest] for guest in guests}
-    found: dict[int, Guest] = {}
-    for value in values:
-        numbers = _RANGE.fullmatch(value) if key in ("vmids", "listed") else None
-        if numbers and not numbers[2]:
-            hits = by_id.get(str(int(value)), [])
-        elif numbers and value not in by_word:
-            hits = [guest for guest in guests if int(numbers[1]) <= guest.vmid <= int(numbers[2])]
-        elif _is_pattern(value):
-            hits = [guest for word in matching_names(value, by_word) for guest in by_word[word]]
-        else:
-            hits = by_word.get(spelled(value, by_word), [])
-            if key == "listed" and len(hits) > 1:
-                listed = ", ".join(f"{guest.vmid} on {guest.node}" for guest in hits)
-                raise Invalid(f"{option}: the name {value} is not unique: {listed}. Use the VMID.")
-        if not hits:
-            unnamed = key in ("names", "listed") and not numbers and not all(guest.name for guest in guests)
-            hint = " Use the VMID of a guest whose node is offline." if unnamed else meant(value, by_word)
-            what = value if key == "listed" else f"{key}={value}"
-            raise Invalid(f"{option}: {what} selects no guest {among}.{hint}")
-        found |= {guest.vmid: guest for guest in hits}
-    return found
+class GuestIndex:
+    """Serves many selectors with one pass over the guests. :param lenient: a value may match no guest."""
+
+    def __init__(self, guests: Iterable[Guest], *, lenient: bool = False) -> None:
+        self._guests = {guest.vmid: guest for guest in sorted(guests, key=lambda guest: guest.vmid)}
+        self._lenient = lenient
+        self._words: dict[str, dict[str, list[Guest]]] = {}
+
+    def select(self, typed: Any, option: str = "guests") -> tuple[Guest, ...]:
+        """See :func:`select_guests`."""
+        selector = parse_guests(typed, option)
+        first, *others = [self._matching(key, values, option) for key, values in selector.items()] or [{}]
+        found = tuple(guest for vmid, guest in first.items() if all(vmid in other for other in others))
+        if selector and not found and not self._lenient:
+            conditions = " and ".join(f"{key}={','.join(values)}" for key, values in selector.items())
+            raise Invalid(f"{option} selects no guest: none matches {conditions} together.")
+        return found
+
+    def _by_word(self, key: str) -> dict[str, list[Guest]]:
+        if key not in self._words:
+            self._words[key] = grouped(
+                (word, guest) for guest in self._guests.values() for word in words_of(guest, key)
+            )
+        return self._words[key]
+
+    def _matching(self, key: str, values: Sequence[str], option: str) -> dict[int, Guest]:
+        by_word, guests = self._by_word(key), self._guests.values()
+        found: dict[int, Guest] = {}
+        for value in values:
+            numbers = _RANGE.fullmatch(value) if key in ("vmids", "listed") else None
+            if numbers and not numbers[2]:
+                hits = [self._guests[int(value)]] if int(value) in self._guests else []
+            elif numbers and value not in by_word:
+                hits = [guest for guest in guests if int(numbers[1]) <= guest.vmid <= int(numbers[2])]
+            elif key == "listed" and value.lower() == ALL and value not in by_word:
+                hits = list(guests)
+            elif _is_pattern(value):
+                hits = [guest for word in matching_names(value, by_word) for guest in by_word[word]]
+            else:
+                hits = by_word.get(value) or by_word.get(spelled(value, by_word), [])
+                if key == "listed" and len(hits) > 1:
+                    listed = ", ".join(f"{guest.vmid} on {guest.node}" for guest in hits)
+                    raise Invalid(f"{option}: the name {value} is not unique: {listed}. Use the VMID.")
+            if not hits and not self._lenient:
+                unnamed = key in ("names", "listed") and not numbers and not all(guest.name for guest in guests)
+                hint = " Use the VMID of a guest whose node is offline." if unnamed else meant(value, by_word)
+                what = value if key == "listed" else f"{key}={value}"
+                raise Invalid(f"{option}: {what} selects no guest that the user may see (VM.Audit).{hint}")
+            found |= {guest.vmid: guest for guest in hits}
+        return found
 
 
 def words_of(guest: Guest, key: str) -> list[str]:

@@ -14,6 +14,7 @@ from .foresee import local_disks
 from .guest_config import GuestConfig
 from .ha import HaStatus
 from .ha_config import HaRule
+from .placement import Placement
 from .precondition import LocalDisk, Precondition
 from .replication import ReplicationJob
 from .state import ClusterState
@@ -47,6 +48,7 @@ class MoveFacts:
         the target, this one not among them. :ivar leaving: vmids that it takes away from there first.
         :ivar along: an HA rule takes it along with another guest, so that the HA manager starts the move, by force.
     :ivar bwlimit: KiB/s that were asked for; 0 for no limit.
+    :ivar following: guests that are kept together with this one, and that the same work will bring to the target.
     """
 
     guest: Guest
@@ -64,6 +66,8 @@ class MoveFacts:
     leaving: frozenset[int] = frozenset()
     along: bool = False
     bwlimit: float = 0.0
+    placement: Placement = field(default_factory=Placement)
+    following: frozenset[int] = frozenset()
 
     @property
     def local_disks(self) -> tuple[LocalDisk, ...]:

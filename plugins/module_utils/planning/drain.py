@@ -54,7 +54,7 @@ def judge_drain(state: ClusterState, node: str, policy: Policy) -> JudgedPlan:
     placing = Placing(
         state,
         node,
-        Affinity.of(state),
+        Affinity.of(state, options),
         policy=policy,
         levels=levels(state, releases_only=True),
         worse=one_way(state, node) | {work.subject for work in state.work if work.emptied},

@@ -26,6 +26,8 @@ def lines(result: Mapping[str, Any], width: int) -> Iterator[tuple[str, str | No
     """Lines and their colours (None: the terminal's own), from a result of ``preflight``."""
     yield _head(result, width), None
     yield from move_lines(result["plan"]["moves"] if "plan" in result else ())
+    if result["repair"]:
+        yield from (("", None), ("These moves would repair the placement:", None), *move_lines(result["repair"]))
     yield from node_failures.lines(result["node_failures"])
     findings: Sequence[Mapping[str, Any]] = result["findings"]
     if not findings:

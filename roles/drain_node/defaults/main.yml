@@ -1,6 +1,7 @@
 ---
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
+drain_node_policy: {}
 drain_node_to: []
 drain_node_pinned: fail
 drain_node_parallel: 4

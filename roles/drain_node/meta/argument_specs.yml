@@ -17,6 +17,10 @@ argument_specs:
         description: The node to empty.
         type: str
         required: true
+      drain_node_policy: &policy
+        description: How guests move, as O(pve.mobility.drain#module:policy). It counts instead of the single variables.
+        type: dict
+        default: {}
       drain_node_to:
         description: The only nodes that may take guests; empty for all others.
         type: list
@@ -103,9 +107,8 @@ argument_specs:
         type: bool
         default: true
       drain_node_exclude: &exclude
-        description: Guests that are neither moved nor shut down.
-        type: list
-        elements: str
+        description: Guests that are neither moved nor shut down, as a list or a selector.
+        type: raw
         default: []
       drain_node_max_down: &max_down
         description: For each tag, how many of its guests may be down at once.
@@ -174,6 +177,7 @@ argument_specs:
         description: Seconds to wait until maintenance mode is off and services are back.
         type: str
         default: 30m
+      drain_node_policy: *policy
       drain_node_exclude: *exclude
       drain_node_max_down: *max_down
       drain_node_max_pause: *max_pause

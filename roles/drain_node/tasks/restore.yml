@@ -25,15 +25,10 @@
   pve.mobility.drain:
     node: "{{ drain_node_name }}"
     state: "{{ drain_node_state }}"
-    policy:
-      parallel: "{{ drain_node_parallel }}"
-    bwlimit: "{{ omit if drain_node_bwlimit | string == '0' else drain_node_bwlimit }}"
+    policy: "{{ drain_node_whole }}"
     # In check mode, the node is still in maintenance mode.
     accept: "{{ drain_node_accept + (['node-maintenance'] if ansible_check_mode and drain_node_switched is not skipped else []) }}"
     exclude: "{{ drain_node_exclude }}"
-    max_down: "{{ drain_node_max_down }}"
-    max_pause: "{{ drain_node_max_pause or omit }}"
-    with_conntrack_state: "{{ drain_node_with_conntrack_state }}"
     take_over: "{{ drain_node_take_over }}"
     record: "{{ drain_node_record or omit }}"
     journal: "{{ drain_node_journal or omit }}"

@@ -4,3 +4,15 @@
 drain_node_typed: "{{ drain_node_host or drain_node_name }}"
 # The node may be typed in another letter case than the inventory has.
 drain_node_delegate: "{{ groups.all | select('match', '(?i)' ~ drain_node_typed | regex_escape ~ '$') | first | default(drain_node_typed) }}"
+# Options of the policy that are also variables of their own.
+drain_node_single:
+  parallel: "{{ drain_node_parallel }}"
+  parallel_target: "{{ drain_node_parallel_target }}"
+  parallel_cluster: "{{ drain_node_parallel_cluster }}"
+  bwlimit: "{{ drain_node_bwlimit }}"
+  max_down: "{{ drain_node_max_down }}"
+  max_pause: "{{ drain_node_max_pause }}"
+  with_conntrack_state: "{{ drain_node_with_conntrack_state }}"
+drain_node_both: "{{ drain_node_single | combine(drain_node_policy) }}"
+# For the module, a limit of 0 would lift the limits of the cluster.
+drain_node_whole: "{{ drain_node_both | combine({'bwlimit': ''} if drain_node_both.bwlimit | string == '0' else {}) }}"

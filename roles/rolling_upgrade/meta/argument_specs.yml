@@ -61,6 +61,10 @@ argument_specs:
         description: How many nodes may be away together, or V(auto) for as many as is safe. The first round has one node.
         type: str
         default: "1"
+      rolling_upgrade_policy:
+        description: How guests move, as O(pve.mobility.drain#module:policy). It counts instead of the single variables.
+        type: dict
+        default: {}
       rolling_upgrade_max_down:
         description: By tag, how many guests with that tag may be down at once, as in M(pve.mobility.drain).
         type: dict

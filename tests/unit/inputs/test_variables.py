@@ -37,7 +37,12 @@ def read(playbook, *typed, inventory=None, check=False):
     [
         ("migrate", ["guests=100 101", "target=pve2"], {"guest": "100 101"}),
         ("migrate", ["guests=tags=web nodes=pve1 target=pve2"], {"guest": "tags=web nodes=pve1", "target": "pve2"}),
-        ("evacuate_node", ["bwlimit=100 MB/s node=pve1", "target=a b"], {"bwlimit": "100 MB/s", "targets": ["a", "b"]}),
+        ("evacuate_node", ["bwlimit=100 MB/s node=pve1", "target=a b"], {"policy": {"bwlimit": "100 MB/s"}}),
+        ("evacuate_node", ["node=pve1", "to=a b"], {"targets": ["a", "b"]}),
+        ("evacuate_node", ["node=pve1", '{"exclude": {"tags": ["a", "b"]}}'], {"exclude": ["tags=a,b"]}),
+        ("recover_node", ["node=pve1 targets=a,b"], {"to": ["a", "b"]}),
+        ("rolling_upgrade", ["reboot=Never"], {"reboot": "never"}),
+        ("migrate", ["guest=1 to=a max_down=dns=1"], {"target": "a", "policy": {"max_down": "dns=1"}}),
         ("failover_check", ["rpo=15 min"], {"rpo": "15 min"}),
         ("failover_check", ["rpo=15 min", "rpo=15"], {"rpo": "15"}),
         ("failover_check", ["rpo=15 min", '{"rpo": 60}'], {"rpo": 60}),
@@ -61,6 +66,9 @@ def test_a_value_with_blanks_arrives_whole(playbook, typed, meant):
         ("dry_run", "sets no variable"),
         ("drain_node_bwlimit=100 MB/s", "cut the value of drain_node_bwlimit"),
         ("journal=a --check", "cut the value of journal"),
+        ("guests=112", "has no variable guests, and would ignore it"),
+        ("stopped=false", "Set drain_node_stopped."),
+        ("parallel=1 drain_node_policy=bwlimit=5", "drain_node_policy would replace parallel"),
         ("tagret=pve2", "Did you mean targets?"),
         ("target_node=pve2", "Did you mean targets?"),
         ("BWLIMIT=1M", "Did you mean bwlimit?"),
@@ -73,8 +81,7 @@ def test_what_would_not_work_as_meant_is_refused(typed, cause):
 
 
 def test_the_second_spelling_of_a_variable_is_not_dropped_silently():
-    (warning,) = read("migrate", "guest=100 guests=101 target=pve2")["warnings"]
-    assert "does not use guests." in warning
+    assert "guests is another name for guest," in read("migrate", "guest=100 guests=101 target=pve2")["msg"]
 
 
 def test_dry_run_is_accepted_where_it_is_true():
@@ -93,9 +100,9 @@ def test_only_variables_that_nothing_uses_get_a_warning(tmp_path):
     ("playbook", "role"), [("evacuate_node", "drain_node"), ("rolling_upgrade", "rolling_upgrade")]
 )
 def test_variables_of_the_role_in_the_inventory_count_unless_others_are_typed(playbook, role):
-    inventory = {f"{role}_to": ["pve3"], f"{role}_bwlimit": 5000, f"{role}_target_storage": {"a": "b"}}
-    given = read(playbook, "node=pve1", inventory=inventory)["given"]
-    assert (given["targets"], given["bwlimit"], given["target_storage"]) == (["pve3"], "5000", {"a": "b"})
+    inventory = {f"{role}_to": ["pve3"], f"{role}_policy": {"bwlimit": 5000, "parallel": 1}}
+    given = read(playbook, "node=pve1 parallel=2", inventory=inventory)["given"]
+    assert (given["targets"], given["policy"]) == (["pve3"], {"bwlimit": 5000, "parallel": "2"})
     assert read(playbook, "node=pve1 target=pve2", inventory=inventory)["given"]["targets"] == ["pve2"]
 
 
@@ -105,6 +112,18 @@ def test_choices_that_playbooks_and_roles_compare_are_in_lower_case():
 
 
 def test_exclude_is_refused_where_the_guest_would_move_all_the_same():
-    assert "Use guests to name" in read("migrate", "guests=web* target=pve2 exclude=111")["msg"]
+    assert "would ignore it" in read("migrate", "guests=web* target=pve2 exclude=111")["msg"]
     assert read("drain_storage", "storage=old exclude=111")["given"]["exclude"] == ["111"]
     assert "does not use exclude" in read("audit", "exclude=111")["warnings"][0]
+
+
+def test_an_inventory_variable_without_a_prefix_says_where_it_came_from():
+    def inventory(**variables):
+        return variables | {"inventory_hostname": "lab", "hostvars": {"lab": variables}}
+
+    old = read("failover_check", inventory=inventory(node="pve1"))
+    new = read("failover_check", inventory=inventory(failover_check_node="pve1"))
+    assert old["given"]["node"] == new["given"]["node"] == "pve1"
+    assert "takes node from the variables of the host lab" in old["warnings"][0]
+    assert "failover_check_node" in old["warnings"][0]
+    assert new["warnings"] == []

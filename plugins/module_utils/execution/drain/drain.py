@@ -20,7 +20,7 @@ from ...work.report import SILENT, Report
 from .arrivals import Arrivals
 from .journal import Journal
 from .other_runs import OtherRuns
-from .prepare import PreparedDrain, prepare, resolve_exclusions
+from .prepare import PreparedDrain, prepare, resolve_guests
 from .record import DrainRecord, OpenMoves, open_moves, union
 from .request import DrainRequest
 from .result import check_mode_result, closing_line, failure, summarize_plan
@@ -38,7 +38,7 @@ def run(
     :param lease: of larger work, whose record gets the guests that leave or are shut down. It sets its own cordon.
     :raises MobilityError: kind ``blocked`` before anything is moved, ``task_failed`` with all that was done.
     """
-    request = resolve_exclusions(session, request)
+    request = resolve_guests(session, request)
     with DrainRecord(session, request, lease) as work:
         work.require_node_not_held()
         result = DrainRun(work, request, work.path, report=report).run(check)

@@ -67,6 +67,16 @@ class Journal:
         self.events.append(row)
 
 
+class UnsavedJournal(Journal):
+    """For work that is resumed by looking at the cluster alone."""
+
+    def __init__(self) -> None:
+        super().__init__(Path(), [])
+
+    def note(self, event: str, **values: Any) -> None:
+        self.events.append({"event": event, **values})
+
+
 def private(path: str, flags: int) -> int:
     """Open a file that nobody but its owner may read, for ``opener`` of :func:`open`."""
     return os.open(path, flags, 0o600)

@@ -9,7 +9,7 @@ Requests: 1 for all that begin within five seconds, 6 for each move that begins,
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from ...api import read
@@ -42,6 +42,7 @@ from ...work.record import Lease
 from ...work.report import Report, Row
 from ..move import outcome, sync
 from ..move.follow import POLL, Follower
+from ..move.migrate import foresee_refusal
 from ..move.moving import Moving
 from ..move.prepare import MoveDecision, decide
 from ..move.request import MoveRequest
@@ -69,10 +70,15 @@ COMES_ALONG = 180.0
 
 @dataclass(slots=True)
 class StepMoves:
-    """The moves of one step of a plan; see :class:`Work`."""
+    """The moves of one step of a plan; see :class:`Work`.
+
+    :ivar lease: None for work that leaves no debts.
+    :ivar exact: as in a single ``migrate``, a guest goes to a requested target with the requested options, or fails at
+        once. Otherwise any other node will do, options that do not suit a guest are left out, and locks are waited for.
+    """
 
     session: Session
-    lease: Lease
+    lease: Lease | None
     state: DrainState
     view: ClusterView
     other_runs: OtherRuns
@@ -80,6 +86,7 @@ class StepMoves:
     request: MoveRequest
     report: Report
     order: tuple[int, ...] = ()
+    exact: bool = False
     group: Group[int, Follower] = field(init=False)
     queue: MoveQueue = field(init=False)
     _news: list[Row] = field(default_factory=list)
@@ -135,13 +142,34 @@ class StepMoves:
 
     # ------------------------------------------------------------ looking
 
+    def _require_lease(self, fresh: float = 0.0) -> None:
+        if self.lease is not None:
+            self.lease.check(fresh)
+
+    def stop_following(self, entry: DrainMove, cause: MobilityError) -> None:
+        """End a move in progress as a single ``migrate`` does when time is up, or nobody answers."""
+        follower = self.group.items.pop(entry.move.id)
+        error: MobilityError | None = None
+        if isinstance(cause, TransientError):
+            error = outcome.lost(follower, cause)
+        else:
+            try:
+                outcome.out_of_time(follower, self.request.timeout, self.request.on_timeout == "cancel")
+            except MobilityError as unfinished:
+                error = unfinished
+        if error is None:
+            self._ended(entry, follower, None)
+        else:
+            entry.error = error
+            self._give_up(entry, error.message)
+
     def _watch_other_runs(self) -> None:
         asked = frozenset(entry.move.guest for entry in self.state.entries.values() if entry.asked and entry.open)
         try:
             self.other_runs.look(self.state.own_tasks, next(iter(self.state.own_tasks), ""), asked, self.view.guests)
         except Conflict:
             # A takeover is the better explanation.
-            self.lease.check()
+            self._require_lease()
             raise
 
     def _ended(self, entry: DrainMove, follower: Follower, error: MobilityError | None) -> None:
@@ -197,6 +225,9 @@ class StepMoves:
         # Nobody has started it again, or it has left its node and the one that it is on does not answer.
         status, node = error.details.get("status"), error.details.get("node")
         lost = (ran and status == "stopped") or (status == "unknown" and node != entry.move.source)
+        # Other targets are only tried because of the first failure, unless this one has left the guest worse off.
+        if entry.error is None or lost:
+            entry.error = error
         repeated = {why for why in entry.failed.values() if cause(why) == cause(error.message)}
         if (
             lost
@@ -204,7 +235,7 @@ class StepMoves:
             or error.details.get("retry") is False
             or not self.queue.targets(entry)
         ):
-            self._give_up(entry, error.message)
+            self._give_up(entry, error.message if lost else next(iter(entry.failed.values())))
 
     def _give_up(self, entry: DrainMove, why: str) -> None:
         row = {**entry.base(), "state": "failed", "msg": why, "tried": dict(entry.failed)}
@@ -234,7 +265,7 @@ class StepMoves:
             if entry.stage != ALONG:
                 continue
             guest = self.view.guest(entry.move.guest)
-            if guest is None or (guest.node != entry.move.source and _calm(guest)):
+            if guest is None or (guest.node != entry.move.source and is_calm(guest)):
                 target = guest.node if guest is not None else entry.move.target
                 row = {"state": "moved", "target": target, "ha": True, "along": entry.move.along}
                 self._found_elsewhere(entry, guest, row)
@@ -271,7 +302,7 @@ class StepMoves:
             job = sync.job_to_sync(self.request, guest, entry.move.target, jobs, now)
             if job is None:
                 return False
-            self.lease.check(FRESH_S)
+            self._require_lease(FRESH_S)
             sync.ask(self.session, job)
         except ApiError as error:
             entry.why = error.message
@@ -312,7 +343,8 @@ class StepMoves:
         guest = self.view.guest(entry.move.guest)
         if guest is None:
             return self._arrived(entry, {"state": "gone", "node": None})
-        if guest.node != entry.move.source and _calm(guest):
+        will_do = not self.exact or guest.node in self.request.targets
+        if guest.node != entry.move.source and is_calm(guest) and will_do:
             # Perhaps a move that seemed to have failed has succeeded after all.
             state = "moved" if entry.asked or guest.node in entry.failed else "there"
             restarts = state == "moved" and entry.move.mode is Mode.RESTART
@@ -327,14 +359,16 @@ class StepMoves:
             return self._handle_failure(entry, _shortened(refusal, guest, targets), targets)
         except (Locked, Conflict, TransientError, NotFound) as error:
             self.view.forget()
+            if self.exact and (guest.node in self.view.state().offline or not isinstance(error, TransientError)):
+                return self._handle_failure(entry, error, targets)
             return self._postpone(entry, error.message)
         except MobilityError as error:
-            return self._handle_failure(entry, error, targets[:1])
+            return self._handle_failure(entry, error, targets if self.exact else targets[:1])
         self._start(entry, decision)
 
     def _within_budgets(self, entry: DrainMove, guest: Guest) -> bool:
         """Return whether the move keeps the disruption budgets now. Otherwise it is postponed."""
-        if not self.view.policy.max_down or not _calm(guest):
+        if not self.view.policy.max_down or not is_calm(guest):
             return True
         guests, entries = self.view.guests(), self.state.entries.values()
         containers = {item.vmid for item in guests if item.type == "lxc"}
@@ -342,7 +376,7 @@ class StepMoves:
         stopping = containers & (partners | ({guest.vmid} if guest.running else set()))
         ours = {item.move.guest for item in entries if item.open and item.asked} - {guest.vmid}
         ours |= {item.move.guest for item in entries if item.stage == ALONG and item.move.along in ours}
-        moving = containers & (ours | {item.vmid for item in guests if not _calm(item)})
+        moving = containers & (ours | {item.vmid for item in guests if not is_calm(item)})
         for budget in budgets_of(guests, self.view.policy.max_down):
             if why := budget.excess(stopping, moving):
                 if budget.members.keys() & {item.moving.vmid for item in self.followers.values()}:
@@ -353,7 +387,13 @@ class StepMoves:
         return True
 
     def _decide(self, guest: Guest, targets: tuple[str, ...]) -> MoveDecision:
-        around = self.view.around(self._arriving())
+        around = self.view.around(self._arriving(), self._following(guest))
+        if self.exact:
+            request = replace(self.request, guest=str(guest.vmid), targets=targets)
+            decision = decide(self.session, request, around)
+            if decision.facts is not None:
+                foresee_refusal(self.session, request, decision.facts, storages=False)
+            return decision
         request = self.view.request(self.request, guest, targets)
         try:
             return decide(self.session, request, around)
@@ -368,8 +408,16 @@ class StepMoves:
         found = grouped((item.moving.target, item.moving.vmid) for item in self.followers.values())
         return {name: frozenset(vmids) for name, vmids in found.items()}
 
+    def _following(self, guest: Guest) -> dict[str, frozenset[int]]:
+        """Return by their targets the guests that are kept together with this one, and have yet to move."""
+        partners = self.view.policy.judge.placement.partners(guest.vmid) - {guest.vmid}
+        moves = (entry.move for entry in self.state.entries.values() if partners and entry.open)
+        found = grouped((move.target, move.guest) for move in moves if move.guest in partners)
+        return {name: frozenset(vmids) for name, vmids in found.items()}
+
     def _start(self, entry: DrainMove, decision: MoveDecision) -> None:
         moving = decision.moving
+        entry.decided = outcome.result(decision)
         if moving is None:
             state = "moved" if entry.asked else "there"
             return self._arrived(entry, {"state": state, "node": decision.guest.node, "target": decision.guest.node})
@@ -385,9 +433,10 @@ class StepMoves:
                 return self._postpone(entry, "its replication runs")
             if decision.facts.ha is not None:
                 moving.since = decision.facts.ha.timestamp
-            new = (item for item in decision.findings if item.id not in {*entry.move.warnings, *self.request.accept})
+            shown = () if self.exact else entry.move.warnings
+            new = (item for item in decision.findings if item.id not in {*shown, *self.request.accept})
             self.report.findings(item.as_dict() for item in new)
-            self.lease.check(FRESH_S)
+            self._require_lease(FRESH_S)
             self.state.change(entry, target=moving.target, asked=True)
             try:
                 start(self.session, self.request, moving, decision.known)
@@ -396,10 +445,13 @@ class StepMoves:
             except (Locked, TransientError) as error:
                 return self._postpone(entry, error.message)
             except MobilityError as error:
+                if self.exact:
+                    outcome.not_started(self.session, decision, error)
                 return self._handle_failure(entry, error, (moving.target,))
         else:
             moving.asked_at = self.session.clock.monotonic()
         entry.resting_since = None
+        entry.started = True
         follower = Follower(self.session, moving, log_every=LOG_EVERY)
         self.group.add(entry.move.id, follower)
         if decision.start:
@@ -426,6 +478,6 @@ def _shortened(refusal: Blocked, guest: Guest, targets: tuple[str, ...]) -> Bloc
     return Blocked(f"{guest.label} cannot move to {targets[0]}{and_more(len(targets) - 1)}: {why}.", **refusal.details)
 
 
-def _calm(guest: Guest) -> bool:
+def is_calm(guest: Guest) -> bool:
     """Whether the list of resources shows no running move of the guest."""
     return guest.lock != "migrate" and guest.hastate not in HA_MOVING

@@ -28,6 +28,7 @@ from ...planning.placement.versions import one_way
 from ...work.report import Report
 from ..controller import is_controller
 from ..locate import read_resources
+from ..policy import for_cluster
 from ..rights import Rights, read_rights, require
 from ..selector import Selector
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
@@ -50,15 +51,18 @@ class PreparedDrain:
     findings: list[dict[str, Any]]
 
 
-def resolve_exclusions(session: Session, request: DrainRequest) -> DrainRequest:
-    """Return the request with the IDs of the excluded guests. :raises Invalid: one is unknown, or would not stay."""
-    if not request.exclude:
-        return request
-    excluded = select_guests(list(request.exclude), read_resources(session).guests, "exclude")
+def resolve_guests(session: Session, request: DrainRequest) -> DrainRequest:
+    """Return the request with the guests that are excluded, and those of the placement rules.
+
+    :raises Invalid: one is unknown, or an excluded one would not stay.
+    """
+    seen = read_resources(session)
+    excluded = select_guests(list(request.exclude), seen.guests, "exclude")
     managed = [guest.label for guest in excluded if guest.node == request.node and guest.managed and guest.running]
     if managed and request.maintenance:
         raise Invalid(f"In maintenance mode, the HA manager would move {few(managed)}. Omit exclude or maintenance.")
-    return replace(request, policy=replace(request.policy, exclude=frozenset(guest.vmid for guest in excluded)))
+    policy = for_cluster(request.policy, seen.guests, seen.nodes)
+    return replace(request, policy=replace(policy, exclude=policy.exclude | {guest.vmid for guest in excluded}))
 
 
 def prepare(work: DrainRecord, request: DrainRequest, report: Report) -> PreparedDrain:

@@ -5,18 +5,17 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
 from ...api.errors import Invalid
-from ...checks.judge import kinds
 from ...inputs.files import read_document
-from ...planning.placement.budgets import parse_max_down
-from ...planning.placement.plan import ParallelLimits, Plan, Step, plan_from
+from ...planning.placement.plan import Plan, Step, plan_from
 from ...planning.placement.policy import Pinned, Policy
-from ..accepting import check_minimum, judging, names, requested
+from ..accepting import check_minimum, requested
 from ..move.request import MoveRequest
+from ..policy import move_policy
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,39 +75,15 @@ def from_options(options: Mapping[str, Any]) -> DrainRequest:
     node = str(options.get("node") or "").strip()
     if not node and options.get("step") is None:
         raise Invalid("node is empty. Set it to the node to drain.")
-    check_minimum(
-        options,
-        parallel=0,
-        parallel_target=0,
-        parallel_cluster=0,
-        bwlimit=0,
-        stop_timeout=1,
-        restart_timeout=1,
-        timeout=0,
-        max_pause=0,
-    )
-    to = names(options.get("to"))
-    if node in to:
+    check_minimum(options, stop_timeout=1, timeout=0)
+    policy, plan = move_policy(options), read_plan(options.get("plan"))
+    if node in (policy.to or ()):
         raise Invalid(f"{node} is the node to drain, so it cannot be a target (to).")
-    judge = judging(options, kinds())
-    given = {name: value for name, value in options.items() if value is not None}
-    plan, pinned = read_plan(options.get("plan")), given.get("pinned", "fail")
-    if plan is not None and pinned == "fail" and plan.pinned in ("stop", "skip"):
+    if plan is not None and policy.pinned is Pinned.FAIL and plan.pinned in ("stop", "skip"):
         # The default must not overrule what the plan was made with.
-        pinned = plan.pinned
-    usual = ParallelLimits()
-    policy = Policy(
-        judge=judge,
-        limits=ParallelLimits(
-            source=given.get("parallel", usual.source),
-            target=given.get("parallel_target", usual.target),
-            cluster=given.get("parallel_cluster", usual.cluster),
-        ),
-        pinned=Pinned(pinned),
-        stopped=given.get("stopped", True),
-        to=to or None,
-        max_down=parse_max_down(options.get("max_down")),
-    )
+        policy = replace(policy, pinned=Pinned(plan.pinned))
+    judge = policy.judge
+    given = {name: value for name, value in options.items() if value is not None}
     return requested(
         DrainRequest,
         options,

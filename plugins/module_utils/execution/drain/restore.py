@@ -24,7 +24,7 @@ from ..move.in_progress import MOVE_TASKS
 from .arrivals import Arrivals
 from .drain import DrainRun
 from .journal import Journal
-from .prepare import resolve_exclusions, snapshots
+from .prepare import resolve_guests, snapshots
 from .record import DrainRecord
 from .request import DrainRequest
 from .result import explain_refusal
@@ -51,7 +51,7 @@ def bring_back(
 
     :raises Conflict: the drain has not ended. :raises NotFound: it is unknown which guests left.
     """
-    request = resolve_exclusions(session, request)
+    request = resolve_guests(session, request)
     with DrainRecord(session, request) as work:
         if work.record.cordoned:
             raise Conflict(

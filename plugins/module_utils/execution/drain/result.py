@@ -12,7 +12,7 @@ from typing import Any
 from ...api import tasks
 from ...api.errors import MobilityError, TaskFailed
 from ...model.cluster import Guest
-from ...model.quantity import count, duration, few
+from ...model.quantity import are, count, duration, few
 from ...planning.placement.plan import Fate, Move, Plan, Step
 from ...planning.placement.targets import EXCLUDED
 from ...work.report import Report, Row, label_of
@@ -177,6 +177,11 @@ def failure(state: DrainState, result: Mapping[str, Any]) -> MobilityError | Non
     others = [label_of(row) for row in (*failed, *held)][1:]
     more = f" {few(others)} did not move either." if others else ""
     moved = f"{result['summary']['moved']} of {count(len(result['moves']), 'guest')} moved"
+    spared = [label_of(row) for row in result["left"] if row["fate"] == Fate.STOP.value and row["status"] != "stopped"]
+    if spared:
+        moved += f". {few(spared)} {are(spared, 'was', 'were')} not shut down"
+    if off := [label_of(row) for row in result["stopped"]]:
+        moved += f". {few(off)} {are(off, 'stays', 'stay')} shut down until state=restored or state=returned"
     return TaskFailed(f"{what}: {first.rstrip('.')}.{more} {moved}. Fix the cause and run this again.", **result)
 
 

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from ...api.errors import Invalid
+from ...api.errors import Invalid, MobilityError
 from ...model.codec import built, plain
 from ...planning.placement.plan import How, Move, Plan, Stay, Step, plan_from
 from .journal import ADVICE, VERSION, Journal
@@ -26,6 +26,8 @@ class DrainMove:
     :ivar failed: target → why it did not work. :ivar leftovers: what was left there.
     :ivar handle: of the running move. :ivar job: the replication job as it was before it was asked to run.
     :ivar not_before: clock until which it rests; :ivar resting_since: since when it could not begin.
+    :ivar decided, error, started: only of this run: the result of its last check, the failure to report, and whether
+        a move of it was followed.
     """
 
     move: Move
@@ -41,6 +43,9 @@ class DrainMove:
     not_before: float = 0.0
     resting_since: float | None = None
     why: str = ""
+    decided: dict[str, Any] = field(default_factory=dict)
+    error: MobilityError | None = None
+    started: bool = False
 
     @property
     def open(self) -> bool:

@@ -75,7 +75,10 @@ class DrainStep:
                 self.arrivals.quiet_at = self.session.clock.monotonic() + LIST_LAG_S
             self.moves.poll()
             self._moved = self.moves.over and self.arrivals.settled() and not self._plan_remaining()
-        if self._moved:
+        if self._moved and any(entry.stage == FAILED for entry in self.state.entries.values()):
+            # The node cannot be worked on, so no guest is shut down for that.
+            self.over = True
+        elif self._moved:
             self.shutdowns.poll()
             self.over = self.shutdowns.over and (not self.state.stopped or self.arrivals.settled())
 

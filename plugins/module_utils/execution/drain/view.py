@@ -92,11 +92,11 @@ class ClusterView:
         emptied = [work for work in emptied if work.subject not in self.planned_nodes]
         return with_cordons(self.seen().nodes, {work.subject: work.kind for work in emptied} | cordons(records))
 
-    def around(self, arriving: Mapping[str, frozenset[int]]) -> Around:
+    def around(self, arriving: Mapping[str, frozenset[int]], following: Mapping[str, frozenset[int]]) -> Around:
         """For :func:`decide`. What moves and what fills up is as fresh as the list of resources."""
         seen = self.seen()
         state = replace(self.state(), nodes=self.current_nodes(), guests=seen.guests)
-        return Around(state, seen=seen, arriving=arriving, judge=self.policy.judge)
+        return Around(state, seen=seen, arriving=arriving, judge=self.policy.judge, following=following)
 
     def request(self, base: MoveRequest, guest: Guest, targets: tuple[str, ...]) -> MoveRequest:
         """Return the request for a guest. Options that the HA manager ignores are left out."""

@@ -6,14 +6,19 @@ from __future__ import annotations
 
 from typing import Any
 
-from ...api.errors import Locked, MobilityError, PermissionDenied, TaskFailed, TransientError
+from ...api.errors import Blocked, Locked, MobilityError, PermissionDenied, TaskFailed, TransientError
 from ...api.read import cluster_time
 from ...api.session import Session
 from ...checks.nodes import MAINTENANCE
-from ...model.move import MoveFacts
+from ...model.cluster import Guest, Resources
+from ...model.move import Mode, MoveFacts
+from ...planning.placement.budgets import budget_refusals
+from ...planning.placement.policy import Policy
 from ...work.engine import drive
 from ...work.report import SILENT, Report
+from ..locate import read_resources
 from ..node.cordon import require_in_service
+from ..policy import for_cluster
 from ..replication.read import check_rights
 from ..rights import read_rights, require
 from . import outcome
@@ -37,20 +42,27 @@ def run(
     check: bool = False,
     wait: bool = True,
     around: Around | None = None,
+    policy: Policy | None = None,
 ) -> dict[str, Any]:
     """Return the module's result.
 
     :param check: send no write. :param wait: follow to the end; otherwise ``follow`` in the result is the handle.
-    :param around: what is known of other moves of the same work.
+    :param around: what is known of other moves of the same work. :param policy: for a move that has no such work.
     :raises MobilityError: with where the guest is now.
     """
+    if around is None:
+        seen = read_resources(session)
+        policy = for_cluster(policy or Policy(), seen.guests, seen.nodes)
+        around = Around(None, seen, judge=policy.judge)
     decision = decide(session, request, around)
+    if decision.start and policy is not None:
+        require_budgets(around.seen, policy, decision.guest, Mode(decision.mode))
     result = outcome.result(decision)
     report.findings(result["findings"])
     moving = decision.moving
     if check and decision.facts is not None:
         try:
-            _foresee(session, request, decision.facts)
+            foresee_refusal(session, request, decision.facts)
         except MobilityError as error:
             raise outcome.not_started(session, decision, error) from None
     if check or moving is None:
@@ -62,7 +74,7 @@ def run(
         except MobilityError as error:
             if isinstance(error, Locked) and not decide(session, request).start:
                 # Another run was faster with the same move.
-                return run(session, request, report, wait=wait)
+                return run(session, request, report, wait=wait, policy=policy)
             raise outcome.not_started(session, decision, error) from None
     else:
         moving.asked_at = session.clock.monotonic()
@@ -80,19 +92,26 @@ def run(
     except TaskFailed as failure:
         if SECOND not in failure.message:
             raise
-        return run(session, request, report)
+        return run(session, request, report, policy=policy)
     return result | outcome.moved(follower)
 
 
-def _foresee(session: Session, request: MoveRequest, facts: MoveFacts) -> None:
-    """:raises MobilityError: Proxmox VE would refuse to update the replica, or to map storages."""
-    guest, storages = facts.guest, sorted(set(request.storage_map.values()))
+def require_budgets(seen: Resources, policy: Policy, guest: Guest, mode: Mode) -> None:
+    """:raises Blocked: a container may not be down for its move, or ``max_down`` names a tag that no guest has."""
+    restarting = [guest.vmid] if mode is Mode.RESTART else []
+    for problem in budget_refusals(seen.guests, policy.max_down, [restarting]):
+        raise Blocked(f"{guest.label} was not moved. {problem}")
+
+
+def foresee_refusal(session: Session, request: MoveRequest, facts: MoveFacts, *, storages: bool = True) -> None:
+    """:raises MobilityError: Proxmox VE would refuse to update the replica, or with ``storages`` to map them."""
+    guest, mapped = facts.guest, sorted(set(request.storage_map.values()))
     if request.sync_first:
         job_to_sync(request, guest, facts.target.name, facts.replication, 0)
         check_rights(session, [guest])
-    if storages:
+    if storages and mapped:
         why = f"to move disks of {guest.label} to other storages"
-        require(read_rights(session), ["migrate.target_storage"], why, vmid=[guest.vmid], storage=storages)
+        require(read_rights(session), ["migrate.target_storage"], why, vmid=[guest.vmid], storage=mapped)
 
 
 def _sync(session: Session, request: MoveRequest, decision: MoveDecision, report: Report) -> None:

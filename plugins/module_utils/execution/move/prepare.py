@@ -10,7 +10,7 @@ guest's newest tasks, the precondition, the HA manager's status for HA guests, a
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from ...api import read, tasks
@@ -31,6 +31,7 @@ from ...checks.condition import stranded
 from ...checks.finding import Finding
 from ...checks.judge import RISKS, judge_move
 from ...checks.locks import remedy
+from ...checks.placement import YIELDS
 from ...model.cluster import Guest, Resources
 from ...model.condition import Condition, guest_status
 from ...model.ha import MOVING, HaStatus
@@ -79,12 +80,14 @@ class Around:
 
     :ivar state: a snapshot to judge by; None to read what concerns the move. :ivar seen: the resources, read
         a moment ago. :ivar arriving: by node, vmids that the same work is just bringing there.
+    :ivar following: the same for those that it will bring there later.
     """
 
     state: ClusterState | None
     seen: Resources
     arriving: Mapping[str, frozenset[int]] = field(default_factory=dict)
     judge: Options = field(default_factory=Options)
+    following: Mapping[str, frozenset[int]] = field(default_factory=dict)
 
 
 def decide(session: Session, request: MoveRequest, around: Around | None = None) -> MoveDecision:
@@ -107,26 +110,29 @@ def decide(session: Session, request: MoveRequest, around: Around | None = None)
 
 
 def _known(
-    session: Session, around: Around, guest: Guest, targets: Sequence[str], before: Precondition
+    session: Session, seen: Resources, guest: Guest, targets: Sequence[str], before: Precondition
 ) -> ClusterState:
-    """Return what ``preflight`` would know of one move, by requests about its guests and nodes only.
+    vmids = {guest.vmid, *(int(sid.rpartition(":")[2]) for sid in before.dependents)}
+    if guest.template and before.local_disks:
+        # Only their configurations show which guests are its linked clones.
+        vmids |= {item.vmid for item in seen.guests if item.node == guest.node}
+    return snapshot_for(session, seen, vmids, targets)
+
+
+def snapshot_for(session: Session, seen: Resources, vmids: Collection[int], targets: Sequence[str]) -> ClusterState:
+    """Return what ``preflight`` would know of some moves, by requests about their guests and nodes only.
 
     The least memory of others on a target decides only where they could not all have what they are allowed.
     """
-    seen = around.seen
-    moving = {guest.vmid, *(int(sid.rpartition(":")[2]) for sid in before.dependents)}
-    chosen = {item.vmid: item for item in seen.guests if item.vmid in moving}
+    moving = [item for item in seen.guests if item.vmid in vmids]
+    chosen = list(moving)
     for node in (find_node(seen, name) for name in targets):
-        coming = around.arriving.get(node.name, frozenset())
-        there = [item for item in seen.guests if item.running and (item.node == node.name or item.vmid in coming)]
-        if sum(item.maxmem for item in (*there, *chosen.values())) > node.maxmem:
-            chosen |= {item.vmid: item for item in there}
-    if guest.template and before.local_disks:
-        # Only their configurations show which guests are its linked clones.
-        chosen |= {item.vmid: item for item in seen.guests if item.node == guest.node}
-    nodes = frozenset({*targets, *(item.node for item in chosen.values())})
-    state = collect(session, SnapshotParts(EVERYTHING, Selector(frozenset(chosen)), nodes=nodes), seen)
-    return replace(state, guests=seen.guests)
+        there = [item for item in seen.guests if item.running and item.node == node.name]
+        if sum(item.maxmem for item in (*there, *moving)) > node.maxmem:
+            chosen += there
+    nodes = frozenset({*targets, *(item.node for item in chosen)})
+    selector = Selector(frozenset(item.vmid for item in chosen))
+    return replace(collect(session, SnapshotParts(EVERYTHING, selector, nodes=nodes), seen), guests=seen.guests)
 
 
 def note_untouched(error: MobilityError, guest: Guest) -> None:
@@ -232,10 +238,10 @@ def _judge(session: Session, request: MoveRequest, around: Around, guest: Guest,
     state = around.state
     if state is None:
         skips = request.preflight == "skip"
-        state = ClusterState() if skips else _known(session, around, guest, request.targets, before)
+        state = ClusterState() if skips else _known(session, around.seen, guest, request.targets, before)
     check_storages(state, request.storage_map)
     judged: list[tuple[MoveFacts, list[Finding]]] = []
-    chosen: tuple[MoveFacts, list[Finding]] | None = None
+    placement = around.judge.placement
     for name in request.targets:
         target = find_node(around.seen, name)
         facts = MoveFacts(
@@ -251,19 +257,18 @@ def _judge(session: Session, request: MoveRequest, around: Around, guest: Guest,
             state=state,
             thresholds=around.judge.thresholds,
             arriving=around.arriving.get(name, frozenset()) - {guest.vmid},
+            placement=placement,
+            following=around.following.get(name, frozenset()) & placement.partners(guest.vmid),
         )
         findings = [] if request.preflight == "skip" else list(judge_move(facts))
         if around.state is None and request.preflight != "skip":
             findings += judge_around(state, around.judge, {guest.node, name}, [guest])
         judged.append((facts, findings))
-        if request.preflight != "enforce" or not Options(request.accept).blocking(findings):
-            if request.preflight != "enforce" or not any(item.id in RISKS - request.accept for item in findings):
-                chosen = facts, findings
-                break
-            chosen = chosen or (facts, findings)
-    if chosen is None:
+        if not any(_drawbacks(request, findings)):
+            break
+    facts, findings = min(judged, key=lambda item: _drawbacks(request, item[1]))
+    if _drawbacks(request, findings)[0]:
         raise _blocked(guest, request, judged)
-    facts, findings = chosen
     moving = Moving.of(guest, facts.target.name, mode=mode, was_running=before.running, ha=facts.managed)
     moving.storage_map = dict(request.storage_map)
     moving.conntrack = _takes_conntrack(session, request, facts)
@@ -271,6 +276,14 @@ def _judge(session: Session, request: MoveRequest, around: Around, guest: Guest,
     return MoveDecision(
         guest=guest, target=moving.target, mode=mode.value, moving=moving, facts=facts, findings=findings
     )
+
+
+def _drawbacks(request: MoveRequest, findings: Sequence[Finding]) -> tuple[bool, bool, bool]:
+    """Return whether a target is blocked, may do harm, and breaks a preferred placement rule."""
+    if request.preflight != "enforce":
+        return False, False, False
+    ids = {item.id for item in findings} - request.accept
+    return bool(Options(request.accept).blocking(findings)), not ids.isdisjoint(RISKS), YIELDS.id in ids
 
 
 def _takes_conntrack(session: Session, request: MoveRequest, facts: MoveFacts) -> bool:

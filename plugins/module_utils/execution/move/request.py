@@ -65,7 +65,7 @@ def from_options(options: Mapping[str, Any], connection: Connection) -> MoveRequ
     targets = names(options["target"])
     if not targets:
         raise Invalid("target is empty. Set it to a node, or to a list of nodes in order of preference.")
-    check_minimum(options, bwlimit=0, restart_timeout=1, timeout=0, max_pause=0)
+    check_minimum(options, timeout=0)
     for name in ("migration_type", "migration_network"):
         if options.get(name) is not None and not connection.is_root_ticket:
             raise Unsupported(

@@ -1,138 +1,227 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""``migrate`` for several guests: a few at a time, and one that fails does not stop the others."""
+"""``migrate`` for several guests, with the planner and the executor of drains. One failure stops no other guest."""
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field, replace
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 from ...api.errors import MobilityError, TaskFailed, TimedOut, TransientError
 from ...api.session import Session
-from ...checks.partners import PARTNER_STUCK
+from ...checks.finding import Finding
+from ...model.cluster import Guest, Resources
 from ...model.grouped import grouped
-from ...work.engine import Group, drive
-from ...work.report import Report, Row
-from ..locate import read_resources
+from ...model.move import natural_mode
+from ...model.state import ClusterState
+from ...planning.placement.moves import judge_around
+from ...planning.placement.plan import Move, Plan
+from ...planning.placement.policy import Policy
+from ...planning.placement.spread import plan_spread
+from ...work.engine import OUTAGE, drive
+from ...work.record import Records
+from ...work.report import Report
+from ..changes import refuse_blocking
+from ..drain.journal import UnsavedJournal
+from ..drain.moves import StepMoves, is_calm
+from ..drain.other_runs import OtherRuns
+from ..drain.state import DONE, DrainMove, DrainState
+from ..drain.view import ClusterView
+from ..locate import find_guest, find_node, read_resources
+from ..policy import for_cluster
 from . import outcome
-from .follow import POLL, Follower
-from .migrate import run
-from .moving import Moving
-from .prepare import Around
+from .migrate import require_budgets, run
+from .prepare import Around, MoveDecision, note_untouched, snapshot_for
 from .request import MoveRequest
 
-
-@dataclass(slots=True)
-class SeveralMoves:
-    """See :class:`Work`.
-
-    :ivar queue: guests whose moves have not started. :ivar later: those whose HA partners are moving, which the HA
-        manager takes along. :ivar found: the result for each guest.
-    """
-
-    session: Session
-    request: MoveRequest
-    report: Report
-    parallel: int
-    queue: list[str]
-    check: bool
-    later: list[str] = field(default_factory=list)
-    found: dict[str, dict[str, Any]] = field(default_factory=dict)
-    group: Group[str, Follower] = field(init=False)
-    _ended: list[Row] = field(default_factory=list)
-
-    def __post_init__(self) -> None:
-        self.group = Group(self.session.clock)
-
-    @property
-    def over(self) -> bool:
-        return not self.queue and not self.group.items
-
-    def pause(self) -> float:
-        return self.group.pause(POLL)
-
-    def rows(self) -> list[Row]:
-        return [*self._ended, *self.group.rows()]
-
-    def poll(self) -> None:
-        for guest, follower, error in self.group.poll():
-            self.end(guest, follower, outcome.lost(follower, error) if isinstance(error, TransientError) else error)
-            self.queue, self.later = self.later + self.queue, []
-        while self.queue and len(self.group.items) < self.parallel:
-            self.start(self.queue[0])
-            del self.queue[0]
-
-    def start(self, guest: str) -> None:
-        try:
-            request = replace(self.request, guest=guest)
-            around = self._around()
-            self.found[guest] = run(self.session, request, self.report, check=self.check, wait=False, around=around)
-        except MobilityError as error:
-            if self.group.items and any(row["id"] == PARTNER_STUCK.id for row in error.details.get("findings", ())):
-                self.later.append(guest)
-                return
-            self.report.say(f"  {guest}  was not moved: {error.message}", "red")
-            self.fail(guest, error)
-            return
-        handle = self.found[guest].pop("follow", None)
-        if handle is not None:
-            self.group.add(guest, Follower(self.session, Moving.from_dict(handle)))
-
-    def _around(self) -> Around:
-        """Return the guests as listed, and those on their way, which need memory on their targets."""
-        seen = read_resources(self.session)
-        moves = [row for row in self.found.values() if row["changed"] and not row.get("failed")]
-        going = {(row["target"], row["guest"]["vmid"]) for row in moves}
-        arriving = grouped(going - {(guest.node, guest.vmid) for guest in seen.guests})
-        return Around(None, seen, {node: frozenset(vmids) for node, vmids in arriving.items()})
-
-    def end(self, guest: str, follower: Follower, error: MobilityError | None) -> None:
-        row = follower.rows()[0]
-        if error is None:
-            self.found[guest] |= outcome.moved(follower)
-        else:
-            self.fail(guest, error)
-            row = {**row, "state": "failed", "msg": error.message}
-        self._ended.append(row)
-
-    def fail(self, guest: str, error: MobilityError) -> None:
-        before = {"changed": False, "moved": False, **self.found.get(guest, {})}
-        now = {"node": error.details["node"]} if "node" in error.details else {}
-        self.found[guest] = before | now | _failed(error)
-
-
-def _failed(error: MobilityError) -> dict[str, Any]:
-    return {"failed": True, "msg": error.message, "failure": error.failure()}
+Result = dict[str, Any]
 
 
 def migrate_all(
-    session: Session, request: MoveRequest, report: Report, guests: list[str], parallel: int, check: bool
-) -> dict[str, Any]:
-    """Return the module's result, also if some guests were not moved: it has the result for each."""
-    moves = SeveralMoves(session, request, report, parallel=parallel, queue=list(guests), check=check)
-    until = session.clock.monotonic() + request.timeout if request.timeout else None
-    if not drive(moves, session.clock, until, report):
-        for guest, follower in moves.group.items.items():
+    session: Session,
+    request: MoveRequest,
+    report: Report,
+    typed: Sequence[str],
+    policy: Policy,
+    check: bool,
+    *,
+    lenient: bool = False,
+) -> Result:
+    """Return the module's result, also if some guests were not moved: it has the result for each.
+
+    :param typed: IDs or names. :param lenient: see :func:`for_cluster`.
+    """
+    seen = read_resources(session)
+    policy = replace(for_cluster(policy, seen.guests, seen.nodes, lenient=lenient), to=request.targets)
+    rows: dict[str, Result] = {}
+    pending: dict[str, Guest] = {}
+    for name in typed:
+        try:
+            guest = find_guest(seen, name)
+            for target in request.targets:
+                find_node(seen, target)
+            if guest.node in request.targets and is_calm(guest):
+                rows[name] = run(session, replace(request, guest=name), check=True, around=Around(None, seen))
+            else:
+                pending[name] = guest
+        except MobilityError as error:
+            rows[name] = _failed_row({}, error)
+    if pending:
+        guests = list({guest.vmid: guest for guest in pending.values()}.values())
+        moved = _Moves(session, request, policy, report=report, seen=seen, guests=guests).run(check)
+        rows |= {name: moved[guest.vmid] for name, guest in pending.items()}
+    return _result([{"name": name, **rows[name]} for name in typed])
+
+
+class _Moves:
+    """The guests that are not on a target yet."""
+
+    def __init__(
+        self,
+        session: Session,
+        request: MoveRequest,
+        policy: Policy,
+        *,
+        report: Report,
+        seen: Resources,
+        guests: list[Guest],
+    ) -> None:
+        self.session, self.request, self.policy, self.report = session, request, policy, report
+        self.seen, self.guests = seen, guests
+        self.started = session.clock.monotonic()
+        self.state = ClusterState(nodes=seen.nodes, guests=seen.guests)
+        self.findings: list[Finding] = []
+        if request.preflight != "skip":
+            self.state = snapshot_for(session, seen, self._concerned(), request.targets)
+            nodes = {*request.targets, *(guest.node for guest in guests)}
+            self.findings = judge_around(self.state, policy.judge, nodes, guests)
+
+    def _concerned(self) -> set[int]:
+        """Return the guests, those that HA may take along, and those that may be linked clones of a template."""
+        with_ha = {guest.node for guest in self.guests if guest.managed}
+        with_template = {guest.node for guest in self.guests if guest.template}
+        found = {guest.vmid for guest in self.seen.guests if guest.node in with_template}
+        found |= {guest.vmid for guest in self.seen.guests if guest.managed and guest.node in with_ha}
+        return found | {guest.vmid for guest in self.guests}
+
+    def run(self, check: bool) -> dict[int, Result]:
+        """Return the result of each guest."""
+        rows: dict[int, Result] = {}
+        for guest in self.guests:
             try:
-                outcome.out_of_time(follower, request.timeout, request.on_timeout == "cancel")
-                moves.end(guest, follower, None)
-            except TimedOut as error:
-                moves.end(guest, follower, error)
-        for guest in moves.queue + moves.later:
-            moves.fail(
-                guest, TimedOut(f"{guest} was not moved, because the time limit was reached. Run this again to resume.")
+                self._refuse_beforehand(guest)
+            except MobilityError as error:
+                self.report.say(f"  {guest.label}  was not moved: {error.message}", "red")
+                note_untouched(error, guest)
+                rows[guest.vmid] = _failed_row({}, error)
+        plan = plan_spread(self.state, [guest for guest in self.guests if guest.vmid not in rows], self.policy)
+        if plan.moves:
+            self.report.findings(item.as_dict() for item in self.findings)
+        found = self._foresee(plan) if check else self._carry_out(plan)
+        for vmid, row in found.items():
+            rows[vmid] = row | {
+                "findings": [*row.get("findings", ()), *(item.as_dict() for item in self._around(vmid))]
+            }
+        return rows
+
+    def _around(self, vmid: int) -> list[Finding]:
+        return [item for item in self.findings if item.guest in (None, vmid)]
+
+    def _refuse_beforehand(self, guest: Guest) -> None:
+        """:raises Blocked: by a finding about the cluster, or by a budget that no order of moves can keep."""
+        if is_calm(guest) and guest.node not in self.state.offline:
+            what = f"{guest.label} cannot move"
+            refuse_blocking(what, self._around(guest.vmid), self.request.accept, self.request.preflight)
+            require_budgets(self.seen, self.policy, guest, natural_mode(guest, guest.running))
+
+    def _foresee(self, plan: Plan) -> dict[int, Result]:
+        rows: dict[int, Result] = {}
+        following = _by_node({move.guest: move.target for move in plan.moves})
+        for move in plan.moves:
+            arriving = _by_node({vmid: row["target"] for vmid, row in rows.items() if not row.get("failed")})
+            around = Around(self.state, self.seen, arriving, judge=self.policy.judge, following=following)
+            request = replace(self.request, guest=str(move.guest), targets=(move.target, *move.others))
+            try:
+                rows[move.guest] = run(self.session, request, self.report, check=True, around=around)
+            except MobilityError as error:
+                self.report.say(f"  {move.label}  cannot be moved: {error.message}", "red")
+                rows[move.guest] = _failed_row({}, error)
+        return rows
+
+    def _carry_out(self, plan: Plan) -> dict[int, Result]:
+        session, request = self.session, self.request
+        state = DrainState(UnsavedJournal())
+        state.begin(plan, 1, (), {})
+        view = ClusterView(session, self.policy, Records(session), nodes=tuple({move.source for move in plan.moves}))
+        view.start_with(self.state)
+        moves = StepMoves(
+            session=session,
+            lease=None,
+            state=state,
+            view=view,
+            other_runs=OtherRuns(session, ()),
+            limits=plan.limits,
+            request=request,
+            report=self.report,
+            exact=True,
+        )
+        unfinished: MobilityError = TimedOut("the time limit was reached")
+        try:
+            drive(
+                moves, session.clock, self.started + request.timeout if request.timeout else None, self.report, OUTAGE
             )
-    rows = [{"name": guest, **moves.found[guest]} for guest in guests]
+        except TransientError as silence:
+            unfinished = silence
+        for number in list(moves.followers):
+            moves.stop_following(state.entries[number], unfinished)
+        return {entry.move.guest: _row(entry, unfinished) for entry in state.entries.values()}
+
+
+def _by_node(targets: Mapping[int, str]) -> dict[str, frozenset[int]]:
+    return {node: frozenset(vmids) for node, vmids in grouped((node, vmid) for vmid, node in targets.items()).items()}
+
+
+def _row(entry: DrainMove, unfinished: MobilityError) -> Result:
+    """Return what a single ``migrate`` would have returned. :param unfinished: why a move has not started."""
+    move = entry.move
+    base = entry.decided or _undecided(move)
+    if entry.stage == DONE and entry.row["state"] != "gone":
+        moved, node = entry.row["state"] == "moved", entry.row["target"]
+        facts = {key: value for key, value in entry.row.items() if key in base}
+        diff = {"before": {"node": move.source}, "after": {"node": node}}
+        return base | facts | {"changed": moved, "moved": moved, "node": node, "diff": diff}
+    if entry.open:
+        error = type(unfinished)(f"{move.label} was not moved: {unfinished.message.rstrip('.')}. Run this again.")
+    else:
+        error = entry.error or TaskFailed(entry.row.get("msg") or f"{move.label} was deleted before it could move.")
+    return _failed_row(base | {"changed": entry.started}, error)
+
+
+def _undecided(move: Move) -> Result:
+    guest = Guest(move.guest, move.type, move.source, name=move.name)
+    return outcome.result(MoveDecision(guest, move.target, move.mode.value))
+
+
+def _failed_row(before: Result, error: MobilityError) -> Result:
+    now = {"node": error.details["node"]} if "node" in error.details else {}
+    return {"changed": False, "moved": False} | before | now | _failed(error)
+
+
+def _failed(error: MobilityError) -> Result:
+    return {"failed": True, "msg": error.message, "failure": error.failure()}
+
+
+def _result(rows: list[Result]) -> Result:
     nodes = {row["name"]: row["diff"] for row in rows if not row.get("failed")}
+    findings = {(item["id"], item["message"]): item for row in rows for item in row.get("findings", ())}
     result = {
         "changed": any(row["changed"] for row in rows),
         "diff": {side: {name: row[side]["node"] for name, row in nodes.items()} for side in ("before", "after")},
         "guests": rows,
-        "findings": [finding for row in rows for finding in row.get("findings", ())],
+        "findings": list(findings.values()),
         "warnings": [text for row in rows for text in row.get("warnings", ())],
     }
-    failed = [row for row in rows if row.get("failed")]
-    if failed:
-        first = failed[0]["msg"]
-        result |= _failed(TaskFailed(f"{len(failed)} of {len(rows)} guests did not move: {first}"))
+    if failed := [row for row in rows if row.get("failed")]:
+        result |= _failed(TaskFailed(f"{len(failed)} of {len(rows)} guests did not move: {failed[0]['msg']}"))
     return result

@@ -11,13 +11,16 @@ from typing import Any
 
 from ...api.errors import Invalid
 from ...inputs.guests import parse_guests
+from ...planning.placement.policy import Policy
 from ..accepting import check_minimum, names, requested
+from ..move.request import MoveRequest
+from ..policy import move_policy
 from ..replication.info import facts_by_host
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RecoveryRequest:
-    """The options of the module; durations in seconds."""
+    """The options of the module; durations in seconds. :ivar move: what each move home is asked for with."""
 
     node: str
     state: str = "recovered"
@@ -42,6 +45,8 @@ class RecoveryRequest:
     offsite: Mapping[str, Any] = field(default_factory=dict)
     record: str | None = None
     take_over: bool = False
+    policy: Policy = field(default_factory=Policy)
+    move: MoveRequest = field(default_factory=lambda: MoveRequest("", ()))
 
 
 def from_options(options: Mapping[str, Any]) -> RecoveryRequest:
@@ -57,4 +62,10 @@ def from_options(options: Mapping[str, Any]) -> RecoveryRequest:
         lists["powered_off"] = names([*lists["powered_off"], node])
     if lists["powered_off"] and node.lower() not in map(str.lower, lists["powered_off"]):
         raise Invalid(f"powered_off must name the node that has died. If {node} is off, set powered_off={node}.")
-    return requested(RecoveryRequest, options, node=node, offsite=facts_by_host("offsite", options), **lists)
+    # Here, accept names risks of the recovery, not findings.
+    policy = move_policy({**options, "accept": None}, parallel_in_all=True)
+    move = requested(
+        MoveRequest, options, guest="", targets=(node,), storage_map=policy.judge.storage_map, accept=frozenset()
+    )
+    offsite = facts_by_host("offsite", options)
+    return requested(RecoveryRequest, options, node=node, offsite=offsite, policy=policy, move=move, **lists)

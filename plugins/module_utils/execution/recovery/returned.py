@@ -16,7 +16,6 @@ from ...model.quantity import are, few
 from ...model.record import cordons
 from ...model.recovery import held_jobs, holder, unsaved_copies
 from ...work.report import SILENT
-from ..move.request import MoveRequest
 from ..move.several import migrate_all
 from . import holds
 from .context import Recovery
@@ -84,7 +83,10 @@ def returned(run: Recovery) -> None:
 def _move_home(run: Recovery, guests: Sequence[Guest]) -> None:
     if not guests:
         return
-    request = MoveRequest("", (run.node,), sync_first=False, timeout=run.request.timeout)
+    # The copies were brought up to date just now.
+    request = replace(
+        run.request.move, targets=(run.node,), sync_first=bool(run.request.move.sync_first), timeout=run.request.timeout
+    )
     # The cordon of this recovery is for the guests whose old disks are still in the way, and those are not among these.
     others = (record for record in run.session.insist(run.records.all) if record.title != run.record.title)
     accept = frozenset() if run.node in cordons(others) else frozenset({CORDONED.id})
@@ -92,7 +94,9 @@ def _move_home(run: Recovery, guests: Sequence[Guest]) -> None:
     if not run.check:
         run.own()
     vmids = [str(guest.vmid) for guest in guests]
-    moves = migrate_all(run.session, request, SILENT if run.check else run, vmids, run.request.parallel, run.check)
+    moves = migrate_all(
+        run.session, request, SILENT if run.check else run, vmids, run.request.policy, run.check, lenient=True
+    )
     for guest, move in zip(guests, moves["guests"], strict=True):
         row = run.result.of(guest)
         if move.get("failed"):

@@ -9,16 +9,20 @@ from dataclasses import replace
 from typing import Any
 
 from ...api.errors import Blocked, MobilityError, TaskFailed
+from ...checks.placement import violation
 from ...model.ha import MOVING
 from ...model.propstring import natural
 from ...model.quantity import count, duration, few, gib
+from ...model.state import ClusterState
 from ...planning.placement.plan import How, Plan, Step
-from ...planning.upgrade.planner import plan_return
+from ...planning.placement.policy import Policy
+from ...planning.upgrade.planner import plan_repair, plan_return
 from ...planning.upgrade.progress import NodeStep
 from ...work.engine import wait
 from ...work.report import Report, Row, label_of
 from ..drain import drain
 from ..drain.request import from_options
+from ..policy import for_cluster
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
 from .readiness import wait_for_backups
 from .run import UpgradeRun
@@ -79,16 +83,44 @@ def bring_home(run: UpgradeRun) -> None:
     }
     if not homes:
         return
+    state, policy = _when_calm(run, homes)
+    name = f"homing {len(run.progress.at(NodeStep.DONE)) + 1}"
+    _carry_out(run, plan_return(state, homes, policy), name, "Moving guests back to their nodes")
+
+
+def restore_placement(run: UpgradeRun) -> None:
+    """Let the placement rules that have yielded hold again. Only guests that the upgrade has moved are moved for it."""
+    seen = run.task.resources()
+    placement = for_cluster(run.request.policy(run.progress.choices, {}), seen.guests, seen.nodes).judge.placement
+    where = {guest.vmid: guest.node for guest in seen.guests}
+    away = {guest.vmid: guest.node for guest in run.lease.record.away if where.get(guest.vmid) != guest.node}
+    if all(rule.guests.isdisjoint(away) for rule in placement.broken(seen.guests)):
+        return
+    state, policy = _when_calm(run, away)
+    name = f"homing {len(run.progress.at(NodeStep.DONE)) + 2}"
+    _carry_out(run, plan_repair(state, policy, away), name, "Moving guests so that the placement rules hold again")
+    state = replace(state, guests=run.task.resources().guests)
+    still = [rule for rule in placement.broken(state.guests) if not rule.guests.isdisjoint(away)]
+    notes = [f"The placement rule '{rule.name}' does not hold: {violation(rule, state)}." for rule in still]
+    for note in notes:
+        run.task.report.say(note, "yellow")
+    run.note(name, notes=notes)
+
+
+def _when_calm(run: UpgradeRun, homes: Mapping[int, str]) -> tuple[ClusterState, Policy]:
     wait_for_backups(run.task)
     _wait_for_moves(run, homes)
     state = collect(run.session, SnapshotParts(EVERYTHING | {"history"}))
-    plan = plan_return(state, homes, run.request.policy(run.progress.choices, {}))
-    name = f"homing {len(run.progress.at(NodeStep.DONE)) + 1}"
+    return state, for_cluster(run.request.policy(run.progress.choices, {}), state.guests, state.nodes)
+
+
+def _carry_out(run: UpgradeRun, plan: Plan, name: str, heading: str) -> None:
+    """:param name: of the row in the report."""
     run.note(name, state="failed", round=run.task.records.now())
     if plan.moves:
         if plan.problems:
             raise Blocked(f"Guests cannot be moved back: {plan.refusal}")
-        run.task.report.say("\nMoving guests back to their nodes")
+        run.task.report.say(f"\n{heading}")
         run.note(name, times={"home": _drain(run, [], plan=plan, row=name).get("duration_s", 0)})
     left = [
         {"vmid": stay.guest, "name": stay.name, "node": stay.node, "why": f"it was not moved back: {stay.why}"}

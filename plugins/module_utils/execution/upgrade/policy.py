@@ -5,29 +5,22 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any
 
 from ...api.errors import Invalid, PermissionDenied
-from ...checks.judge import kinds
 from ...model.state import ClusterState
-from ...planning.placement.budgets import parse_max_down
-from ...planning.placement.plan import ParallelLimits
-from ...planning.placement.policy import Homing, NodeNeeds, Pinned, Policy
+from ...planning.placement.policy import Homing, NodeNeeds, Policy
 from ...planning.upgrade.rounds import parse_parallel_nodes
-from ..accepting import check_minimum, judging
+from ..policy import move_policy
 from ..rights import FIX
 
 
 def upgrade_policy(options: Mapping[str, Any]) -> Policy:
     """Return the policy for the options of ``upgrade_plan``. :raises Invalid: one of them is wrong."""
-    check_minimum(options, parallel=1, parallel_target=1)
-    return Policy(
-        judge=judging(options, kinds()),
-        limits=ParallelLimits(options["parallel"], options["parallel_target"], options["parallel_cluster"]),
-        pinned=Pinned(options["pinned"]),
+    return replace(
+        move_policy(options),
         homing=Homing(options["homing"]),
-        stopped=options["stopped"],
-        to=tuple(options["to"]) if options["to"] else None,
         only=tuple(options["nodes"]) if options["nodes"] else None,
         order=tuple(options["order"]),
         last=tuple(options["last"]),
@@ -36,7 +29,6 @@ def upgrade_policy(options: Mapping[str, Any]) -> Policy:
         restart=options["restart_seconds"],
         install=options["install_seconds"],
         parallel_nodes=parse_parallel_nodes(options["parallel_nodes"]),
-        max_down=parse_max_down(options["max_down"]),
     )
 
 

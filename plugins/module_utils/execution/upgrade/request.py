@@ -74,6 +74,7 @@ def from_variables(variables: Mapping[str, Any], explicit: Collection[str] = ())
     for name, read in {
         "bwlimit": kib,
         "max_pause": seconds,
+        **{name: seconds for name in ("restart_timeout", "sync_max_age") if options.get(name) is not None},
         **{f"{name}_timeout": seconds for name in _TIMEOUTS},
     }.items():
         try:

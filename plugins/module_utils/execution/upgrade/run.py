@@ -28,6 +28,7 @@ from ...work.report import Report
 from ..locate import checked, read_resources
 from ..node.api_hosts import api_nodes
 from ..node.host import Host
+from ..policy import for_cluster
 from .journal import VERSION, add_facts, read_journal, write_journal
 from .request import UpgradeRequest
 
@@ -81,7 +82,8 @@ class UpgradeTask:
 
     def policy(self, choices: UpgradeChoices, needs: Mapping[str, Any]) -> Policy:
         """Return the policy for planning and judging rounds."""
-        policy = self.request.policy(choices, needs)
+        seen = self.resources()
+        policy = for_cluster(self.request.policy(choices, needs), seen.guests, seen.nodes)
         return policy if policy.parallel_nodes == 1 else replace(policy, api_nodes=api_nodes(self.session))
 
     def attach(self) -> UpgradeRun:

@@ -7,9 +7,12 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
+from ...checks.placement import STRICT
 from ...model.cluster import Guest
 from ...model.ha_config import HaRule
+from ...model.placement import APART
 from ...model.state import ClusterState
+from ..preflight.request import Options
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,7 +30,8 @@ class Affinity:
     failback: frozenset[int] = frozenset()
 
     @classmethod
-    def of(cls, state: ClusterState) -> Affinity:
+    def of(cls, state: ClusterState, options: Options | None = None) -> Affinity:
+        """:param options: their strict placement rules keep guests apart too, also for the moment of a move."""
         managed = {guest.sid: guest.vmid for guest in state.guests if state.managed(guest)}
         together: dict[int, set[int]] = {}
         apart: dict[int, set[int]] = {}
@@ -47,6 +51,10 @@ class Affinity:
             else:
                 for vmid in vmids:
                     apart.setdefault(vmid, set()).update(vmids - {vmid})
+        for own in options.placement.rules if options is not None and STRICT.id not in options.accept else ():
+            if own.strict and own.keep == APART:
+                for vmid in own.guests:
+                    apart.setdefault(vmid, set()).update(own.guests - {vmid})
         return cls(
             {vmid: tuple(sorted(group)) for vmid, group in together.items() if len(group) > 1},
             {vmid: frozenset(others) for vmid, others in apart.items() if others},

@@ -66,9 +66,16 @@ def budget_problems(
     units = grouped((move.along or move.guest, move.guest) for move in restarts)
     at_once = [stay.guest for stay in stays if stay.fate is Fate.STOP]
     at_once += [vmid for move in restarts if move.how is How.MAINTENANCE for vmid in units.get(move.guest, ())]
+    return budget_refusals(guests, max_down, [at_once, *units.values()])
+
+
+def budget_refusals(
+    guests: Collection[Guest], max_down: Mapping[str, int], groups: Sequence[Sequence[int]]
+) -> Iterator[str]:
+    """Yield a sentence for each budget that does not allow one of the groups of guests to be down."""
     for budget in budgets_of(guests, max_down):
         if not budget.members:
             hint = meant(budget.tag, {tag for guest in guests for tag in guest.tags})
             yield f"max_down: no guest has the tag {budget.tag}.{hint}"
-        elif why := next(filter(None, map(budget.excess, [at_once, *units.values()])), ""):
+        elif why := next(filter(None, map(budget.excess, groups)), ""):
             yield f"The disruption budget cannot be kept: {why}. Raise max_down, or move or start one of them first."

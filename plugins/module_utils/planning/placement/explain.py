@@ -16,7 +16,7 @@ from .capacity import Ledger
 ROOM = frozenset({"no-memory", "no-storage", "memory", "space"})
 """Reasons that are gone when there is room."""
 _PASSING = ROOM | {
-    "ha-rule", "ha-partner", "ha-partner-stuck", "ha-busy", "older-release", "target-too-old",
+    "placement-strict", "ha-rule", "ha-partner", "ha-partner-stuck", "ha-busy", "older-release", "target-too-old",
     "version-backwards", "guest-locked", "guest-in-transition", "task-running", "backup-running",
 }  # fmt: skip
 """Reasons that may be gone when other guests have moved and other nodes are upgraded."""
@@ -92,7 +92,7 @@ class Why:
         self._add(
             node,
             "ha-partner",
-            f"guest {other}, which must not run on the same node, is on {node} (negative resource affinity)",
+            f"guest {other}, which must not run on the same node, is on {node} (an HA rule or a strict placement rule)",
             "move that guest first, or change the rule",
         )
 

@@ -87,6 +87,7 @@ class Movers:
             arriving=arriving,
             leaving=leaving,
             bwlimit=self.options.bwlimit,
+            placement=self.options.placement,
         )
 
     def judge(self, facts: MoveFacts) -> Judged:
@@ -113,6 +114,7 @@ def judge_around(
         only_guests=frozenset(guest.vmid for guest in guests) if guests is not None else None,
         zfs=options.zfs,
         isolated=options.isolated,
+        placement=options.placement,
     )
     return list(judge_scope(scope))
 

@@ -8,6 +8,7 @@ import enum
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
+from ...model.placement import WantedRule
 from ..preflight.request import Options
 from .plan import ParallelLimits
 
@@ -49,6 +50,7 @@ class Policy:
     """:ivar judge: how moves are judged. :ivar stopped: guests that do not run move too; otherwise they stay.
     :ivar off: guests that stay while they do not run, because they were shut down for this work.
     :ivar exclude: guests that stay in any case. :ivar max_down: by tag, how many guests may be down at once.
+    :ivar rules: of placement, as they were written. ``judge.placement`` has them with their guests.
 
     :ivar to: the only nodes that guests may go to; None for all. :ivar only: the only nodes to upgrade; None for all.
     :ivar order: nodes to begin with, in this order. :ivar last: nodes that come last, such as the API host in use.
@@ -67,6 +69,7 @@ class Policy:
     off: frozenset[int] = frozenset()
     exclude: frozenset[int] = frozenset()
     max_down: Mapping[str, int] = field(default_factory=dict)
+    rules: tuple[WantedRule, ...] = ()
     to: tuple[str, ...] | None = None
     only: tuple[str, ...] | None = None
     order: tuple[str, ...] = ()

@@ -84,7 +84,7 @@ def prove(
 
 def _begin(state: ClusterState, policy: Policy, releases_only: bool) -> _Replay:
     where = {guest.vmid: guest.node for guest in state.guests}
-    replay = _Replay(state, policy, where, affinity=Affinity.of(state))
+    replay = _Replay(state, policy, where, affinity=Affinity.of(state, policy.judge))
     replay.known = levels(state, releases_only)
     for job in state.replication_jobs:
         if job.removing is None:

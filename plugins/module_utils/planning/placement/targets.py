@@ -10,6 +10,7 @@ from dataclasses import dataclass, field, replace
 from itertools import chain
 
 from ...model.cluster import Guest, Node
+from ...model.placement import Placement
 from ...model.release import Version
 from ...model.state import ClusterState
 from .affinity import Affinity, is_running
@@ -24,6 +25,8 @@ ENOUGH = 2
 EXCLUDED = "it is excluded"
 EJECTIONS = 24
 """Guests that are asked to make room for one that finds none, before it is given up."""
+Rank = tuple[int, int, bool, int, float, int]
+"""Of a target: guests without a replica there, breaches of rules, whether to avoid it, HA priority, load, arrivals."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -107,6 +110,17 @@ class Placing:
     def sources(self) -> tuple[str, ...]:
         return (self.source, *self.beside)
 
+    @property
+    def placement(self) -> Placement:
+        return self.policy.judge.placement
+
+    def _destination(self, vmid: int) -> str | None:
+        """Return where a guest will be; None while that is open."""
+        if vmid in self.placed:
+            return self.placed[vmid].target
+        guest = self.state.guest(vmid)
+        return None if guest is None or guest.node in self.sources else guest.node
+
     def has_to_leave(self, guest: Guest) -> bool:
         if guest.vmid in self.policy.exclude or self._moved_away(guest):
             return False
@@ -130,19 +144,48 @@ class Placing:
         """
         units: dict[int, tuple[Guest, ...]] = {}
         for guest in filter(self.has_to_leave, chain.from_iterable(map(self.state.guests_on, self.sources))):
-            unit = tuple(filter(None, map(self.state.guest, self.affinity.unit(guest.vmid))))
+            unit = self._unit(guest.vmid)
             units.setdefault(unit[0].vmid, unit)
         for unit in sorted(units.values(), key=self._urgency):
-            hindrance = self._settle(unit)
-            if hindrance is not None and hindrance.room:
-                hindrance = self._squeeze(unit, hindrance)
-            if hindrance is not None:
-                for guest in unit:
-                    if guest.node in self.sources:
-                        self.held[guest.vmid] = Held(guest, hindrance)
-                if give_up and self.better_later:
-                    break
+            self._place(unit)
+            if give_up and self.better_later:
+                break
         self.held = dict(sorted(self.held.items()))
+
+    def _unit(self, vmid: int) -> tuple[Guest, ...]:
+        """Return the guests that get one target: partners by HA rules, and by placement rules if they are here too."""
+        vmids: set[int] = set()
+        waiting = [vmid]
+        while waiting:
+            new = set(self.affinity.unit(waiting.pop())) - vmids
+            vmids |= new
+            partners = {partner for member in new for partner in self.placement.partners(member)} - vmids
+            waiting += filter(self._may_leave, partners)
+        return tuple(filter(None, map(self.state.guest, sorted(vmids))))
+
+    def _may_leave(self, vmid: int) -> bool:
+        guest, policy = self.state.guest(vmid), self.policy
+        if guest is None or guest.node not in self.sources:
+            return False
+        return vmid not in policy.exclude and vmid not in policy.off and not self._moved_away(guest)
+
+    def _place(self, unit: tuple[Guest, ...]) -> None:
+        hindrance = self._settle(unit)
+        if hindrance is not None and hindrance.room:
+            hindrance = self._squeeze(unit, hindrance)
+        if hindrance is None:
+            return
+        parts = sorted({self.affinity.unit(guest.vmid) for guest in unit})
+        if len(parts) > 1:
+            # A preferred rule yields. A strict one blocks each part that would leave the others behind.
+            for part in parts:
+                guests = tuple(guest for guest in unit if guest.vmid in part)
+                if any(map(self.has_to_leave, guests)):
+                    self._place(guests)
+            return
+        for guest in unit:
+            if guest.node in self.sources:
+                self.held[guest.vmid] = Held(guest, hindrance)
 
     @property
     def better_later(self) -> bool:
@@ -178,7 +221,8 @@ class Placing:
             if replicas:
                 choices = min(choices, len(replicas))
             choices = min(choices, len(self.affinity.lasting(guest.vmid, self.staying)))
-        bound = not any(guest.vmid in self.affinity.apart for guest in unit)
+            choices = min([choices, *(len(rule.nodes) for rule in self.placement.of(guest.vmid) if rule.nodes)])
+        bound = not any(guest.vmid in self.affinity.apart or self.placement.of(guest.vmid) for guest in unit)
         return (choices, bound, -memory, unit[0].vmid)
 
     def _how(self, unit: tuple[Guest, ...]) -> How:
@@ -214,15 +258,20 @@ class Placing:
                     return other
         return None
 
-    def _ranking(self, unit: tuple[Guest, ...]) -> Callable[[Node], tuple[int, bool, int, float]]:
-        """Return the sort key for targets: guests without a replica, whether to avoid it, HA priority, and load."""
+    def _ranking(self, unit: tuple[Guest, ...]) -> Callable[[Node], Rank]:
+        """Return the sort key for targets."""
+        counts = {
+            rule: rule.count(self._destination, without=guest.vmid)
+            for guest in unit
+            for rule in self.placement.of(guest.vmid)
+        }
         replicas = [nodes for nodes in map(self.state.replicas_of, unit) if nodes]
         ruled = [guest.vmid for guest in unit if guest.vmid in self.affinity.places]
         running = [guest for guest in unit if guest.running]
         whole = ResourceNeed(sum(guest.maxmem for guest in running))
         part = {one.node: ResourceNeed(sum(it.maxmem for it in running if it.node != one.node)) for one in running}
 
-        def key(node: Node) -> tuple[int, bool, int, float]:
+        def key(node: Node) -> Rank:
             name = node.name
             missing = sum(name not in nodes for nodes in replicas) if replicas else 0
             priority = max(self.affinity.priority(vmid, name) for vmid in ruled) if ruled else 0
@@ -230,7 +279,9 @@ class Placing:
             if name in self.reserved:
                 need = ResourceNeed(need.memory + self.reserved[name])
             load = self.ledger.load(name, need)
-            return missing, name in self.worse or (load > 1 and name in self.reserved), -priority, load
+            breaches = sum(rule.breach(others, name) for rule, others in counts.items()) if counts else 0
+            avoided = name in self.worse or (load > 1 and name in self.reserved)
+            return missing, breaches, avoided, -priority, load, len(self.arriving.get(name, ()))
 
         return key
 
@@ -244,11 +295,11 @@ class Placing:
         best: list[tuple[int, list[Placed]]] = []
         rank = self._ranking(unit)
         last_resort: list[tuple[int, list[Placed]]] = []
-        grade: tuple[int, int] | None = None
+        grade: tuple[int, int, bool] | None = None
         for node in nodes:
             if node.name == avoid:
                 continue
-            if best and rank(node)[:2] != grade:
+            if best and rank(node)[:3] != grade:
                 break
             tried = self._try(unit, node, how, why)
             if tried is None:
@@ -256,7 +307,7 @@ class Placing:
             if any(item.judged.risky for item in tried):
                 last_resort = last_resort or [(0, tried)]
                 continue
-            grade = rank(node)[:2]
+            grade = rank(node)[:3]
             warnings = sum(item.judged.warnings for item in tried)
             best.append((warnings, tried))
             if not warnings or len(best) >= ENOUGH:
@@ -305,7 +356,6 @@ class Placing:
         disks = Counter[str]()
         arriving = self.arriving.get(node.name, frozenset())
         leaving = frozenset(self.freed.get(node.name, ()))
-        leader = next((guest.vmid for guest in unit if guest.node in self.sources), unit[0].vmid)
         moving = [guest for guest in unit if guest.node != node.name]
         for guest in moving:
             if guest.node not in self.staying and guest.node not in self.sources:
@@ -329,6 +379,8 @@ class Placing:
             if blocking := [item for item in judged.blocking if not off or item.evidence.get("cause") != off]:
                 why.blocked(node.name, blocking)
                 return None
+            partners = [other for other in unit if other.vmid in self.affinity.unit(guest.vmid)]
+            leader = next((other.vmid for other in partners if other.node in self.sources), partners[0].vmid)
             along = leader if guest.vmid != leader else None
             kind = How.ALONG if along and how is How.REQUEST else how
             found.append(Placed(judged, need, how=kind, along=along))
@@ -403,6 +455,7 @@ class Placing:
             and guest.maxmem >= lack
             and guest.vmid not in self.placed
             and len(self.affinity.unit(guest.vmid)) == 1
+            and not self.placement.of(guest.vmid)
         )
 
     def _elsewhere(self, guest: Guest, node: str) -> list[Placed] | None:
@@ -415,5 +468,5 @@ class Placing:
         return None
 
     def _alone(self, item: Placed) -> bool:
-        unit = self.affinity.unit(item.guest.vmid)
+        unit = self._unit(item.guest.vmid)
         return item.along is None and item.guest.node in self.sources and len(unit) == 1

@@ -11,6 +11,7 @@ from typing import Any
 
 from ...checks.finding import Finding, Severity
 from ...model.errors import Invalid
+from ...model.placement import Placement
 from ...model.thresholds import Thresholds
 from ...model.zfs_facts import ZfsFacts
 
@@ -31,6 +32,7 @@ class Options:
     storage_map: Mapping[str, str] = field(default_factory=dict)
     isolated: bool = False
     bwlimit: float = 0.0
+    placement: Placement = field(default_factory=Placement)
 
     def blocking(self, findings: Iterable[Finding]) -> tuple[Finding, ...]:
         """Return the findings that block and were not accepted."""

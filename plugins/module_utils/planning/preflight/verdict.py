@@ -19,6 +19,7 @@ from ..placement.estimate import Estimate, Rates, estimate_move, total
 from ..placement.moves import Movers, find_guest, find_mode, find_node, judge_around
 from ..placement.plan import Plan
 from ..placement.policy import Policy
+from ..upgrade.planner import plan_repair
 from .request import Options
 
 
@@ -36,6 +37,7 @@ class PreflightVerdict:
     """``title`` says what was judged. ``ok``: nothing blocks that was not accepted. ``plan``: of a drain.
 
     :ivar node_failures: of a cluster: what would happen to the guests of each online node.
+    :ivar repair: of a cluster: the moves that make its placement rules hold, if some do not.
     """
 
     title: str
@@ -45,6 +47,7 @@ class PreflightVerdict:
     accept: frozenset[str] = frozenset()
     plan: Plan | None = None
     node_failures: tuple[NodeFailure, ...] = ()
+    repair: Plan | None = None
 
     @property
     def ok(self) -> bool:
@@ -143,6 +146,7 @@ def check_cluster(state: ClusterState, options: Options = _USUAL) -> PreflightVe
         _ordered(findings),
         accept=options.accept,
         node_failures=failures,
+        repair=plan_repair(state, Policy(options)) if any(options.placement.broken(state.guests)) else None,
     )
 
 

@@ -21,6 +21,7 @@ from ..placement.moves import find_node, judge_around
 from ..placement.plan import Bounds, How, Left, Plan, StepKind, fingerprint, rounds_of
 from ..placement.policy import Homing, NodeNeeds, Policy
 from ..placement.proof import prove
+from ..placement.repair import Repair
 from ..placement.versions import beyond, levels
 from .onboot import with_onboot
 from .order import choices, orders
@@ -44,7 +45,7 @@ def plan_upgrade(state: ClusterState, policy: Policy | None = None) -> Plan:
     goal = _goal(policy, known)
     restarts, installs, left = _sorted_out(state, policy, known, goal)
     safe = frozenset(node.name for node in state.nodes if node.online) - set(restarts)
-    affinity = Affinity.of(state)
+    affinity = Affinity.of(state, policy.judge)
     found = choices(state, affinity, policy)
     tries = max(1, min(TRIES, ENOUGH_WORK // max(1, len(state.guests))))
     simulations = []
@@ -68,7 +69,7 @@ def plan_return(state: ClusterState, homes: Mapping[int, str], policy: Policy) -
     known = levels(state, releases_only=True)
     simulation = UpgradeSimulation(
         state=state,
-        affinity=Affinity.of(state),
+        affinity=Affinity.of(state, policy.judge),
         policy=policy,
         rates=Rates.of(state, policy.judge.thresholds),
         known=known,
@@ -77,6 +78,12 @@ def plan_return(state: ClusterState, homes: Mapping[int, str], policy: Policy) -
     )
     simulation.go_home(homes)
     return _plan(state, policy, simulation, (), frozenset(), releases_only=True)
+
+
+def plan_repair(state: ClusterState, policy: Policy, movable: Mapping[int, str] | None = None) -> Plan:
+    """Plan few moves that make the placement rules hold. :param movable: see :class:`Repair`."""
+    repair = Repair(state, policy, levels(state, releases_only=True), movable=movable)
+    return plan_return(state, repair.targets(), policy)
 
 
 def _goal(policy: Policy, known: dict[str, Version]) -> Version:

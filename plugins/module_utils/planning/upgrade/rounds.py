@@ -30,7 +30,7 @@ def parse_parallel_nodes(value: object) -> int:
 
 def obstacle(state: ClusterState, nodes: Collection[str], policy: Policy, *, emptied: bool = True) -> str:
     """Return why the nodes may not be away together, or an empty string. A single node is for ``cluster_ready``."""
-    return RoundRules(state, Affinity.of(state), policy, emptied=emptied).obstacle(nodes)
+    return RoundRules(state, Affinity.of(state, policy.judge), policy, emptied=emptied).obstacle(nodes)
 
 
 class RoundRules:

@@ -24,6 +24,7 @@ from ..placement.moves import Movers
 from ..placement.plan import Fate, How, Left, Move, Stay, Step, StepKind
 from ..placement.policy import AUTO, Homing, Pinned, Policy
 from ..placement.projection import after_moves, after_upgrade
+from ..placement.repair import Repair
 from ..placement.schedule import Gate, Job
 from ..placement.steps import Timed, timed
 from ..placement.targets import Placed, Placing
@@ -71,6 +72,14 @@ class UpgradeSimulation:
             self._work_on(placing, why)
         if self.policy.homing is Homing.END:
             self.go_home(self.homes)
+        self._restore_placement()
+
+    def _restore_placement(self) -> None:
+        """Let the rules that have yielded hold again, by moving guests that are still away."""
+        if not any(self.policy.judge.placement.broken(self.state.guests)):
+            return
+        away = {vmid: home for vmid, home in self.homes.items() if (now := self.state.guest(vmid)) and now.node != home}
+        self.go_home(Repair(self.state, self.policy, self.known, movable=away).targets())
 
     def _choose(self, pending: list[str], kind: StepKind, refused: Mapping[str, str]) -> tuple[list[str], str]:
         """Return nodes that may be away together, and why they are not more."""

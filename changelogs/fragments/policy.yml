@@ -1,0 +1,16 @@
+---
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+minor_changes:
+  - Placement rules in ``pve_placement`` keep guests apart, together or on certain nodes. The affinity tags of ProxLB and
+    the tags in ``max_down`` count too. The audit reports broken rules, and the moves that repair them.
+  - migrate, drain, upgrade_plan and recover_node have the same options for how guests move, and take them together as
+    ``policy``. So do their playbooks, and the roles in ``drain_node_policy`` and ``rolling_upgrade_policy``.
+  - migrate - spreads guests over several targets.
+  - Playbooks take ``to`` for ``targets``, ``guests=all``, and selectors as dictionaries. ``rolling_upgrade`` takes ``reboot``.
+deprecated_features:
+  - Variables of playbooks without a prefix in the inventory, such as ``node``. Put the name of the playbook or of its role
+    in front, as the warning says. Nothing changes for ``-e``.
+bugfixes:
+  - Playbooks refuse a variable that should limit their work and would be ignored, such as ``guests`` for ``evacuate_node``.
+  - drain - shuts no guest down after a move has failed, and its error names the first cause.

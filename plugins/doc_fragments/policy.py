@@ -1,0 +1,96 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+# GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
+"""Documentation of the policy by which guests move. ``module_utils/execution/policy.py`` specifies and reads it."""
+
+from __future__ import annotations
+
+
+class ModuleDocFragment:
+    """Modules that move guests have both parts. Those that only choose or judge nodes have ``PLACEMENT``."""
+
+    DOCUMENTATION = r"""
+options:
+  parallel:
+    description:
+      - Maximum number of simultaneous moves; V(0) means no limit. Drains and upgrades count them for each node that is
+        emptied.
+    type: int
+    default: 4
+  parallel_target:
+    description:
+      - Maximum number of simultaneous moves to one node; V(0) means no limit. Defaults to V(4) in drains and upgrades.
+    type: int
+  parallel_cluster:
+    description: Maximum number of simultaneous moves in the cluster; V(0) means no limit.
+    type: int
+  max_down:
+    description:
+      - "Disruption budgets. For each tag, how many of its guests may be down at once, such as V({dns: 1})."
+      - Containers are down while they move. Guests that are shut down, or already down, count too. Work that cannot
+        keep a budget is refused.
+      - The guests with such a tag are also kept apart, as by a preferred rule in O(placement).
+    type: dict
+  max_pause:
+    description:
+      - If a VM changes its memory faster than it is sent, Proxmox VE keeps doubling the time for which the VM may be
+        paused at the end. Cancel the move when that time exceeds this one, such as V(500ms) or V(2s). The VM then
+        keeps running on its node. By default, or with V(0), there is no limit.
+      - This is a best effort. If the move ends before it is cancelled, a warning reports the longer pause.
+      - For guests under HA, it needs C(Sys.Modify) on C(/nodes/{node}).
+    type: str
+  bwlimit:
+    description:
+      - Limit of each move in KiB/s, or such as V(100M); V(0) means no limit. Without special privileges, you can only
+        go below the limits of the datacenter and the storages.
+      - The HA manager ignores it. M(pve.mobility.migrate) therefore refuses it for guests under HA.
+    type: str
+  target_storage:
+    description:
+      - Target storage for disks on local storage. Give one storage for all disks, or a mapping of source to target
+        storage, also in the notation of Proxmox VE, such as V(tank:other,nfs). There, the last one is for all sources
+        that are not listed.
+      - A move is blocked if the storage does not exist, is not available on the target, or does not allow disks.
+      - Disks on shared storage and disks that are replicated to the target keep their storage. The finding
+        C(mapping-ignored) reports this.
+      - As with O(bwlimit), not for guests under HA.
+    type: raw
+  with_conntrack_state:
+    description:
+      - Whether a live migration transfers the firewall's connection tracking state, so that connections survive.
+      - By default it does if both nodes run Proxmox VE 9.0 or later, as in the web interface.
+      - The HA manager drops it before 9.3. From 9.3 on, V(true) makes M(pve.mobility.migrate) send the move of an HA
+        guest to the HA manager directly, which needs C(Sys.Console) on C(/).
+    type: bool
+  restart_timeout:
+    description:
+      - Seconds to wait for a container to shut down for its move. As with O(bwlimit), not for guests under HA.
+    type: str
+  sync_first:
+    description:
+      - Run the replication job to the target before a guest moves, so that little is left to copy.
+      - By default, this happens if such a job exists and its last run is older than O(sync_max_age).
+    type: bool
+  sync_max_age:
+    description: Age in seconds from which a replica is updated before the move.
+    type: str
+    default: 15m
+  policy:
+    description:
+      - "Options of this module as one dictionary, such as V({parallel: 2, max_down: {dns: 1}}), so that several tasks
+        can share them. They count instead of those that are given directly."
+    type: dict
+"""
+
+    PLACEMENT = r"""
+options:
+  placement:
+    description:
+      - Placement rules, as a list. Defaults to the variable C(pve_placement).
+        See R(Placement rules, ansible_collections.pve.mobility.docsite.placement).
+      - Each rule has a C(name), C(guests) as a selector, and C(keep) (V(apart) or V(together)), C(nodes), or both.
+      - With C(strict), a move that would break the rule is blocked. Otherwise the rule yields, with a warning, if the
+        guest has no other place.
+      - Rules of HA, and the tags C(plb_affinity_*), C(plb_anti_affinity_*) and C(plb_pin_*) of ProxLB, always count.
+    type: raw
+"""

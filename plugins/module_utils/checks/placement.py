@@ -1,0 +1,67 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Placement rules: moves that would break one, and rules that do not hold."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from ..model.cluster import Guest
+from ..model.grouped import grouped
+from ..model.move import MoveFacts
+from ..model.placement import APART, PlacementRule
+from ..model.propstring import natural
+from ..model.quantity import few
+from ..model.state import ClusterState
+from .finding import Finding, Kind, Severity
+from .scope import Scope
+
+STRICT = Kind("placement-strict", Severity.BLOCK, "choose another node, move the other guests too, or change the rule")
+YIELDS = Kind("placement-preferred", Severity.WARN, "a return, or the end of an upgrade, makes it hold again")
+BROKEN = Kind("placement-broken", Severity.WARN, "make the moves that preflight returns as repair")
+
+
+def rules(move: MoveFacts) -> Iterator[Finding]:
+    """Guests that the same work brings to the target count as there, and those that it takes away do not."""
+    guest, target = move.guest, move.target.name
+
+    def where(vmid: int) -> str | None:
+        if vmid in move.arriving or vmid in move.following:
+            return target
+        other = move.state.guest(vmid)
+        return None if other is None or vmid in move.leaving else other.node
+
+    for rule in move.placement.of(guest.vmid):
+        if not rule.breach(rule.count(where, without=guest.vmid), target):
+            continue
+        others = [other for other in _guests(rule, move.state) if other.vmid != guest.vmid]
+        if rule.nodes and target not in rule.nodes:
+            how = f"would be on {target}, not on {few(sorted(rule.nodes, key=natural))}"
+        elif rule.keep == APART:
+            how = f"would share {target} with {few([item.label for item in others if where(item.vmid) == target])}"
+        else:
+            how = f"would be on {target} without {few([item.label for item in others if where(item.vmid) != target])}"
+        kind = STRICT if rule.strict else YIELDS
+        yield kind.found(f"{guest.label} {how}, against the placement rule '{rule.name}'", node=target, rule=rule.name)
+
+
+def broken(scope: Scope) -> Iterator[Finding]:
+    """Only for the whole cluster: work on some guests reports what it does itself."""
+    if scope.only_guests is None:
+        for rule in scope.placement.broken(scope.state.guests):
+            message = f"the {'strict ' if rule.strict else ''}placement rule '{rule.name}' does not hold"
+            yield BROKEN.found(f"{message}: {violation(rule, scope.state)}", rule=rule.name, strict=rule.strict)
+
+
+def violation(rule: PlacementRule, state: ClusterState) -> str:
+    """Return where the guests are that break a rule."""
+    by_node = grouped((guest.node, guest.label) for guest in _guests(rule, state))
+    if outside := by_node.keys() - rule.nodes if rule.nodes else set():
+        by_node = {node: by_node[node] for node in outside}
+    elif rule.keep == APART:
+        by_node = {node: labels for node, labels in by_node.items() if len(labels) > rule.per_node}
+    return "; ".join(f"{few(by_node[node])} on {node}" for node in sorted(by_node, key=natural)[:5])
+
+
+def _guests(rule: PlacementRule, state: ClusterState) -> list[Guest]:
+    return [guest for guest in map(state.guest, sorted(rule.guests)) if guest is not None]

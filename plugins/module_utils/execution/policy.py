@@ -1,0 +1,69 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The one policy by which guests move, whichever command moves them: its options, and how they are read."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from dataclasses import replace
+from typing import Any
+
+from ..checks.judge import kinds
+from ..inputs.placement import parse_placement, placement_of
+from ..model.cluster import Guest, Node
+from ..planning.placement.budgets import parse_max_down
+from ..planning.placement.plan import ParallelLimits
+from ..planning.placement.policy import Pinned, Policy
+from .accepting import check_minimum, judging, names
+
+PLACEMENT: dict[str, dict[str, Any]] = {"placement": {"type": "raw"}}
+POLICY: dict[str, dict[str, Any]] = {
+    "parallel": {"type": "int", "default": 4},
+    "parallel_target": {"type": "int"},
+    "parallel_cluster": {"type": "int"},
+    "max_down": {"type": "dict"},
+    "max_pause": {"type": "str"},
+    "bwlimit": {"type": "str"},
+    "target_storage": {"type": "raw"},
+    "with_conntrack_state": {"type": "bool"},
+    "restart_timeout": {"type": "str"},
+    "sync_first": {"type": "bool"},
+    "sync_max_age": {"type": "str", "default": "15m"},
+    **PLACEMENT,
+}
+"""Every module and playbook that moves guests takes these. ``doc_fragments/policy.py`` describes them."""
+WHOLE: dict[str, dict[str, Any]] = {**POLICY, "policy": {"type": "dict"}}
+"""With the option by which roles and playbooks hand them on; see ``surface.with_policy``."""
+
+
+def move_policy(options: Mapping[str, Any], *, parallel_in_all: bool = False) -> Policy:
+    """Return the policy in the options of a module. :func:`for_cluster` has to complete it.
+
+    :param parallel_in_all: the guests may be on any node, so ``parallel`` is the default of the other limits too.
+    :raises Invalid: a value that cannot be right.
+    """
+    check_minimum(options, parallel=0, parallel_target=0, parallel_cluster=0, bwlimit=0, restart_timeout=1, max_pause=0)
+    given = {name: value for name, value in options.items() if value is not None}
+    usual = ParallelLimits()
+    parallel = given.get("parallel", usual.source)
+    if parallel_in_all:
+        usual = ParallelLimits(parallel, parallel, parallel)
+    return Policy(
+        judge=judging(options, kinds()),
+        limits=ParallelLimits(
+            source=parallel,
+            target=given.get("parallel_target", usual.target),
+            cluster=given.get("parallel_cluster", usual.cluster),
+        ),
+        pinned=Pinned(given.get("pinned", "fail")),
+        stopped=given.get("stopped", True),
+        to=names(options.get("to")) or None,
+        max_down=parse_max_down(options.get("max_down")),
+        rules=parse_placement(options.get("placement")),
+    )
+
+
+def for_cluster(policy: Policy, guests: Collection[Guest], nodes: Collection[Node], *, lenient: bool = False) -> Policy:
+    """Return the policy with the guests of its placement rules. See :func:`placement_of`."""
+    placement = placement_of(policy.rules, policy.max_down, guests, [node.name for node in nodes], lenient=lenient)
+    return replace(policy, judge=replace(policy.judge, placement=placement))

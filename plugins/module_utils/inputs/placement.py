@@ -1,0 +1,153 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Reads the option ``placement``, and finds the guests of its rules, of ProxLB's tags and of ``max_down``."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import Any
+
+from ..model.cluster import Guest
+from ..model.errors import Invalid
+from ..model.grouped import grouped
+from ..model.meant import meant, spelled
+from ..model.placement import APART, TOGETHER, Placement, PlacementRule, WantedRule
+from ..model.quantity import count, few
+from .guests import GuestIndex, parse_guests
+
+_KEYS = ("name", "guests", "keep", "nodes", "strict")
+_SINGULAR = {"guest": "guests", "node": "nodes"}
+_TRUTH = {"true": True, "yes": True, "1": True, "false": False, "no": False, "0": False}
+_PROXLB = {"plb_anti_affinity_": APART, "plb_affinity_": TOGETHER}
+_PROXLB_PIN = "plb_pin_"
+
+
+def parse_placement(value: Any) -> tuple[WantedRule, ...]:
+    """:raises Invalid: a rule is malformed. The message has its name."""
+    if not value:
+        return ()
+    if not isinstance(value, list | tuple):
+        raise Invalid("placement must be a list of rules, such as [{guests: {tags: [dns]}, keep: apart}].")
+    return tuple(_rule(row, number) for number, row in enumerate(value, 1))
+
+
+def _rule(row: Any, number: int) -> WantedRule:
+    if not isinstance(row, Mapping):
+        raise Invalid(f"Placement rule {number} is not a dictionary with guests, and keep or nodes.")
+    values = {_SINGULAR.get(str(key), str(key)): value for key, value in row.items() if value is not None}
+    name = " ".join(str(values.get("name", number)).split())
+    about = _about(name)
+    for key in values.keys() - set(_KEYS):
+        raise Invalid(f"{about} has no option {key}: use {', '.join(_KEYS)}.{meant(key, _KEYS)}")
+    guests = parse_guests(values.get("guests"), f"{about}: guests")
+    if not guests:
+        raise Invalid(f"{about} has no guests. Name them, or write guests: all.")
+    keep = str(values.get("keep", "")).strip().lower()
+    if keep not in ("", APART, TOGETHER):
+        raise Invalid(f"{about}: keep must be {APART} or {TOGETHER}, not {keep}.")
+    nodes = values.get("nodes", [])
+    nodes = " ".join(map(str, nodes if isinstance(nodes, list | tuple) else [nodes])).replace(",", " ").split()
+    if not keep and not nodes:
+        raise Invalid(f"{about} asks for nothing. Add keep: {APART}, keep: {TOGETHER}, or nodes.")
+    strict = _TRUTH.get(str(values.get("strict", False)).lower())
+    if strict is None:
+        raise Invalid(f"{about}: strict must be true or false.")
+    return WantedRule(name, guests, keep, nodes=tuple(nodes), strict=strict)
+
+
+def _about(name: str) -> str:
+    return f"Placement rule '{name}'"
+
+
+def placement_of(
+    wanted: Sequence[WantedRule],
+    max_down: Mapping[str, int],
+    guests: Collection[Guest],
+    nodes: Collection[str],
+    *,
+    lenient: bool = False,
+) -> Placement:
+    """Return all rules with their guests. Templates have no place.
+
+    :param lenient: for work that must not wait for a tidy file. Guests and nodes that are gone are left out.
+    :raises Invalid: a rule selects nobody, names a node that is gone, or can never hold.
+    """
+    # Some minutes after a node has gone off, the names of its guests are unknown.
+    index = GuestIndex(guests, lenient=lenient or not all(guest.name for guest in guests))
+    own = [_resolved(rule, index, nodes, lenient) for rule in wanted]
+    if not lenient:
+        _refuse_contradictions(own, nodes)
+    real = [guest for guest in guests if not guest.template]
+    rules = [*own, *_of_tags(real, max_down, nodes)]
+    return Placement(tuple(_attainable(rule, nodes) for rule in rules if len(rule.guests) > (0 if rule.nodes else 1)))
+
+
+def _resolved(rule: WantedRule, index: GuestIndex, nodes: Collection[str], lenient: bool) -> PlacementRule:
+    about = _about(rule.name)
+    allowed = {spelled(name, nodes) for name in rule.nodes}
+    for name in () if lenient else sorted(allowed - set(nodes)):
+        raise Invalid(f"{about} names {name}, which is not a node of the cluster.{meant(name, nodes)}")
+    selected = index.select(rule.guests, f"{about}: guests")
+    vmids = frozenset(guest.vmid for guest in selected if not guest.template)
+    return PlacementRule(rule.name, vmids, rule.keep, nodes=frozenset(allowed), strict=rule.strict)
+
+
+def _of_tags(guests: Sequence[Guest], max_down: Mapping[str, int], nodes: Collection[str]) -> Iterator[PlacementRule]:
+    by_tag = grouped((tag.lower(), guest.vmid) for guest in guests for tag in guest.tags)
+    pins: dict[int, set[str]] = {}
+    for tag, vmids in sorted(by_tag.items()):
+        for prefix, keep in _PROXLB.items():
+            if tag.startswith(prefix):
+                yield PlacementRule(f"tag {tag}", frozenset(vmids), keep)
+        if tag.startswith(_PROXLB_PIN) and (node := spelled(tag.removeprefix(_PROXLB_PIN), nodes)) in nodes:
+            for vmid in vmids:
+                pins.setdefault(vmid, set()).add(node)
+        if tag in max_down:
+            # The failure of one node should not take down more of them than maintenance may.
+            yield PlacementRule(f"max_down of {tag}", frozenset(vmids), APART, per_node=max(1, max_down[tag]))
+    for pinned, vmids in grouped((tuple(sorted(names)), vmid) for vmid, names in pins.items()).items():
+        tags = ", ".join(_PROXLB_PIN + name for name in pinned)
+        yield PlacementRule(f"tag {tags}", frozenset(vmids), nodes=frozenset(pinned))
+
+
+def _attainable(rule: PlacementRule, nodes: Collection[str]) -> PlacementRule:
+    """More guests than nodes are spread evenly."""
+    if rule.keep != APART:
+        return rule
+    return replace(rule, per_node=max(rule.per_node, math.ceil(len(rule.guests) / max(1, len(rule.nodes or nodes)))))
+
+
+def _refuse_contradictions(rules: Sequence[PlacementRule], nodes: Collection[str]) -> None:
+    for rule in rules:
+        if rule.strict and rule.keep == APART and len(rule.guests) > len(rule.nodes or nodes):
+            raise Invalid(
+                f"{_about(rule.name)} keeps {count(len(rule.guests), 'guest')} apart on"
+                f" {count(len(rule.nodes or nodes), 'node')}. Remove strict to spread them evenly."
+            )
+    placement = Placement(tuple(rules))
+    seen: set[int] = set()
+    for vmid in sorted({vmid for rule in rules for vmid in rule.guests}):
+        if vmid not in seen:
+            unit = placement.partners(vmid)
+            seen |= unit
+            _refuse_for(unit, list(dict.fromkeys(rule for member in sorted(unit) for rule in placement.of(member))))
+
+
+def _refuse_for(unit: set[int], rules: Sequence[PlacementRule]) -> None:
+    """:param unit: guests that are kept together, or a single one. :param rules: all that name any of them."""
+    together = [rule for rule in rules if rule.keep == TOGETHER]
+    for rule in rules:
+        if rule.keep == APART and len(both := sorted(rule.guests & unit)) > 1:
+            raise _contradiction([rule, *together], f"{both[0]} and {both[1]} are kept apart and together")
+    limiting = [rule for rule in rules if rule.nodes]
+    for last in range(len(limiting)):
+        if not frozenset.intersection(*(rule.nodes for rule in limiting[: last + 1])):
+            guests = few([str(vmid) for vmid in sorted(unit)])
+            raise _contradiction([*limiting[: last + 1], *together], f"no node is left for {guests}")
+
+
+def _contradiction(rules: Sequence[PlacementRule], what: str) -> Invalid:
+    names = " and ".join(dict.fromkeys(f"'{rule.name}'" for rule in rules))
+    return Invalid(f"The placement rules {names} contradict each other: {what}. Change one of them.")

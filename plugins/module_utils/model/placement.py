@@ -1,0 +1,99 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Placement rules: guests that are kept apart, together, or on certain nodes."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import cached_property
+
+from .cluster import Guest
+from .grouped import grouped
+
+APART, TOGETHER = "apart", "together"
+Where = Callable[[int], "str | None"]
+"""Returns the node of a guest; None for one that does not count, such as one that is about to leave."""
+
+
+@dataclass(frozen=True, slots=True)
+class WantedRule:
+    """A rule as the user has written it. ``guests``: a selector, as ``inputs/guests.py`` parses it."""
+
+    name: str
+    guests: Mapping[str, Sequence[str]]
+    keep: str = ""
+    nodes: tuple[str, ...] = ()
+    strict: bool = False
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class PlacementRule:
+    """A rule for certain guests. One that is not ``strict`` yields if they cannot be placed otherwise.
+
+    :ivar nodes: the only nodes for them; empty for all. :ivar per_node: how many may share a node if kept apart.
+    """
+
+    name: str
+    guests: frozenset[int]
+    keep: str = ""
+    nodes: frozenset[str] = frozenset()
+    strict: bool = False
+    per_node: int = 1
+
+    def count(self, where: Where, without: int | None = None) -> Counter[str]:
+        """Return how many of its guests each node has."""
+        return Counter(node for vmid in self.guests if vmid != without and (node := where(vmid)) is not None)
+
+    def excess(self, counts: Counter[str]) -> int:
+        """Return how many of its guests have to move at least for it to hold. :param counts: see :meth:`count`."""
+        allowed = [number for node, number in counts.items() if not self.nodes or node in self.nodes]
+        if self.keep == APART:
+            return counts.total() - sum(min(number, self.per_node) for number in allowed)
+        if self.keep == TOGETHER:
+            return counts.total() - max(allowed, default=0)
+        return counts.total() - sum(allowed)
+
+    def breach(self, others: Counter[str], node: str) -> int:
+        """Return how badly one more of its guests on the node breaks it; 0 if not at all."""
+        if self.nodes and node not in self.nodes:
+            return len(self.guests)
+        if self.keep == APART:
+            return max(0, others[node] - self.per_node + 1)
+        if self.keep == TOGETHER:
+            allowed = (number for name, number in others.items() if not self.nodes or name in self.nodes)
+            return int(others[node] < max(allowed, default=0))
+        return 0
+
+
+@dataclass(frozen=True)
+class Placement:
+    """All rules of a cluster, except those of HA, which the snapshot has."""
+
+    rules: tuple[PlacementRule, ...] = field(default=())
+
+    def __bool__(self) -> bool:
+        return bool(self.rules)
+
+    @cached_property
+    def _by_guest(self) -> dict[int, list[PlacementRule]]:
+        return grouped((vmid, rule) for rule in self.rules for vmid in rule.guests)
+
+    def of(self, vmid: int) -> Sequence[PlacementRule]:
+        return self._by_guest.get(vmid, ())
+
+    def partners(self, vmid: int) -> set[int]:
+        """Return the guests that are kept together with this one, also through other rules, and itself."""
+        found, waiting = {vmid}, [vmid]
+        while waiting:
+            for rule in self.of(waiting.pop()):
+                if rule.keep == TOGETHER:
+                    waiting += rule.guests - found
+                    found |= rule.guests
+        return found
+
+    def broken(self, guests: Iterable[Guest]) -> Iterator[PlacementRule]:
+        """Yield the rules that do not hold."""
+        nodes = {guest.vmid: guest.node for guest in guests} if self.rules else {}
+        return (rule for rule in self.rules if rule.excess(rule.count(nodes.get)))

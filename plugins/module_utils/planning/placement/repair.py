@@ -1,0 +1,202 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Chooses the fewest moves that make the placement rules hold again.
+
+Rules that share guests are searched together, with one more move in each round. Where they cannot all hold, or the
+search takes too long, each step takes the move that gains most, strict rules first.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+
+from ...model.cluster import Guest
+from ...model.grouped import grouped
+from ...model.placement import APART, Placement, PlacementRule
+from ...model.release import Version
+from ...model.state import ClusterState
+from .affinity import Affinity
+from .capacity import Ledger, ResourceNeed, need_of
+from .moves import Movers
+from .policy import Policy
+
+Shift = dict[int, str]
+"""Guests that move, each with its target."""
+Excess = tuple[int, int]
+"""Moves that strict rules, and preferred ones, still need."""
+_EVEN: Excess = (0, 0)
+_PATIENCE = 20_000
+"""How many moves the search tries for one group of rules."""
+
+
+class Repair:
+    """:param movable: the only guests that may move, each with the node that it had best go to; None for all.
+
+    :param levels: guests go to nodes of the same level or a higher one.
+    """
+
+    def __init__(
+        self, state: ClusterState, policy: Policy, levels: Mapping[str, Version], movable: Mapping[int, str] | None
+    ) -> None:
+        self.state, self.policy, self.levels, self.movable = state, policy, levels, movable
+        self.placement = policy.judge.placement
+        self.affinity = Affinity.of(state)
+        # The rules are judged here, for all moves together.
+        self.movers = Movers(state, replace(policy.judge, placement=Placement()))
+        self.ledger = Ledger.of(state, policy.judge.thresholds)
+        self.where = {guest.vmid: guest.node for guest in state.guests}
+        self.counts = {rule: rule.count(self.where.get) for rule in self.placement.rules}
+        self.nodes = [
+            node.name for node in state.nodes if node.takes_guests and node.name in (policy.to or [node.name])
+        ]
+        self.moves: Shift = {}
+        self._tries = 0
+        self._needs: dict[tuple[int, str], ResourceNeed | None] = {}
+
+    def targets(self) -> Shift:
+        """Return the guests to move. Rules that no move can repair stay as they are."""
+        for rules in self._groups():
+            self._commit(self._fewest(rules))
+        while True:
+            before = len(self.moves)
+            for rule in sorted(self.placement.rules, key=lambda rule: not rule.strict):
+                while rule.excess(self.counts[rule]) and (shift := self._best(rule)):
+                    self._commit(shift)
+            if len(self.moves) == before:
+                return self.moves
+
+    def _groups(self) -> Iterator[list[PlacementRule]]:
+        """Yield each broken rule with all that share guests with it, also through others."""
+        seen: set[PlacementRule] = set()
+        for first in self.placement.rules:
+            if first not in seen and first.excess(self.counts[first]):
+                group = [first]
+                seen.add(first)
+                for rule in group:
+                    guests = (other for vmid in rule.guests for other in self.affinity.unit(vmid))
+                    new = [other for other in self._rules_of(guests) if other not in seen]
+                    seen.update(new)
+                    group += new
+                yield group
+
+    def _fewest(self, rules: Sequence[PlacementRule]) -> Shift:
+        """Return the smallest shift after which all of the rules hold; empty if none was found."""
+        self._tries = 0
+        movable = {other for rule in rules for vmid in rule.guests for other in self.affinity.unit(vmid)}
+        found = (self._search(rules, {}, limit) for limit in range(1, sum(map(self._may_move, movable)) + 1))
+        return next(filter(None, found), {})
+
+    def _search(self, rules: Sequence[PlacementRule], done: Shift, limit: int) -> Shift:
+        if self._tries > _PATIENCE:
+            return {}
+        worst = max(rules, key=lambda rule: self._excess(rule, done))
+        needed = self._excess(worst, done)
+        if len(done) + needed > limit:
+            return {}
+        if not needed:
+            return done
+        units = dict.fromkeys(self.affinity.unit(vmid) for vmid in self._culprits(worst, done) if vmid not in done)
+        shifts = [done | shift for unit in units for shift in self._to_each_node(unit)]
+        self._tries += len(shifts)
+        shifts.sort(key=lambda shift: (self._change(shift), self._cost(shift)))
+        hopeful = (shift for shift in shifts if len(shift) + self._excess(worst, shift) <= limit)
+        found = (self._search(rules, shift, limit) for shift in hopeful if self._is_possible(shift))
+        return next(filter(None, found), {})
+
+    def _culprits(self, rule: PlacementRule, done: Shift) -> list[int]:
+        """Return guests of a broken rule of which at least one has to move."""
+        by_node = grouped((done.get(vmid, self.where[vmid]), vmid) for vmid in sorted(rule.guests))
+        if outside := [vmids[0] for node, vmids in by_node.items() if rule.nodes and node not in rule.nodes]:
+            return outside[:1]
+        if rule.keep == APART:
+            return max(by_node.values(), key=len)
+        return [vmids[0] for vmids in by_node.values()]
+
+    def _best(self, rule: PlacementRule) -> Shift:
+        """Return the possible shift with the most gain for each move; empty if none gains."""
+        gaining = [(change, shift) for shift in self._shifts(rule) if (change := self._change(shift)) < _EVEN]
+        gaining.sort(key=lambda item: ([part / len(item[1]) for part in item[0]], self._cost(item[1])))
+        return next((shift for _change, shift in gaining if self._is_possible(shift)), {})
+
+    def _shifts(self, rule: PlacementRule) -> Iterator[Shift]:
+        """Yield each guest of the rule to each node, alone and with the guests that it is kept together with."""
+        units = {self.affinity.unit(vmid) for vmid in rule.guests}
+        for vmid in rule.guests:
+            partners = self.placement.partners(vmid)
+            units.add(tuple(sorted({other for partner in partners for other in self.affinity.unit(partner)})))
+        for unit in sorted(units):
+            yield from self._to_each_node(unit)
+
+    def _to_each_node(self, unit: Collection[int]) -> Iterator[Shift]:
+        for node in self.nodes:
+            shift = {vmid: node for vmid in unit if self.where[vmid] != node}
+            if shift and all(map(self._may_move, shift)):
+                yield shift
+
+    def _may_move(self, vmid: int) -> bool:
+        return (
+            vmid not in self.moves
+            and vmid not in self.policy.exclude
+            and (self.movable is None or vmid in self.movable)
+        )
+
+    def _rules_of(self, guests: Iterable[int]) -> Collection[PlacementRule]:
+        return dict.fromkeys(rule for vmid in guests for rule in self.placement.of(vmid))
+
+    def _counts(self, rule: PlacementRule, shift: Shift) -> Counter[str]:
+        counts = self.counts[rule].copy()
+        for vmid in shift.keys() & rule.guests:
+            counts[self.where[vmid]] -= 1
+            counts[shift[vmid]] += 1
+        return counts
+
+    def _excess(self, rule: PlacementRule, shift: Shift) -> int:
+        return rule.excess(self._counts(rule, shift))
+
+    def _change(self, shift: Shift) -> Excess:
+        change = Counter[bool]()
+        for rule in self._rules_of(shift):
+            change[rule.strict] += self._excess(rule, shift) - rule.excess(self.counts[rule])
+        return change[True], change[False]
+
+    def _cost(self, shift: Shift) -> tuple[int, int, int, float]:
+        """Return what makes one of two equal shifts worse: restarts, not going home, memory, the load of the target."""
+        guests = self._guests(shift)
+        memory = sum(guest.maxmem for guest in guests if guest.running)
+        return (
+            sum(guest.type == "lxc" and guest.running for guest in guests),
+            sum(node != (self.movable or {}).get(vmid) for vmid, node in shift.items()),
+            memory,
+            max(self.ledger.load(node, ResourceNeed(memory)) for node in shift.values()),
+        )
+
+    def _guests(self, shift: Shift) -> list[Guest]:
+        return [guest for guest in map(self.state.guest, shift) if guest is not None]
+
+    def _is_possible(self, shift: Shift) -> bool:
+        needs: dict[str, list[ResourceNeed]] = {}
+        for guest in self._guests(shift):
+            if (need := self._need(guest, shift[guest.vmid])) is None:
+                return False
+            needs.setdefault(shift[guest.vmid], []).append(need)
+        return all(self.ledger.fits(node, ResourceNeed.total(some)) for node, some in needs.items())
+
+    def _need(self, guest: Guest, name: str) -> ResourceNeed | None:
+        """Return what the guest takes on the node; None if it cannot go there, or only at a risk."""
+        if (guest.vmid, name) not in self._needs:
+            need, node = None, self.state.node(name)
+            lasts = name in self.affinity.lasting(guest.vmid, [*self.nodes, guest.node])
+            if node is not None and lasts and self.levels[name] >= self.levels[guest.node]:
+                judged = self.movers.judge(self.movers.move(guest, node))
+                need = None if judged.blocking or judged.risky else need_of(judged.facts)
+            self._needs[guest.vmid, name] = need
+        return self._needs[guest.vmid, name]
+
+    def _commit(self, shift: Shift) -> None:
+        self.counts |= {rule: self._counts(rule, shift) for rule in self._rules_of(shift)}
+        for guest in self._guests(shift):
+            self.ledger.take(shift[guest.vmid], self._need(guest, shift[guest.vmid]) or ResourceNeed())
+        self.where |= shift
+        self.moves |= shift

@@ -1,0 +1,63 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Plans the moves of chosen guests to chosen nodes. It spreads and orders them; each move is judged when it starts."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from ...model.cluster import Guest
+from ...model.state import ClusterState
+from .affinity import Affinity
+from .budgets import budgets_of
+from .capacity import need_of
+from .estimate import Rates
+from .moves import Movers, find_node
+from .plan import How, Plan, Step, StepKind
+from .policy import Policy
+from .steps import timed
+from .targets import Placed, Placing
+from .versions import levels
+
+
+def plan_spread(state: ClusterState, guests: Sequence[Guest], policy: Policy) -> Plan:
+    """Return a plan with a move for each guest, to the nodes in ``policy.to``.
+
+    A guest for which the planner finds no place gets them in their given order, so that its own move says why.
+    """
+    targets, affinity = policy.to or (), Affinity.of(state)
+    chosen = _spread(state, guests, policy) if len(targets) > 1 else {}
+    movers, vmids = Movers(state, policy.judge), {guest.vmid for guest in guests}
+    placed = []
+    for guest in guests:
+        target = chosen.get(guest.vmid, targets[0])
+        facts = movers.move(guest, find_node(state, target))
+        leader = min(vmids.intersection(affinity.unit(guest.vmid)))
+        along = leader if leader != guest.vmid else None
+        others = tuple(name for name in targets if name != target)
+        how = How.ALONG if along else How.REQUEST
+        placed.append(Placed(movers.judge(facts), need_of(facts), how=how, along=along, others=others))
+    rates = Rates.of(state, policy.judge.thresholds)
+    found = timed(placed, rates, policy.limits, budgets=budgets_of(state.guests, policy.max_down))
+    step = Step(1, "", StepKind.HOME, moves=tuple(move.id for move in found.moves), seconds=found.end)
+    return Plan("moves", "", steps=(step,), moves=found.moves, limits=policy.limits, rate=rates.rate)
+
+
+def _spread(state: ClusterState, guests: Sequence[Guest], policy: Policy) -> dict[int, str]:
+    """Choose targets as a drain does, for these guests only."""
+    sources = sorted({guest.node for guest in guests} - set(policy.to or ()))
+    if not sources:
+        return {}
+    others = frozenset(guest.vmid for guest in state.guests) - {guest.vmid for guest in guests}
+    placing = Placing(
+        state,
+        sources[0],
+        Affinity.of(state, policy.judge),
+        policy=replace(policy, exclude=others, stopped=True),
+        levels=levels(state, releases_only=True),
+        worse=(),
+        beside=tuple(sources[1:]),
+    )
+    placing.place()
+    return {vmid: item.target for vmid, item in placing.placed.items()}

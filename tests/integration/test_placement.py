@@ -1,0 +1,93 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Placement rules through drains, upgrades, moves and the audit."""
+
+import pytest
+
+from tests.chaos.wire import connected
+from tests.conformance.client import Lab
+from tests.integration.as_user import call
+from tests.integration.recovery_case import STORAGES, running
+from tests.integration.upgrade_job import Job
+from tests.integration.worker import run_task
+
+DNS = {"name": "name servers", "guests": {"tags": ["dns"]}, "keep": "apart"}
+
+
+@pytest.fixture(autouse=True)
+def _own_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
+
+
+def spread(faults=(), **more):
+    def guest(node, **values):
+        return {"node": node, "memory": "4G", "disk": "nas:8G", **values}
+
+    guests = {100 + number: guest(f"pve{number}", tags=["plb_anti_affinity_cp"]) for number in (1, 2, 3)}
+    guests |= {199 + number: guest(f"pve{number}", type="ct", tags=["dns"]) for number in (1, 2)}
+    guests |= {111: guest("pve1", memory="24G", **more)}
+    defaults = {"release": "9.1", "upgrade": "9.2", "memory": "64G", "pci": ["0000:41:00.0"]}
+    nodes = ["pve1", "pve2", "pve3"]
+    return Lab.from_dict(
+        {"node_defaults": defaults, "nodes": nodes, "storages": STORAGES, "guests": guests, "faults": list(faults)}
+    )
+
+
+def nodes_of(lab, *vmids):
+    return {node for vmid, node in running(lab) if vmid in vmids}
+
+
+def test_an_upgrade_ends_with_the_guests_apart():
+    lab = spread()
+    with connected(lab):
+        Job(lab, max_down={"dns": 1}).succeed()
+    assert (len(nodes_of(lab, 101, 102, 103)), len(nodes_of(lab, 200, 201))) == (3, 2)
+
+
+def test_a_strict_rule_holds_at_every_step_of_an_upgrade():
+    lab, seen = spread(), set()
+
+    def look(_step, _node):
+        seen.add(len(nodes_of(lab, 200, 201)))
+
+    with connected(lab):
+        Job(lab, before_step=look, policy={"placement": [DNS | {"strict": True}]}).succeed()
+    assert seen == {2}
+
+
+def test_a_preferred_rule_yields_in_a_drain_says_so_and_holds_after_the_return():
+    lab = spread()
+    drained = call(lab, "drain", {"node": "pve1", "placement": [DNS]})
+    assert "against the placement rule 'tag plb_anti_affinity_cp'" in drained.said
+    assert nodes_of(lab, 200, 201) == {"pve2", "pve3"}
+    assert not call(lab, "drain", {"node": "pve1", "state": "returned", "placement": [DNS]}).failed
+    assert len(nodes_of(lab, 101, 102, 103)) == 3
+
+
+def test_a_strict_rule_keeps_a_drain_from_starting():
+    outcome = call(spread(), "drain", {"node": "pve1", "to": "pve2", "placement": [DNS | {"strict": True}]})
+    assert "placement rule 'name servers'" in outcome.result["msg"]
+    assert outcome.writes == []
+
+
+def test_the_audit_finds_broken_rules_and_the_moves_that_repair_them():
+    lab = spread()
+    assert not call(lab, "migrate", {"guests": [102, 201], "to": "pve1"}).failed
+
+    def audit():
+        facts = call(lab, "cluster_info", {"subset": ["all"]}).result
+        return run_task("preflight", {"facts": facts, "fail_on": "never"}, variables={"pve_placement": [DNS]})
+
+    found = audit()
+    assert [row["id"] for row in found["findings"]].count("placement-broken") == len(found["repair"]) == 2
+    for move in found["repair"]:
+        assert not call(lab, "migrate", {"guest": move["guest"], "to": move["target"], "placement": [DNS]}).failed
+    assert "placement-broken" not in [row["id"] for row in audit()["findings"]]
+
+
+def test_a_drain_that_has_failed_stops_nobody():
+    lab = spread([{"task": "qmigrate", "vmid": 101, "effect": {"fail": "no luck"}}], hostpci0="0000:41:00.0")
+    outcome = call(lab, "drain", {"node": "pve1", "pinned": "stop"})
+    assert "no luck" in outcome.result["msg"]
+    assert nodes_of(lab, 111) == {"pve1"}

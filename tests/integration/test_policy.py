@@ -1,0 +1,149 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Each option of the policy through each command that moves guests: it is obeyed or refused, never ignored."""
+
+import itertools
+
+import pytest
+
+from ansible_collections.pve.mobility.plugins.module_utils.execution.policy import POLICY
+from tests.chaos.wire import connected
+from tests.integration import recovery_case
+from tests.integration.as_user import call
+from tests.integration.upgrade_job import Job
+from tests.unit.inputs.test_variables import read
+
+CT, VM, BUSY = 200, 100, 101
+
+
+def guest(**more):
+    disk = {"storage": "tank", "size": "8G", "used": "1G"}
+    return {"node": "pve1", "memory": "1G", "disk": disk, "replicate": recovery_case.copies(pve2="1m"), **more}
+
+
+def cluster():
+    return recovery_case.alive(
+        {
+            VM: guest(agent=1),
+            BUSY: guest(agent=1, memory="4G", memory_used="2G", dirty_rate="100G", working_set="500M"),
+            CT: guest(type="ct", tags=["dns"]),
+        },
+        datacenter={"bwlimit": {"migration": 200 * 1024}},
+        node_defaults={"release": "9.1", "upgrade": "9.2"},
+        storages={**recovery_case.STORAGES, "fast": {"type": "zfspool", "pool": "fast", "content": "images,rootdir"}},
+    )
+
+
+def each_guest(lab):
+    return lambda policy: [call(lab, "migrate", {"guest": vmid, "to": "pve2", **policy}) for vmid in (VM, BUSY, CT)]
+
+
+def all_guests(lab):
+    return lambda policy: call(lab, "migrate", {"guests": "all", "to": "pve2", "policy": policy})
+
+
+def drain(lab):
+    return lambda policy: call(lab, "drain", {"node": "pve1", "to": "pve2", "policy": policy})
+
+
+def return_after_drain(lab):
+    assert not drain(lab)({}).failed
+    return lambda policy: call(lab, "drain", {"node": "pve1", "state": "returned", "policy": policy})
+
+
+def upgrade(lab):
+    def run(policy):
+        with connected(lab):
+            Job(lab, nodes=["pve1"], to=["pve2"], policy=policy).run()
+
+    return run
+
+
+def return_after_recovery(lab):
+    recovery_case.recover(recovery_case.kill(lab))
+    recovery_case.bring_back(lab)
+    return lambda policy: call(lab, "recover_node", {"node": "pve1", "state": "returned", "policy": policy})
+
+
+COMMANDS = [each_guest, all_guests, drain, return_after_drain, upgrade, return_after_recovery]
+
+
+class Seen:
+    """What the cluster saw of a command."""
+
+    def __init__(self, command, policy):
+        lab = cluster()
+        run = command(lab)
+        homes = dict(recovery_case.running(lab))
+        before = {row["upid"] for row in lab.get("/cluster/tasks")}
+        lab.gateway.log.clear()
+        run({name: value(homes) if callable(value) else value for name, value in policy.items()})
+        self.writes = [entry for entry in lab.gateway.log.since(0) if entry.write]
+        self.starts = {int(entry.path.split("/")[4]): entry for entry in self.writes if entry.path.endswith("/migrate")}
+        lab.advance(30)
+        tasks = [row for row in lab.get("/cluster/tasks") if row["upid"] not in before and "migrate" in row["type"]]
+        spans = sorted((row["starttime"], row["endtime"]) for row in tasks)
+        self.overlap = any(second[0] < first[1] for first, second in itertools.pairwise(spans))
+        self.syncs = sum(entry.path.endswith("/schedule_now") for entry in self.writes)
+        self.moved = {vmid for vmid, node in recovery_case.running(lab) if node != homes[vmid]}
+
+    def sent(self, vmid, name):
+        return self.starts[vmid].params.get(name)
+
+
+def stay(homes):
+    return [{"guests": VM, "nodes": homes[VM], "strict": True}]
+
+
+OBEYED = {
+    "parallel": (1, lambda seen: not seen.overlap),
+    "parallel_target": (1, lambda seen: not seen.overlap),
+    "parallel_cluster": (1, lambda seen: not seen.overlap),
+    "max_down": ({"dns": 0}, lambda seen: CT not in seen.starts),
+    "max_pause": ("500ms", lambda seen: BUSY not in seen.moved),
+    "bwlimit": ("100M", lambda seen: str(seen.sent(VM, "bwlimit")) == "102400"),
+    "target_storage": ("missing", lambda seen: not seen.starts),
+    "with_conntrack_state": (False, lambda seen: not seen.sent(VM, "with-conntrack-state")),
+    "restart_timeout": ("77s", lambda seen: str(seen.sent(CT, "timeout")) == "77"),
+    "sync_first": (True, lambda seen: seen.syncs >= 3),
+    "sync_max_age": ("1s", lambda seen: seen.syncs >= 3),
+    "placement": (stay, lambda seen: VM not in seen.starts),
+}
+ALWAYS_OBEYED = {each_guest: "parallel", return_after_recovery: "sync"}
+"""One guest moves alone, and the return after a recovery runs each replication job first."""
+
+
+@pytest.fixture(autouse=True)
+def _own_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
+
+
+@pytest.mark.parametrize("command", COMMANDS)
+def test_a_command_obeys_each_option(command):
+    usual, ignored, unproven = Seen(command, {}), [], []
+    assert set(usual.starts) == {VM, BUSY, CT}
+    for name, (value, obeyed) in OBEYED.items():
+        if not obeyed(Seen(command, {name: value})):
+            ignored.append(name)
+        if obeyed(usual) and not name.startswith(ALWAYS_OBEYED.get(command, ())):
+            unproven.append(name)
+    assert (ignored, unproven) == ([], [])
+
+
+def test_no_option_is_left_out():
+    assert OBEYED.keys() == POLICY.keys()
+
+
+@pytest.mark.parametrize("playbook", ["migrate", "evacuate_node", "rolling_upgrade", "recover_node"])
+def test_a_playbook_hands_each_option_on(playbook):
+    needed = {"migrate": "guest=100 target=pve2", "rolling_upgrade": "auto=yes"}.get(playbook, "node=pve1")
+    given = read(playbook, needed, *(f"{name}=7" for name in POLICY))["given"]
+    assert given["policy"] == dict.fromkeys(POLICY, "7")
+
+
+@pytest.mark.parametrize(
+    ("playbook", "needed"), [("move_disk", "guest=100 storage=a"), ("remote_migrate", "target_cluster=a")]
+)
+def test_a_playbook_without_the_policy_refuses_its_limits(playbook, needed):
+    assert "would ignore it" in read(playbook, needed, "max_down=dns=1")["msg"]
