@@ -9,7 +9,7 @@ import pytest
 from tests.chaos.copies import RUNS
 
 
-@pytest.mark.parametrize("seed", [0, 1, 6, 18, 108])
+@pytest.mark.parametrize("seed", [0, 1, 3, 6, 18, 108])
 @pytest.mark.parametrize("kind", RUNS)
 def test_nothing_is_lost_or_said_wrongly(kind, seed):
     assert RUNS[kind](seed) == []
@@ -19,7 +19,7 @@ def test_nothing_is_lost_or_said_wrongly(kind, seed):
     ("kind", "guard", "broken"),
     [
         ("offsite", "planning.offsite.jobs.names_collide", lambda _disks: False),
-        ("drill", "execution.failover.drill_guest.FIRMWARE_READS", 1),
+        ("drill", "planning.failover.boot.FIRMWARE_READS", 1),
         ("import", "execution.imports.existing.import_note", lambda *_arguments: None),
     ],
 )

@@ -194,10 +194,13 @@ class SiteRestore:
             with self.attempt(outcome):
                 if silence is not None:
                     raise type(silence)(silence.message)
-                restore.create(replace(self.target))
+                # The only guest cannot be finished by another run, which refuses it once it exists.
+                restore.create(replace(self.target), reserve=self.alone)
                 outcome.state, outcome.changed = "restored", True
             if isinstance(outcome.error, Lost | LoginRefused):
                 silence = outcome.error
+        if self.alone:
+            return
         for outcome, restore in self.in_state("restored"):
             with self.attempt(outcome):
                 outcome.changed |= restore.reserve()

@@ -169,6 +169,9 @@ class Restore:
         for item in disks:
             if not self._has_copy(item.name, item) or list(self.target.datasets[item.name])[-1] != self.snapshot:
                 return False
+        config = host.text(config_path(self.target.node, self.copy.type, self.vmid))
+        if not all(f"{self.target.storage}:{item.name}" in config for item in disks):
+            return False
         return not any(host.number(f"{self.target.pool}/{item.name}", "written") for item in disks)
 
     def require_free_names(self) -> None:
@@ -187,8 +190,11 @@ class Restore:
             f" than the offsite copy. Choose another node or storage, or set it aside ({commands})."
         )
 
-    def create(self, now: Target) -> None:
-        """Copy the disks, and write the configuration. :param now: the same target, of which nothing is read yet."""
+    def create(self, now: Target, *, reserve: bool) -> None:
+        """Copy the disks, and write the configuration.
+
+        :param now: the same target, of which nothing is read yet. :param reserve: before the guest exists.
+        """
         saved = self.server.config(self.vmid, self.copy.type, self.copy.time)
         if not saved:
             raise NotFound(f"The copy of {self.copy.time} has just been removed. Run this again.")
@@ -212,6 +218,8 @@ class Restore:
         for number, item in enumerate(disks):
             host.run("zfs", "rename", self.created[number], f"{pool}/{item.name}")
             self.created[number] = f"{pool}/{item.name}"
+        if reserve:
+            self.reserve()
         self._write_config(config_path(now.node, self.copy.type, self.vmid), self.plan.config(saved))
         self.created.clear()
 
