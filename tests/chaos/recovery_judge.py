@@ -80,7 +80,9 @@ class Judge:
         last = {snaps[-1].name: int(snaps[-1].name.strip("_").rpartition("_")[2]) for snaps in before if snaps}
         if len(last) > 1:
             self.found["mixed"] = f"{vmid} starts from {sorted(last)}"
-        if last and self.died - min(last.values()) > DAY and vmid not in self.old_accepted:
+        # A container that is moved from the returned node starts from a copy that was made just now.
+        renewed = self.victim.member and any(snap.created > self.died for disk in disks for snap in replicated(disk))
+        if last and self.died - min(last.values()) > DAY and vmid not in self.old_accepted and not renewed:
             self.found["stale"] = f"{vmid} starts from a copy of {(self.died - min(last.values())) // DAY:.0f} days"
 
     def fences(self, name):
