@@ -87,6 +87,8 @@
       loop_control:
         label: "{{ item.node }}"
       register: failover_zfs
+      # Only the guests of an offline node cannot be judged without it.
+      ignore_errors: "{{ failover_first.guests | map(attribute='node_online') is all }}"
 
     - name: Check the guests again, with information from ZFS
       pve.mobility.failover_info:

@@ -217,6 +217,13 @@ def test_the_plan_knows_of_a_key_that_is_not_loaded(guest):
     assert states(recover(lab)) == {100: "booted"}
 
 
+def test_the_plan_knows_that_a_full_pool_has_no_room_for_a_cloudinit_drive():
+    lab = dead({100: vm(cloudinit="tank")})
+    pool = lab.cluster.storages.backing("tank", "pve2")
+    pool.other += pool.avail
+    assert "pve2 lacks 6 MiB for its cloud-init drive" in recover(lab, check=True)["problems"][0]
+
+
 @pytest.mark.parametrize("fails", ["zfs receive", "zfs send -Lc -I", "zfs rollback"])
 def test_a_second_attempt_goes_on_with_the_copy_of_the_first(fails):
     lab = interrupted(storages=tank(encrypted=True))

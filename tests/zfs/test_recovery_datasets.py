@@ -5,14 +5,19 @@
 from __future__ import annotations
 
 import re
+from pathlib import Path
 
 import pytest
 
+from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.read import read_zfs
+from tests.integration.as_user import call
+from tests.integration.lab_host import LabHost
 from tests.integration.recovery_case import alive, bring_back, copies, kill, recover, running
 from tests.zfs import replication
 from tests.zfs.pools import Vdev
 
 MIB = 2**20
+STORAGES = {"tank": {"type": "zfspool", "pool": "tank", "content": "images,rootdir", "nodes": ["pve1", "pve2"]}}
 DISK = {"storage": "tank", "size": "4M", "used": "256K"}
 FIRST, SECOND, SUBVOL = "tank/vm-100-disk-0", "tank/vm-100-disk-1", "tank/subvol-200-disk-0"
 ENCRYPTED = Vdev(options="-O encryption=on -O keyformat=raw -O keylocation=file:///tmp/key")
@@ -34,9 +39,7 @@ def container():
 
 
 def cluster(guests, thick=False, **more):
-    tank = {"type": "zfspool", "pool": "tank", "content": "images,rootdir"} | (
-        {"thin": False} if thick else {"sparse": True}
-    )
+    tank = STORAGES["tank"] | ({"thin": False} if thick else {"sparse": True})
     return alive(guests, storages={"tank": tank}, nodes=["pve1", "pve2"], qdevice=True, **more)
 
 
@@ -53,12 +56,12 @@ def leave_free(zfs, host, size):
     zfs.sh(host, f"zfs create -o refreservation={zfs.get(host, 'tank', 'available') - size} tank/filler")
 
 
-def next_snapshot(zfs, disk):
-    """Take the snapshot of the next run on pve1. Return its name, and that of the last run."""
+def next_snapshot(zfs, disk, host="pve1"):
+    """Take the snapshot of the next run. Return its name, and that of the last run."""
     vmid = disk.split("-")[1]
-    base = next(name for name in zfs.names("pve1", "snapshot") if name.startswith(f"{disk}@__replicate"))
+    base = next(name for name in zfs.names(host, "snapshot") if name.startswith(f"{disk}@__replicate"))
     name = f"__replicate_{vmid}-0_{int(zfs.lab.now)}__"
-    zfs.sh("pve1", f"zfs snapshot {disk}@{name}")
+    zfs.sh(host, f"zfs snapshot {disk}@{name}")
     return name, base.partition("@")[2]
 
 
@@ -77,11 +80,11 @@ def follow_advice(zfs, result):
 # ---------------------------------------------------------------- waiting receivers
 
 
-def leave_receiver(zfs, disk):
+def leave_receiver(zfs, disk, sender="pve1", host="pve2"):
     """Send half a stream, and keep the connection open until ``sleep`` is ended."""
-    zfs.write("pve1", disk, MIB)
-    name, base = next_snapshot(zfs, disk)
-    source, target, leaf = zfs.name("pve1", disk), zfs.name("pve2", disk), disk.partition("/")[2]
+    zfs.write(sender, disk, MIB)
+    name, base = next_snapshot(zfs, disk, sender)
+    source, target, leaf = zfs.name(sender, disk), zfs.name(host, disk), disk.partition("/")[2]
     zfs.machine.run("cat >/tmp/pvesm; chmod +x /tmp/pvesm", IMPORT)
     receiver = f"perl /tmp/pvesm import tank:{leaf} zfs - {target} {base}"
     zfs.machine.sh(
@@ -93,6 +96,19 @@ def leave_receiver(zfs, disk):
         until zfs list {target}/%recv; do sleep 0.2; done
         """
     )
+
+
+def give_up(zfs):
+    """As TCP does after a while."""
+    zfs.machine.sh("pkill -x sleep || true; while pgrep -x perl; do sleep 0.2; done")
+
+
+def facts(lab, node):
+    def run(words):
+        (output,) = LabHost(lab.cluster, node).run(words)
+        return output.rc, output.text, ""
+
+    return {node: {"available": True} | read_zfs(run, Path("/none"), [], "all")}
 
 
 def test_no_receiver_sets_a_recovered_guest_back(real_pools):
@@ -110,9 +126,24 @@ def test_no_receiver_sets_a_recovered_guest_back(real_pools):
         assert zfs.checksum("pve2", SUBVOL) == replicated
         since.append(zfs.write("pve2", SUBVOL))
     finally:
-        # TCP gives up.
-        zfs.machine.sh("pkill -x sleep || true; while pgrep -x perl; do sleep 0.2; done")
+        give_up(zfs)
     assert [zfs.checksum("pve2", disk) for disk in (FIRST, SUBVOL)] == since
+
+
+@pytest.mark.long
+def test_the_remedy_of_failover_info_ends_a_receiver_without_a_rollback(real_pools):
+    lab = alive({100: guest(node="pve2", replicate=copies(pve1="10m"))}, storages=STORAGES)
+    zfs = real_pools(lab)
+    zfs.use_real("ps")
+    try:
+        leave_receiver(zfs, FIRST, "pve2", "pve1")
+        since = zfs.write("pve1", FIRST)
+        outlook = call(kill(lab, "pve2"), "failover_info", {"node_facts": facts(lab, "pve1")}).result
+        zfs.machine.run("bash", outlook["guests"][0]["warnings"][0].partition("run on pve1: ")[2])
+        zfs.machine.sh("timeout 30 sh -c 'while pgrep -x zfs; do sleep 0.2; done'")
+    finally:
+        give_up(zfs)
+    assert zfs.checksum("pve1", FIRST) == since
 
 
 # ---------------------------------------------------------------- what has to be kept

@@ -78,6 +78,11 @@ def process_ids(text: str) -> set[int]:
     return {int(row[0]) for row in _PROCESS.findall(text)}
 
 
+def rolled_back(text: str) -> set[str]:
+    """Return the disks on which Proxmox VE is undoing a failed stream."""
+    return {match[2] for row in _PROCESS.findall(text) if (match := _CLEAN_UP.fullmatch(row[3].strip()))}
+
+
 def end_command(disk: str) -> str:
     """Return what the operator can type. The parent goes first, or it would roll the disk back."""
     name = re.escape(disk).replace("\\-", "-")

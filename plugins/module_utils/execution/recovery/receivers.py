@@ -13,7 +13,7 @@ from functools import cache
 from ...api.errors import Lost
 from ...checks.replication import ZFS
 from ...model.quantity import count, few
-from ...model.streams import LIST_STREAMS, StreamReceiver, is_fed, process_ids, receivers
+from ...model.streams import LIST_STREAMS, StreamReceiver, is_fed, process_ids, receivers, rolled_back
 from ...planning.recovery.plan import Casualty
 from ...work.engine import wait
 from .context import Recovery
@@ -88,10 +88,11 @@ class WaitingReceivers:
                 self.unsafe[node] = error.message.rstrip(".")
                 continue
             if waiting:
+                disks = few([item.dataset or item.disk for item in waiting])
                 run.result.changed = True
                 run.result.notes.append(
                     f"{'Would end' if run.check else 'Ended'} {count(len(waiting), 'receiver')} on {node} that waited"
-                    f" for {run.node}, and would have set {few([item.dataset or item.disk for item in waiting])} back."
+                    f" for {run.node}. Otherwise Proxmox VE would roll {disks} back later."
                 )
         self._report()
         return ended
@@ -112,8 +113,8 @@ class WaitingReceivers:
         def gone() -> bool:
             run.show(())
             text = self._processes(node)
-            left = {item.disk for item in receivers(text)} & {item.disk for item in alive}
-            return process_ids(text).isdisjoint(pids) and not left
+            # A parent may have begun its rollback at the last moment.
+            return process_ids(text).isdisjoint(pids) and rolled_back(text).isdisjoint(item.disk for item in alive)
 
         clock = run.session.clock
         if not wait(gone, clock, clock.monotonic() + END_S, 0.5, f"receivers on {node} to end"):

@@ -27,6 +27,8 @@ from .set_back import SetBack, set_back
 
 RISKS = ("missing-disk", "missing-device", "mixed-times", "no-room", "may-not-start", "moved-away")
 """What keeps a guest from being recovered until the user accepts it."""
+CLOUDINIT_BYTES = 6 * 2**20
+"""The reservation of a volume of 4 MiB."""
 _NO_DATA = (DiskKind.CDROM, DiskKind.CLOUDINIT, DiskKind.UNUSED)
 _MAPPINGS = {"hostpci": "pci", "usb": "usb", "virtiofs": "dir"}
 _UNFINISHED = {"create": "created", "destroyed": "destroyed"}
@@ -319,6 +321,8 @@ class RescuePlanner:
         names = [dataset_name(self.state, disk) for disk in used if disk.kind is not DiskKind.UNUSED]
         for root in locked_roots(names, self.datasets.get(offer.target, {})):
             yield f"the key of {root} is not loaded (run on {offer.target}: zfs load-key {root})"
+        if lack := self._room(offer.target).lacking((name, CLOUDINIT_BYTES) for name in offer.create):
+            yield f"{offer.target} lacks {gib(lack)} for its cloud-init drive (free that space)"
         if lack := self._room(offer.target).lacking(step.need for step in offer.keep):
             yield (
                 f"{offer.target} lacks {gib(lack)} to keep the data of an interrupted replication (to drop that data:"
