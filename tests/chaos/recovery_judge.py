@@ -80,9 +80,9 @@ class Judge:
         last = {snaps[-1].name: int(snaps[-1].name.strip("_").rpartition("_")[2]) for snaps in before if snaps}
         if len(last) > 1:
             self.found["mixed"] = f"{vmid} starts from {sorted(last)}"
-        # A container that is moved from the returned node starts from a copy that was made just now.
-        renewed = self.victim.member and any(snap.created > self.died for disk in disks for snap in replicated(disk))
-        if last and self.died - min(last.values()) > DAY and vmid not in self.old_accepted and not renewed:
+        # A container that is moved from the returned node has its current data, and brings old snapshots along.
+        moved = self.victim.member
+        if last and self.died - min(last.values()) > DAY and vmid not in self.old_accepted and not moved:
             self.found["stale"] = f"{vmid} starts from a copy of {(self.died - min(last.values())) // DAY:.0f} days"
 
     def fences(self, name):

@@ -15,8 +15,8 @@ from tests.chaos.recovery import Night
 from tests.integration.recovery_case import alive, vm
 
 
-# The last ones have a new disk with the name of a lost one, a copy of 90 days, and a guest that the node starts first.
-@pytest.mark.parametrize("seed", [*range(12), 21, 119, 213, 103])
+# The last ones: a new disk with the name of a lost one, a copy of 90 days, a race with onboot, and a locked pool.
+@pytest.mark.parametrize("seed", [*range(12), 21, 119, 213, 103, 530])
 def test_nothing_runs_twice_and_nothing_is_lost(seed):
     assert Night(seed).play() == {}
 

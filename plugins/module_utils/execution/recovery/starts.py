@@ -12,7 +12,8 @@ from ...api import read
 from ...api.errors import MaybeSent, MobilityError, PermissionDenied, TaskFailed
 from ...model.cluster import Guest
 from ...model.record import RecordedGuest
-from ...planning.recovery.plan import Casualty
+from ...planning.recovery.datasets import locked_roots
+from ...planning.recovery.plan import Casualty, dataset_name
 from ...work.engine import Group, drive, wait
 from ...work.report import Row
 from ...work.steps import ClusterSteps, Lane, Steps
@@ -75,9 +76,23 @@ class Starter:
             return
         twins = self.give_back_running(items)
         back = {vmid for vmid, returned in twins.items() if returned}
-        queue = [(item.guest, self._start(item)) for item in items if item.guest.vmid not in twins]
+        ready = self._with_keys([item for item in items if item.guest.vmid not in twins])
+        queue = [(item.guest, self._start(item)) for item in ready]
         self._drive(queue, run.request.parallel, "starting on")
         run.save(stopped=[debt for debt in run.record.stopped if debt.vmid not in {*self.started, *back}])
+
+    def _with_keys(self, items: Sequence[Casualty]) -> list[Casualty]:
+        """Leave out guests whose pool the returned node has not unlocked. Their start would only time out."""
+        run = self.run
+        at_home = [item for item in items if item.guest.node == run.node]
+        datasets = run.shell.datasets(run.state, run.node) if at_home else {}
+        locked = set()
+        for item in at_home:
+            if roots := locked_roots((dataset_name(run.state, disk) for disk in item.config.disks), datasets):
+                commands = " && ".join(f"zfs load-key {root}" for root in roots)
+                run.result.of(item.guest).fail(f"its key is not loaded (run on {run.node}: {commands})")
+                locked.add(item.guest.vmid)
+        return [item for item in items if item.guest.vmid not in locked]
 
     def give_back_running(self, items: Sequence[Casualty]) -> dict[int, bool]:
         """Return the guests that the old node has started meanwhile, each with whether it is that node's again."""
