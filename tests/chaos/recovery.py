@@ -224,7 +224,9 @@ class Night:
         else:
             result = self.attempt(True, **options)
         self.return_at = None
-        if not result.get("failed") and self.attempt(True, **options)["changed"]:
+        again = {} if result.get("failed") else self.attempt(True, **options)
+        # A job may have met a full pool since, and is rightly run again.
+        if again.get("changed") and "out of space" not in again.get("msg", ""):
             self.judge.found["changed_again"] = str(options)
         return result
 

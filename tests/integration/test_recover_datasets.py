@@ -255,9 +255,9 @@ def test_a_real_interruption_between_two_disks_leaves_one_copy():
 # ---------------------------------------------------------------- the return
 
 
-def back(guests, **more):
+def back(guests, exclude=None, **more):
     lab = dead(guests, **more)
-    assert not recover(lab)["problems"]
+    assert not recover(lab, exclude=exclude)["problems"]
     bring_back(lab)
     return lab
 
@@ -342,3 +342,13 @@ def test_the_old_disks_wait_for_their_key():
     assert (recover(lab, state="returned", discard="all")["held"], kept(lab, "pve1")) == (["100-0"], [])
     sh(lab, "pve1", "zfs load-key tank")
     assert states(recover(lab, state="returned")) == {100: "home"}
+
+
+def test_a_guest_that_was_left_on_the_node_waits_for_its_key_too():
+    lab = back({100: vm(), 101: vm(replicate=[])}, storages=tank(encrypted=True), exclude="101")
+    sh(lab, "pve1", "zfs unload-key tank")
+    plan = recover(lab, state="returned", check=True)
+    assert plan["problems"] == recover(lab, state="returned")["problems"]
+    sh(lab, "pve1", advice(next(text for text in plan["problems"] if text.startswith("101")), "pve1"))
+    assert recover(lab, state="returned")["problems"] == []
+    assert running(lab) == [(100, "pve1"), (101, "pve1")]

@@ -19,6 +19,7 @@ from ...work.report import SILENT
 from ..move.several import migrate_all
 from . import holds
 from .context import Recovery
+from .keys import with_loaded_keys
 from .receivers import WaitingReceivers
 from .starts import Starter, owed_starts, unsettled_starts
 
@@ -44,7 +45,8 @@ def returned(run: Recovery) -> None:
         return
     run.result.headline = f"{node} is back."
     starter = Starter(run)
-    starter.start(sorted(receivers.safe(owed_starts(run, chosen)), key=lambda item: item.turn))
+    owed = with_loaded_keys(run, receivers.safe(owed_starts(run, chosen)))
+    starter.start(sorted(owed, key=lambda item: item.turn))
     starter.finish()
     guests = list(filter(None, (run.state.guest(debt.vmid) for debt in run.record.away)))
     away = [guest for guest in guests if guest.node != node]

@@ -1,0 +1,33 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A node that has just booted may lack the keys of its encrypted datasets."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from functools import cache, partial
+
+from ...api.errors import Lost
+from ...model.disk import DiskKind
+from ...planning.recovery.datasets import locked_roots
+from ...planning.recovery.plan import Casualty, dataset_name
+from .context import Recovery
+
+
+def with_loaded_keys(run: Recovery, items: Iterable[Casualty]) -> list[Casualty]:
+    """Return the guests whose disks can be opened, and fail the others. Proxmox VE would wait 300 s for each."""
+    datasets, found = cache(partial(run.shell.datasets, run.state)), []
+    for item in items:
+        node = item.guest.node
+        names = [dataset_name(run.state, disk) for disk in item.config.disks if disk.kind is not DiskKind.UNUSED]
+        try:
+            roots = locked_roots(names, datasets(node)) if any(names) else []
+        except Lost:
+            # The start will show it.
+            roots = []
+        if roots:
+            commands = " && ".join(f"zfs load-key {root}" for root in roots)
+            run.result.of(item.guest).fail(f"the key of its disks is not loaded (run on {node}: {commands})")
+        else:
+            found.append(item)
+    return found
