@@ -25,6 +25,7 @@ action_groups:
     - node_maintenance
     - node_packages
     - node_restart
+    - offsite_note
     - preflight
     - recover_node
     - remote_migrate
@@ -54,6 +55,7 @@ plugin_routing:
     migration_network_info: *api
     move_disk: *api
     node_restart: {action_plugin: pve.mobility.node_packages}
+    offsite_note: *api
     recover_node: {action_plugin: pve.mobility.node_packages}
     replication_info: *api
     replication_job: *api

@@ -6,6 +6,8 @@ minor_changes:
     the tags in ``max_down`` count too. The audit reports broken rules, and the moves that repair them.
   - migrate, drain, upgrade_plan and recover_node have the same options for how guests move, and take them together as
     ``policy``. So do their playbooks, and the roles in ``drain_node_policy`` and ``rolling_upgrade_policy``.
+  - Moves warn when a guest leaves its backup job or its offsite copies behind, and list that in ``lost``. An upgrade brings
+    such guests home. ``offsite_copies`` notes its jobs in the cluster for this, with the new module ``offsite_note``.
   - migrate - spreads guests over several targets.
   - Playbooks take ``to`` for ``targets``, ``guests=all``, and selectors as dictionaries. ``rolling_upgrade`` takes ``reboot``.
 deprecated_features:
@@ -13,4 +15,5 @@ deprecated_features:
     in front, as the warning says. Nothing changes for ``-e``.
 bugfixes:
   - Playbooks refuse a variable that should limit their work and would be ignored, such as ``guests`` for ``evacuate_node``.
+  - drain - a guest that a failed move has left off is started by the next run, or by the return.
   - drain - shuts no guest down after a move has failed, and its error names the first cause.

@@ -250,6 +250,12 @@ duration_s:
   returned: when something was done
   type: float
   sample: 62.5
+lost:
+  description: The protection that the moves have cost. C(what) is V(backup), V(offsite) or V(running).
+  returned: success
+  type: list
+  elements: dict
+  sample: [{vmid: 104, what: backup, message: "104 db is backed up by job evening on pve1, but not on pve2"}]
 warnings:
   description: Warnings of all moves, and volumes that failed moves left on their targets.
   returned: when there are any

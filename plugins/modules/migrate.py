@@ -203,6 +203,12 @@ rate_bytes_s:
   returned: success
   type: int
   sample: 229531766
+lost:
+  description: The protection that the move costs. C(what) is V(backup) or V(offsite).
+  returned: success
+  type: list
+  elements: dict
+  sample: [{vmid: 104, what: backup, message: "104 db is backed up by job evening on pve1, but not on pve2"}]
 warnings:
   description: Warnings of a successful task, and problems after the guest had arrived.
   returned: when there are any

@@ -99,6 +99,12 @@ steps:
   sample:
     - {vmid: 104, action: create, why: there was no job}
     - {vmid: 104, action: copy, why: there was no copy from this node yet}
+vmids:
+  description: The guests that have a job of this name on the node now.
+  returned: always
+  type: list
+  elements: int
+  sample: [104]
 failed_steps:
   description: What failed, and the kind of each failure.
   returned: always

@@ -14,7 +14,8 @@ author: pve.mobility contributors (@pve-mobility)
 description:
   - Lists the work that this collection has recorded in the cluster or in the state folder of this machine, with the
     guests that are away or shut down, the flags that it has set, and the command that finishes it.
-  - It also lists what finished work has left behind, such as kept datasets and kept sources.
+  - It also lists what finished work has left behind, such as kept datasets and kept sources, and guests that have
+    left their backup job or their offsite copies behind.
 notes:
   - To see whether a kept dataset still exists, it connects to that node as root, if the inventory has it.
   - "Privileges: C(Pool.Audit) on C(/pool/pve-mobility) to see the records, and C(VM.Audit) to see where guests are."
@@ -61,7 +62,7 @@ work:
       flags: [{kind: maintenance, subject: pve1}]
       command: ansible-playbook pve.mobility.evacuate_node -e node=pve1 -e state=returned
 left_behind:
-  description: What is left to deal with, as findings with the ID C(left-behind).
+  description: What is left to deal with, as findings with the IDs C(left-behind), C(backup-lost) and C(offsite-lost).
   returned: success
   type: list
   elements: dict

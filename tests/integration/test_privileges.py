@@ -26,8 +26,8 @@ from tools.area import CHECKOUT
 
 BY_PLAYBOOK = {"preflight", "upgrade_plan"}
 """Action plugins without a module of their own: they read by cluster_info, and judge what it says, as below."""
-# remote_migrate needs two clusters: see tests/unit/remote/test_refusals.py.
-IDS = [use.id for use in USES if use.id not in {*BY_PLAYBOOK, "remote_migrate"}]
+# remote_migrate needs two clusters: see tests/unit/remote/test_refusals.py. offsite_note: see test_protection.py.
+IDS = [use.id for use in USES if use.id not in {*BY_PLAYBOOK, "remote_migrate", "offsite_note"}]
 
 
 def run(case: Case, rights: list[Grant], folder: Path, check: bool = False) -> Outcome:

@@ -29,6 +29,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.left_behind imp
 from ansible_collections.pve.mobility.plugins.module_utils.model.mapping import resource_mapping
 from ansible_collections.pve.mobility.plugins.module_utils.model.network import interfaces, vnet, zone
 from ansible_collections.pve.mobility.plugins.module_utils.model.node_facts import NodeFacts, status_fields
+from ansible_collections.pve.mobility.plugins.module_utils.model.offsite import OffsitePlace
 from ansible_collections.pve.mobility.plugins.module_utils.model.options import cluster_options
 from ansible_collections.pve.mobility.plugins.module_utils.model.record import WorkSummary
 from ansible_collections.pve.mobility.plugins.module_utils.model.replication import replication_job
@@ -138,6 +139,7 @@ def state() -> ClusterState:
         backup_jobs=(backup_job({"id": "acmejob", "storage": "acmenas", "pool": "acmepool"}),),
         vnets=(vnet({"vnet": "acmevnet", "zone": "acmezone"}),),
         zones=(zone({"zone": "acmezone", "type": "vlan", "nodes": "acme-n1", "bridge": "acmenet"}),),
+        offsite=(OffsitePlace(104, "acme-n1", "acmejob"),),
         left_behind=(LeftBehind("dataset", 104, "acme-n2", "acmetank/kept-20261123-060000-vm-104-disk-0"),),
         work=(WorkSummary("drain", "acme-n1"),),
         tasks=(RunningTask(UPID, "acme-n1", "qmigrate", "100", "acmeadmin@pam", 1),),

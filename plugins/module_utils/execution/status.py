@@ -14,14 +14,15 @@ from ..api.errors import MobilityError, PermissionDenied
 from ..api.session import Session
 from ..checks.finding import Finding
 from ..checks.left_behind import outstanding
+from ..checks.protection import unprotected
 from ..model.cluster import Guest, Resources
 from ..model.codec import plain
 from ..model.left_behind import DATASET, FAILBACK, LIST_DATASETS, recorded
+from ..model.offsite import noted_places
 from ..model.privileges import RECORDS
 from ..model.quantity import duration, few
 from ..model.record import EMPTIED, FORMAT, REMINDER, RESTORED, RecordedGuest, WorkRecord, printable, summaries, utc
 from ..model.recovery import RETIRING, is_retiring
-from ..model.state import ClusterState
 from ..work.record import Records
 from ..work.report import label_of
 from .drain.record import open_moves, unrecorded_drains
@@ -98,20 +99,24 @@ def _left_behind(
     session: Session, records: Sequence[WorkRecord], resources: Resources, host_of: HostOf | None
 ) -> list[Finding]:
     """Only what is needed to judge them is read."""
-    items, parts = recorded(records), set()
+    items, parts = recorded(records), {"backup"}
+    homes = {item.vmid: item.node for record in records if record.kind != "remote" for item in record.away}
+    if homes:
+        parts.add("storages")
     if any(item.kind == FAILBACK for item in items):
         parts.add("ha")
     if any(guest.maybe_moved_away for guest in resources.guests):
         parts.add("tasks")
-    state = collect(session, SnapshotParts(frozenset(parts)), resources) if parts else ClusterState()
+    state = collect(session, SnapshotParts(frozenset(parts)), resources)
     state = replace(state, nodes=resources.nodes, guests=resources.guests, work=summaries(records), left_behind=items)
+    state = replace(state, offsite=noted_places(records))
     datasets = {}
     online = {node.name for node in resources.nodes if node.online}
     for node in sorted({item.node for item in items if item.kind == DATASET} & online):
         with contextlib.suppress(MobilityError):
             if host_of is not None:
                 datasets[node] = host_of(session, node).read(*LIST_DATASETS).splitlines()
-    return list(outstanding(state, datasets))
+    return [*outstanding(state, datasets), *unprotected(state, homes)]
 
 
 def _row(records: Records, record: WorkRecord, guests: Mapping[int, Guest]) -> dict[str, Any]:

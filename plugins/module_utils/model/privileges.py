@@ -94,6 +94,10 @@ USES: tuple[Use, ...] = (
         _unknown("Pool.Audit", RECORDS),
         _less("VM.Audit", GUESTS, "the names and nodes of guests are unknown"),
     )),
+    Use("offsite_note", needs=(
+        _less("Pool.Audit", RECORDS, "nothing is noted"),
+        _less("Pool.Allocate", RECORDS, "nothing is noted"),
+    )),
     Use("preflight", like=("cluster_info",)),
     Use("upgrade_plan", needs=_SIGHT),
     Use("follow", needs=(

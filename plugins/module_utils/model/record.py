@@ -25,13 +25,13 @@ PARENT_POOL = "pve-mobility"
 MAX_UNPACKED_BYTES = 2_000_000
 MAX_TEXT = 200
 REMINDER = "reminder"
-"""The kind of record that is not work: see :mod:`left_behind`."""
+"""The kind of record that is not work: see :mod:`left_behind` and :mod:`offsite`."""
 TITLES = {
     "drain": "drain of",
     "upgrade": "rolling upgrade",
     "recovery": "recovery of",
     "remote": "move to another cluster",
-    REMINDER: "list of what recoveries have left behind",
+    REMINDER: "reminder",
 }
 """The kinds of work, as people call them. The subject follows."""
 EMPTIED = "emptied"

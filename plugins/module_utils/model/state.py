@@ -23,6 +23,7 @@ from .mapping import ResourceMapping
 from .names import ClusterName, Comment, NodeName
 from .network import VNet, Zone
 from .node_facts import NodeFacts
+from .offsite import OffsitePlace
 from .options import ClusterOptions
 from .record import WorkSummary
 from .release import GUEST_IDENTITY, parse_version
@@ -52,7 +53,7 @@ PARTS: dict[str, tuple[str, ...]] = {
     "mappings": ("mappings",),
     "backup": ("backup_jobs",),
     "network": ("vnets", "zones"),
-    "tasks": ("tasks", "work", "left_behind"),
+    "tasks": ("tasks", "work", "left_behind", "offsite"),
     "ceph": ("ceph",),
     "history": ("history",),
 }
@@ -173,6 +174,7 @@ class ClusterState:
     tasks: tuple[RunningTask, ...] = ()
     work: tuple[WorkSummary, ...] = ()
     left_behind: tuple[LeftBehind, ...] = ()
+    offsite: tuple[OffsitePlace, ...] = ()
     ceph: Ceph | None = None
     history: tuple[ObservedMove, ...] = ()
     unknown: tuple[Unknown, ...] = ()
@@ -205,6 +207,7 @@ class ClusterState:
     """A volume that a node is known to have; those that the user may not see are not."""
     guests_on = _all(lambda state: ((item.node, item) for item in state.guests))
     jobs_of = _all(lambda state: ((item.guest, item) for item in state.replication_jobs))
+    offsite_of = _all(lambda state: ((item.vmid, item) for item in state.offsite))
     tasks_of = _all(lambda state: ((item.vmid, item) for item in state.tasks))
     rules_of = _all(lambda state: ((sid, item) for item in state.ha_rules for sid in item.sids))
     """Rules that are about a resource, those that are switched off or ignored included."""

@@ -78,6 +78,14 @@
   failed_when: offsite_copies_jobs is failed and offsite_copies_jobs.steps is not defined
   when: offsite_copies_identity.node is defined
 
+- name: Note the jobs in the cluster, so that moves know of them
+  pve.mobility.offsite_note:
+    name: "{{ offsite_copies_name }}"
+    guests: "{{ dict(offsite_copies_nodes | zip(offsite_copies_results | map(attribute='vmids'))) }}"
+  delegate_to: localhost
+  run_once: true
+  when: offsite_copies_nodes | length == offsite_copies_results | length
+
 - name: Read the copies on the other host
   pve.mobility.zfs_info:
     pools: ["{{ offsite_copies_dataset | string | split('/') | first }}"]

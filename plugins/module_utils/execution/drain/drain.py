@@ -7,16 +7,18 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
-from ...api.errors import Conflict
+from ...api.errors import Conflict, TaskFailed
 from ...api.session import Session
 from ...model.codec import plain
 from ...model.move import Mode
+from ...model.protection import RUNNING, Loss
 from ...model.quantity import count
 from ...model.record import EMPTIED, RESTORED, RecordFlag
 from ...planning.placement.plan import Fate
 from ...work.engine import wait
 from ...work.record import Lease
-from ...work.report import SILENT, Report
+from ...work.report import SILENT, Report, label_of
+from ..locate import read_resources
 from .arrivals import Arrivals
 from .journal import Journal
 from .other_runs import OtherRuns
@@ -26,7 +28,7 @@ from .request import DrainRequest
 from .result import check_mode_result, closing_line, failure, summarize_plan
 from .state import DrainState
 from .step import DrainStep
-from .stop import guest_row, restart_containers
+from .stop import guest_row, restart_containers, start_stopped
 from .view import ClusterView
 
 
@@ -42,7 +44,32 @@ def run(
     with DrainRecord(session, request, lease) as work:
         work.require_node_not_held()
         result = DrainRun(work, request, work.path, report=report).run(check)
-    return {"findings": [], **result, "excluded": sorted(request.policy.exclude)}
+        if work.record.stopped and request.node and not work.borrowed and not check:
+            result = _start_left_off(work, result, report)
+    return {"findings": [], "lost": [], **result, "excluded": sorted(request.policy.exclude)}
+
+
+def _start_left_off(work: DrainRecord, result: dict[str, Any], report: Report) -> dict[str, Any]:
+    """Start the guests that a failed move has left off, if they have left the node by now."""
+    guests = {guest.vmid: guest for guest in read_resources(work.session).guests}
+    owed = {debt.vmid for debt in work.record.stopped}
+    here = {vmid for vmid in owed if vmid not in guests or guests[vmid].node == work.subject}
+    if owed == here:
+        return result
+    try:
+        for row in start_stopped(work.session, work.own(), but=here):
+            report.say(f"  {label_of(row)}  is running again; a failed move had left it off")
+    except TaskFailed as error:
+        warning = f"{error.message} state=returned brings it home and starts it there."
+        lost = [
+            Loss(vmid, RUNNING, f"{guests[vmid].label} is off on {guests[vmid].node}")
+            for vmid in error.details["guests"]
+        ]
+        result = result | {
+            "warnings": [*result.get("warnings", ()), warning],
+            "lost": [*result.get("lost", ()), *plain(lost)],
+        }
+    return result | {"changed": True}
 
 
 class DrainRun:

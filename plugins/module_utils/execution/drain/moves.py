@@ -33,6 +33,7 @@ from ...model.grouped import grouped
 from ...model.ha import MOVING as HA_MOVING
 from ...model.move import Mode
 from ...model.quantity import and_more, count
+from ...model.record import RecordedGuest
 from ...model.replication import ReplicationJob
 from ...planning.placement.budgets import budgets_of
 from ...planning.placement.plan import ParallelLimits
@@ -50,6 +51,7 @@ from ..move.start import start
 from ..node.cordon import FRESH_S
 from .move_queue import MoveQueue
 from .other_runs import OtherRuns
+from .record import union
 from .state import ALONG, DONE, FAILED, MOVING, SYNCING, WAITING, DrainMove, DrainState, cause
 from .view import ClusterView
 
@@ -225,6 +227,8 @@ class StepMoves:
         # Nobody has started it again, or it has left its node and the one that it is on does not answer.
         status, node = error.details.get("status"), error.details.get("node")
         lost = (ran and status == "stopped") or (status == "unknown" and node != entry.move.source)
+        if ran and status == "stopped":
+            self._owe_start(entry)
         # Other targets are only tried because of the first failure, unless this one has left the guest worse off.
         if entry.error is None or lost:
             entry.error = error
@@ -236,6 +240,12 @@ class StepMoves:
             or not self.queue.targets(entry)
         ):
             self._give_up(entry, error.message if lost else next(iter(entry.failed.values())))
+
+    def _owe_start(self, entry: DrainMove) -> None:
+        """Record a guest that a failed move has left off, so that the next run or the return starts it."""
+        if self.lease is not None:
+            debt = RecordedGuest(entry.move.guest, entry.move.source)
+            self.lease.save(stopped=union(self.lease.record.stopped, [debt]))
 
     def _give_up(self, entry: DrainMove, why: str) -> None:
         row = {**entry.base(), "state": "failed", "msg": why, "tried": dict(entry.failed)}
@@ -422,10 +432,9 @@ class StepMoves:
             state = "moved" if entry.asked else "there"
             return self._arrived(entry, {"state": state, "node": decision.guest.node, "target": decision.guest.node})
         if entry.failed and entry.move.mode is Mode.RESTART and not moving.was_running:
+            self._owe_start(entry)
             return self._give_up(
-                entry,
-                f"{moving.label} was shut down by a move that failed, and is off on {moving.source}. Start it, and run"
-                " this again.",
+                entry, f"{moving.label} was shut down by a move that failed, and is off on {moving.source}."
             )
         if decision.facts is not None:
             if any(job.running for job in decision.facts.replication):

@@ -121,9 +121,12 @@ class DrainRecord(ExitStack):
         return [RecordedGuest(move.guest, move.source, homes.get(move.guest, "")) for move in asked]
 
     def as_started(self, guests: Iterable[Guest]) -> tuple[Guest, ...]:
-        """Return the guests as a return finds them. It first starts those that were shut down, except in check mode."""
+        """Return the guests as a return finds them, which first starts those on the node, except in check mode."""
         off = set() if self.borrowed else {item.vmid for item in self.record.stopped}
-        return tuple(replace(guest, status="running") if guest.vmid in off else guest for guest in guests)
+        return tuple(
+            replace(guest, status="running") if guest.vmid in off and guest.node == self.subject else guest
+            for guest in guests
+        )
 
     def require_node_not_held(self) -> None:
         """:raises Conflict: other work, such as an upgrade, has taken the node out of service."""

@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Collection
 from dataclasses import replace
 from functools import cache
 from typing import Any
@@ -64,6 +65,8 @@ def bring_back(
             return result | {"warnings": [_nothing_recorded(work)]}
         try:
             back = _move_back(work, request, report, check)
+            if not check:
+                result["started"] += _start(work, read_resources(session), report, check)
         except MobilityError as error:
             changed = result["changed"] or bool(error.details.get("changed"))
             error.details |= {"changed": changed, "started": result["started"]}
@@ -72,7 +75,7 @@ def bring_back(
         return (
             result
             | back
-            | {"node": request.node, "changed": result["changed"] or back["changed"], "warnings": warnings}
+            | {"node": request.node, "changed": bool(result["started"]) or back["changed"], "warnings": warnings}
         )
 
 
@@ -125,7 +128,9 @@ def _back_in_service(
     seen, record = read_resources(work.session), work.record
     if request.node:
         find_node(seen, request.node)
-    started = _start(work, seen, report, check)
+    # A guest that did not start on another node is brought home first.
+    later = [] if step == RESTORED or check else [guest.vmid for guest, _home in _away(record, seen)]
+    started = _start(work, seen, report, check, but=later)
     flags = _flags_in_force(record, seen)
     step = record.step if record.data else step
     if not check and (work.found or started) and ((flags, step) != (record.flags, record.step) or record.settled):
@@ -142,11 +147,13 @@ def _back_in_service(
     }
 
 
-def _start(work: DrainRecord, seen: Resources, report: Report, check: bool) -> list[dict[str, Any]]:
+def _start(
+    work: DrainRecord, seen: Resources, report: Report, check: bool, *, but: Collection[int] = ()
+) -> list[dict[str, Any]]:
     if check or not work.record.stopped:
         rows = [guest_row(guest, "stopped") for item in work.record.stopped if (guest := seen.guest(item.vmid))]
     else:
-        rows = start_stopped(work.session, work.own())
+        rows = start_stopped(work.session, work.own(), but=but)
         for row in work.journal.off if work.journal.journal.events else ():
             work.journal.note("started", vmid=row["vmid"])
     for row in rows:
@@ -178,7 +185,8 @@ def _move_back(work: DrainRecord, request: DrainRequest, report: Report, check: 
         ]
         owed = tuple(item for item in work.record.away if item.vmid in vmids)
         if owed != work.record.away or work.record.data:
-            work.own().release(away=owed, data={})
+            end = work.own().save if work.record.stopped else work.own().release
+            end(away=owed, data={})
     return result
 
 

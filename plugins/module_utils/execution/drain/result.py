@@ -12,6 +12,8 @@ from typing import Any
 from ...api import tasks
 from ...api.errors import MobilityError, TaskFailed
 from ...model.cluster import Guest
+from ...model.codec import plain
+from ...model.protection import RUNNING, Loss, losses
 from ...model.quantity import are, count, duration, few
 from ...planning.placement.plan import Fate, Move, Plan, Step
 from ...planning.placement.targets import EXCLUDED
@@ -70,7 +72,9 @@ def final_result(state: DrainState, view: ClusterView, shutdowns: Shutdowns, sec
     left = _left(state, view, shutdowns)
     moving = any(row["moving"] for row in left)
     running = [row["vmid"] for row in left if row["status"] != "stopped"]
+    lost = _lost(state, view, shutdowns)
     result: dict[str, Any] = {
+        "lost": plain(lost),
         "node": state.node,
         "journal": str(state.journal.path),
         "empty": not running and not moving and not failed,
@@ -81,6 +85,7 @@ def final_result(state: DrainState, view: ClusterView, shutdowns: Shutdowns, sec
         "misses": misses(state),
         "maintenance": [entry.move.guest for entry in state.entries.values() if entry.stage == MAINTENANCE],
         "warnings": [text for row in rows for text in row.get("warnings", ())]
+        + [f"{loss.message}." for loss in lost if loss.what != RUNNING]
         + [
             f"A failed move of {entry.move.label} left {', '.join(entry.leftovers)} behind."
             for entry in state.entries.values()
@@ -97,6 +102,19 @@ def final_result(state: DrainState, view: ClusterView, shutdowns: Shutdowns, sec
     }
     result["changed"] = bool(moved or state.off)
     return result
+
+
+def _lost(state: DrainState, view: ClusterView, shutdowns: Shutdowns) -> list[Loss]:
+    """Compare each guest before and after its move. Guests that were shut down on purpose are listed elsewhere."""
+    off = {debt.vmid for debt in shutdowns.lease.record.stopped}
+    found = []
+    for entry in state.entries.values():
+        if (guest := view.guest(entry.move.guest)) is not None:
+            # The list of resources lags, so the status comes from what the move has seen.
+            before = replace(guest, node=entry.move.source, status="running")
+            left_off = entry.stage == FAILED and guest.vmid in off
+            found += losses(view.any_state(), before, replace(guest, status="stopped" if left_off else "running"))
+    return found
 
 
 def _is_moving(view: ClusterView, guest: Guest, fate: str) -> bool:

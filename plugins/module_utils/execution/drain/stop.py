@@ -131,12 +131,15 @@ def guest_row(guest: Guest, state: str) -> dict[str, Any]:
     }
 
 
-def start_stopped(session: Session, lease: Lease, nodes: Collection[str] | None = None) -> list[dict[str, Any]]:
+def start_stopped(
+    session: Session, lease: Lease, nodes: Collection[str] | None = None, *, but: Collection[int] = ()
+) -> list[dict[str, Any]]:
     """Start the guests that the record lists as shut down, wherever they are now, and return their rows.
 
-    :param nodes: only those that were shut down there. :raises TaskFailed: some do not run; they stay in the record.
+    :param nodes: only those that were shut down there. :param but: guests that stay off for now.
+    :raises TaskFailed: some do not run; they stay in the record.
     """
-    due = {item.vmid for item in lease.record.stopped if nodes is None or item.node in nodes}
+    due = {item.vmid for item in lease.record.stopped if nodes is None or item.node in nodes} - set(but)
     if not due:
         return []
     guests = [guest for guest in session.insist(lambda: read_resources(session)).guests if guest.vmid in due]

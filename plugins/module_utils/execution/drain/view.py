@@ -81,9 +81,12 @@ class ClusterView:
             self._state_until = now + max(SNAPSHOT, SHARE * (self.session.clock.monotonic() - now))
         return self._state
 
+    def any_state(self) -> ClusterState:
+        """Return the newest snapshot, however old, for what seldom changes."""
+        return self._state or self.state()
+
     def options(self) -> ClusterOptions | None:
-        """Return those of the newest snapshot, however old: they seldom change."""
-        return (self._state or self.state()).options
+        return self.any_state().options
 
     def current_nodes(self) -> tuple[Node, ...]:
         """Return the nodes with their cordons as they are now."""

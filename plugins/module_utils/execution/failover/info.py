@@ -112,7 +112,7 @@ def run(session: Session, request: FailoverRequest) -> dict[str, Any]:
         "guests": rows,
         "blocked": [row["vmid"] for row in rows if row["blocks"]],
         "summary": _summary(request, rows),
-        "offsite": offsite_rows(replace(look, state=state), request.offsite, AgeLimits()),
+        "offsite": offsite_rows(session, replace(look, state=state), request.offsite, AgeLimits()),
         "ask_nodes": ask,
         "unread": missing,
     }

@@ -13,7 +13,9 @@ from ...api.errors import ApiError, Blocked, Lost, MobilityError, NodeUnreachabl
 from ...api.session import Session
 from ...api.upid import Upid
 from ...checks.condition import stranded
+from ...model.codec import plain
 from ...model.condition import Condition, condition, guest_status
+from ...model.protection import lost_by_move
 from ...work.engine import OUTAGE, wait
 from ..locate import read_resources
 from .observe import POLL, MoveObserver
@@ -27,8 +29,9 @@ CANCELLING = 30.0
 
 def result(decision: MoveDecision) -> dict[str, Any]:
     """Return the result before anything is done: also what check mode returns."""
-    guest, moving = decision.guest, decision.moving
+    guest, moving, facts = decision.guest, decision.moving, decision.facts
     return {
+        "lost": plain(lost_by_move(facts.state, guest, guest.node, decision.target)) if facts is not None else [],
         "changed": moving is not None,
         "guest": {"vmid": guest.vmid, "type": guest.type, "name": guest.name},
         "source": moving.source if moving is not None else guest.node,

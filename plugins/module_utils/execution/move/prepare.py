@@ -32,6 +32,7 @@ from ...checks.finding import Finding
 from ...checks.judge import RISKS, judge_move
 from ...checks.locks import remedy
 from ...checks.placement import YIELDS
+from ...checks.protection import BACKUP_LOST
 from ...model.cluster import Guest, Resources
 from ...model.condition import Condition, guest_status
 from ...model.ha import MOVING, HaStatus
@@ -279,11 +280,12 @@ def _judge(session: Session, request: MoveRequest, around: Around, guest: Guest,
 
 
 def _drawbacks(request: MoveRequest, findings: Sequence[Finding]) -> tuple[bool, bool, bool]:
-    """Return whether a target is blocked, may do harm, and breaks a preferred placement rule."""
+    """Return whether a target is blocked, may do harm, and breaks a preferred placement rule or ends backups."""
     if request.preflight != "enforce":
         return False, False, False
     ids = {item.id for item in findings} - request.accept
-    return bool(Options(request.accept).blocking(findings)), not ids.isdisjoint(RISKS), YIELDS.id in ids
+    blocked = bool(Options(request.accept).blocking(findings))
+    return blocked, not ids.isdisjoint(RISKS), not ids.isdisjoint({YIELDS.id, BACKUP_LOST.id})
 
 
 def _takes_conntrack(session: Session, request: MoveRequest, facts: MoveFacts) -> bool:

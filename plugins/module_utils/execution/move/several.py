@@ -220,6 +220,7 @@ def _result(rows: list[Result]) -> Result:
         "diff": {side: {name: row[side]["node"] for name, row in nodes.items()} for side in ("before", "after")},
         "guests": rows,
         "findings": list(findings.values()),
+        "lost": [loss for row in rows if not row.get("failed") for loss in row["lost"]],
         "warnings": [text for row in rows for text in row.get("warnings", ())],
     }
     if failed := [row for row in rows if row.get("failed")]:

@@ -109,6 +109,7 @@ def run(
     result = {
         "changed": bool(jobs.done),
         "steps": [asdict(step) for step in jobs.done],
+        "vmids": sorted(jobs.lines),
         "failed_steps": jobs.failed,
         "warnings": jobs.warnings,
         "diff": file_diff(f"/{ZSYNC_CRON}", *texts),

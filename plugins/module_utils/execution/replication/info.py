@@ -20,6 +20,7 @@ from ...api.session import Session
 from ...checks.replication import drills
 from ...model.cluster import Guest, Resources
 from ...model.grouped import grouped
+from ...model.offsite import noted_places
 from ...model.propstring import by_name, natural, size
 from ...model.replication import ReplicationJob, replication_job
 from ...model.state import ClusterState
@@ -27,6 +28,7 @@ from ...planning.failover.copies import PARTS, Contents, Start, Starts
 from ...planning.offsite.copies import offsite_copies, offsite_guests, unread_servers
 from ...planning.replication.freshness import AgeLimits, Freshness, JobState, Run, freshness, worst
 from ...work.engine import wait
+from ...work.record import Records
 from ..locate import checked, read_resources
 from ..selector import Selector
 from ..snapshot.collect import SnapshotParts, collect
@@ -132,14 +134,15 @@ def run(session: Session, request: InfoRequest) -> dict[str, Any]:
         "removing": [job.id for job in jobs if job.removing is not None and job.guest in look.guests],
         "nodes": _nodes(judged),
         "unread": unread(reader, look, request.offsite),
-        "offsite": offsite_rows(look, request.offsite, request.limits),
+        "offsite": offsite_rows(session, look, request.offsite, request.limits),
         "offsite_unread": unread_servers(request.offsite),
     }
 
 
-def offsite_rows(look: Look, facts: Mapping[str, Any], limits: AgeLimits) -> list[dict[str, Any]]:
+def offsite_rows(session: Session, look: Look, facts: Mapping[str, Any], limits: AgeLimits) -> list[dict[str, Any]]:
     """Return the offsite copies of the chosen guests."""
-    return [item.row(look.now, limits) for item in offsite_copies(facts, look.state) if item.guest.vmid in look.guests]
+    state = replace(look.state, offsite=noted_places(Records(session).all())) if facts else look.state
+    return [item.row(look.now, limits) for item in offsite_copies(facts, state) if item.guest.vmid in look.guests]
 
 
 def _best(start: Start) -> JobState:

@@ -17,6 +17,7 @@ from ...model.ha_config import HaResource, HaRule, group_rules, ha_resource, ha_
 from ...model.left_behind import recorded
 from ...model.mapping import resource_mapping
 from ...model.network import vnet, zone
+from ...model.offsite import noted_places
 from ...model.options import cluster_options
 from ...model.record import WorkRecord, current_records, summaries
 from ...model.replication import ReplicationJob, replication_job
@@ -128,6 +129,7 @@ class ClusterReading:
             "votes": counted if counted.nodes else None,
             "work": summaries(self.records),
             "left_behind": recorded(self.records),
+            "offsite": noted_places(self.records),
             "ha": self.ha,
             "ha_resources": self._resources,
             "replication_jobs": tuple(jobs.get(job.id, job) for job in self.jobs if job.guest in chosen),

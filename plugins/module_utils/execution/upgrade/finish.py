@@ -33,6 +33,7 @@ def complete(run: UpgradeRun) -> None:
         return
     if progress.choices.homing is not Homing.NEVER:
         moves.bring_home(run)
+    moves.restore_protection(run)
     moves.restore_placement(run)
     if progress.marked:
         run.guard()

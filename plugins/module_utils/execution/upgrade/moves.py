@@ -10,8 +10,10 @@ from typing import Any
 
 from ...api.errors import Blocked, MobilityError, TaskFailed
 from ...checks.placement import violation
+from ...checks.protection import unprotected
 from ...model.ha import MOVING
 from ...model.propstring import natural
+from ...model.protection import better_at_home
 from ...model.quantity import count, duration, few, gib
 from ...model.state import ClusterState
 from ...planning.placement.plan import How, Plan, Step
@@ -88,6 +90,22 @@ def bring_home(run: UpgradeRun) -> None:
     _carry_out(run, plan_return(state, homes, policy), name, "Moving guests back to their nodes")
 
 
+def restore_protection(run: UpgradeRun) -> None:
+    """Bring the guests home whose backups or offsite copies are only made there, and name those that stay without."""
+    homes = {guest.vmid: guest.node for guest in run.lease.record.away}
+    if not homes:
+        return
+    parts = frozenset({"nodes", "guests", "backup", "storages", "tasks"})
+    homes = better_at_home(collect(run.session, SnapshotParts(parts)), homes)
+    if not homes:
+        return
+    state, policy = _when_calm(run, homes)
+    name = f"homing {len(run.progress.at(NodeStep.DONE)) + 2}"
+    _carry_out(run, plan_return(state, homes, policy), name, "Moving guests back to their backup jobs")
+    still = unprotected(replace(state, guests=run.task.resources().guests), homes)
+    _warn(run, name, [f"{item.message}; {item.remedy}." for item in still if item.guest in homes])
+
+
 def restore_placement(run: UpgradeRun) -> None:
     """Let the placement rules that have yielded hold again. Only guests that the upgrade has moved are moved for it."""
     seen = run.task.resources()
@@ -97,11 +115,14 @@ def restore_placement(run: UpgradeRun) -> None:
     if all(rule.guests.isdisjoint(away) for rule in placement.broken(seen.guests)):
         return
     state, policy = _when_calm(run, away)
-    name = f"homing {len(run.progress.at(NodeStep.DONE)) + 2}"
+    name = f"homing {len(run.progress.at(NodeStep.DONE)) + 3}"
     _carry_out(run, plan_repair(state, policy, away), name, "Moving guests so that the placement rules hold again")
     state = replace(state, guests=run.task.resources().guests)
     still = [rule for rule in placement.broken(state.guests) if not rule.guests.isdisjoint(away)]
-    notes = [f"The placement rule '{rule.name}' does not hold: {violation(rule, state)}." for rule in still]
+    _warn(run, name, [f"The placement rule '{rule.name}' does not hold: {violation(rule, state)}." for rule in still])
+
+
+def _warn(run: UpgradeRun, name: str, notes: list[str]) -> None:
     for note in notes:
         run.task.report.say(note, "yellow")
     run.note(name, notes=notes)

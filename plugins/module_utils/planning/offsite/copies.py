@@ -26,7 +26,7 @@ class OffsiteCopy:
 
     :ivar copies: how many have all disks. :ivar last: Unix time of the newest of them, 0 for none.
     :ivar missing: keys of disks that the newest one lacks. :ivar foreign: a snapshot that makes the next copy fail.
-    :ivar errors: of the pool that holds them.
+    :ivar errors: of the pool that holds them. :ivar job_node: the node with its job, if the guest has left that.
     """
 
     guest: Guest
@@ -38,6 +38,7 @@ class OffsiteCopy:
     missing: tuple[str, ...]
     foreign: str | None
     errors: str | None = None
+    job_node: str = ""
 
     def row(self, now: int | None, limits: AgeLimits) -> dict[str, Any]:
         """For results."""
@@ -49,6 +50,9 @@ class OffsiteCopy:
         if age is not None:
             limits = AgeLimits(limits.warn or USUAL.warn, limits.crit or max(limits.warn or 0, USUAL.crit or 0))
             state = by_age(age, limits.warn, limits.crit, failing=self.foreign is not None)
+        if self.job_node:
+            problems.append(f"its job is on {self.job_node}, and it is on {self.guest.node}: run offsite_copies again")
+            state = worst((state, JobState.FAILING))
         if self.errors:
             problems.append(f"its pool has {self.errors}")
             state = worst((state, JobState.WARN))
@@ -98,6 +102,7 @@ def offsite_copies(facts: Mapping[str, Mapping[str, Any]], state: ClusterState) 
         guest, config = state.guest(vmid), state.config(vmid)
         if guest is None:
             continue
+        nodes = sorted(place.node for place in state.offsite_of(vmid) if place.job == name)
         disks = [disk for disk in config.disks if holds_data(disk) and disk.backup] if config is not None else []
         for dataset, by_time in sorted(_runs(volumes, disks).items()):
             last = by_time[max(by_time)]
@@ -117,6 +122,7 @@ def offsite_copies(facts: Mapping[str, Mapping[str, Any]], state: ClusterState) 
                 missing=tuple(disk.key for disk in disks if disk.key not in locate(disks, last)),
                 foreign=next((f"{volume}@{top}" for volume, top in tops.items() if not SNAPSHOT.match(top)), None),
                 errors=pool_errors(facts[host]).get(dataset.partition("/")[0]),
+                job_node=nodes[0] if nodes and guest.node not in nodes else "",
             )
 
 

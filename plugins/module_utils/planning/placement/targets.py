@@ -11,6 +11,7 @@ from itertools import chain
 
 from ...model.cluster import Guest, Node
 from ...model.placement import Placement
+from ...model.protection import depends_on_node, lost_by_move
 from ...model.release import Version
 from ...model.state import ClusterState
 from .affinity import Affinity, is_running
@@ -26,7 +27,7 @@ EXCLUDED = "it is excluded"
 EJECTIONS = 24
 """Guests that are asked to make room for one that finds none, before it is given up."""
 Rank = tuple[int, int, bool, int, float, int]
-"""Of a target: guests without a replica there, breaches of rules, whether to avoid it, HA priority, load, arrivals."""
+"""Of a target: missing replicas, broken rules and lost backups, whether to avoid it, HA priority, load, arrivals."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -265,6 +266,7 @@ class Placing:
             for guest in unit
             for rule in self.placement.of(guest.vmid)
         }
+        backed_up = unit if depends_on_node(self.state) else ()
         replicas = [nodes for nodes in map(self.state.replicas_of, unit) if nodes]
         ruled = [guest.vmid for guest in unit if guest.vmid in self.affinity.places]
         running = [guest for guest in unit if guest.running]
@@ -280,6 +282,7 @@ class Placing:
                 need = ResourceNeed(need.memory + self.reserved[name])
             load = self.ledger.load(name, need)
             breaches = sum(rule.breach(others, name) for rule, others in counts.items()) if counts else 0
+            breaches += sum(len(lost_by_move(self.state, guest, guest.node, name)) for guest in backed_up)
             avoided = name in self.worse or (load > 1 and name in self.reserved)
             return missing, breaches, avoided, -priority, load, len(self.arriving.get(name, ()))
 

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field, replace
 from ...model.grouped import grouped
 from ...model.move import Mode
 from ...model.propstring import natural
+from ...model.protection import better_at_home
 from ...model.quantity import and_more
 from ...model.release import Version
 from ...model.state import ClusterState
@@ -72,6 +73,8 @@ class UpgradeSimulation:
             self._work_on(placing, why)
         if self.policy.homing is Homing.END:
             self.go_home(self.homes)
+        if needed := better_at_home(self.state, self.homes):
+            self.go_home(needed)
         self._restore_placement()
 
     def _restore_placement(self) -> None:

@@ -1,0 +1,67 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Backups and offsite copies that stay behind when their guest moves (docs/proxmox-ve.md §11)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+
+from ..model.cluster import Guest
+from ..model.move import MoveFacts
+from ..model.protection import BACKUP, OFFSITE, Loss, lost_by_move
+from ..model.state import ClusterState
+from .finding import Finding, Kind, Severity
+from .scope import Scope
+
+BACKUP_LOST = Kind(
+    "backup-lost",
+    Severity.WARN,
+    "let the job run on all nodes (Datacenter, Backup), or bring the guest back afterwards",
+)
+OFFSITE_LOST = Kind("offsite-lost", Severity.WARN, "run offsite_copies again once the guest is there")
+_KINDS = {BACKUP: BACKUP_LOST, OFFSITE: OFFSITE_LOST}
+
+
+def by_move(move: MoveFacts) -> Iterator[Finding]:
+    """pve-zsync continues from its last snapshot, which a live migration only brings to a replica."""
+    guest, target = move.guest, move.target.name
+    for loss in lost_by_move(move.state, guest, guest.node, target):
+        if loss.what == OFFSITE and move.live and all(job.target != target for job in move.replication):
+            yield OFFSITE_LOST.found(
+                f"{loss.message}, and its disks arrive without the snapshots that the next copy needs",
+                "replicate it to the target first; or run offsite_copies afterwards, which has to copy all data again",
+                node=target,
+            )
+        else:
+            yield _found(loss, target)
+
+
+def already_lost(scope: Scope) -> Iterator[Finding]:
+    """Only for the whole cluster: work on some guests reports what it does itself."""
+    if scope.only_guests is None:
+        yield from unprotected(scope.state, {})
+
+
+def unprotected(state: ClusterState, homes: Mapping[int, str]) -> Iterator[Finding]:
+    """Yield the guests whose jobs are on another node. :param homes: where guests were before unfinished work."""
+    for guest in state.guests:
+        # Each kind once, however many nodes have such a job.
+        found = {
+            loss.what: loss
+            for node in sorted(_earlier_nodes(state, guest, homes), reverse=True)
+            for loss in lost_by_move(state, guest, node, guest.node)
+        }
+        for loss in found.values():
+            yield _found(loss, guest.node)
+
+
+def _earlier_nodes(state: ClusterState, guest: Guest, homes: Mapping[int, str]) -> set[str]:
+    """A job for all guests of a node does not show that this guest was ever there."""
+    tied = (job for job in state.backup_jobs if job.node and not job.everything)
+    naming = (job.node for job in tied if job.covers(guest.vmid, str(job.node), guest.pool))
+    nodes = {homes.get(guest.vmid), *naming, *(place.node for place in state.offsite_of(guest.vmid))}
+    return {node for node in nodes if node and node != guest.node}
+
+
+def _found(loss: Loss, node: str) -> Finding:
+    return _KINDS[loss.what].found(loss.message, guest=loss.vmid, node=node)

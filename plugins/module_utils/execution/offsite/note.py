@@ -1,0 +1,48 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Notes in the cluster which guests a node copies offsite, so that a move can say what it ends."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from ...api.errors import Conflict, Invalid
+from ...api.session import Session
+from ...model.offsite import SUBJECT, OffsitePlace, as_data, noted_places
+from ...model.privileges import RECORDS
+from ...model.record import REMINDER
+from ...work.record import Records
+from .hosts import checked
+
+MOST = 2000
+"""Guests that fit into the record beside other work."""
+
+
+def run(session: Session, job: str, guests: Mapping[str, Any], *, check: bool) -> dict[str, Any]:
+    """Return the module's result. :param guests: the IDs for each node. Other nodes keep their entries."""
+    job, records = checked("name", job), Records(session)
+    before = set(noted_places(records.all()))
+    after = {place for place in before if place.job != job or place.node not in guests}
+    for node, vmids in guests.items():
+        if not isinstance(vmids, list) or not all(str(vmid).isdecimal() for vmid in vmids):
+            raise Invalid(f"guests: {node} must have a list of IDs, such as [100, 101].")
+        after |= {OffsitePlace(int(vmid), checked("name", node), job) for vmid in vmids}
+    if after == before:
+        return {"changed": False}
+    if len(after) > MOST:
+        return _not_noted(f"there is only room for {MOST} guests")
+    if records.place == "cluster" and not records.pools.writable():
+        return _not_noted(f"that needs Pool.Allocate on {RECORDS}")
+    if not check:
+        try:
+            with records.acquire(REMINDER, SUBJECT, discard=True) as lease:
+                lease.save(step="kept up to date by offsite_copies", data=as_data(after))
+        except Conflict as error:
+            return _not_noted(error.message.rstrip("."))
+    return {"changed": True}
+
+
+def _not_noted(why: str) -> dict[str, Any]:
+    warning = f"The jobs are not noted in the cluster, so moves cannot warn that they end offsite copies: {why}."
+    return {"changed": False, "warnings": [warning]}

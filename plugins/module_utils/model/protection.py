@@ -1,0 +1,89 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What protects a guest, as one function of the cluster's state, and what it has lost between two states.
+
+Replication jobs and HA follow a guest by themselves. Placement rules are about several guests: see :mod:`placement`.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+from .backup import BackupJob
+from .cluster import Guest
+from .quantity import joined
+from .state import ClusterState
+
+RUNNING, BACKUP, OFFSITE = "running", "backup", "offsite"
+
+
+@dataclass(frozen=True, slots=True)
+class Protection:
+    """:ivar backups: jobs that save the guest on its node. :ivar offsite: jobs of pve-zsync that copy it there."""
+
+    runs: bool
+    backups: frozenset[str]
+    offsite: frozenset[str]
+
+
+@dataclass(frozen=True, slots=True)
+class Loss:
+    """:ivar what: :data:`RUNNING`, :data:`BACKUP` or :data:`OFFSITE`. :ivar message: without a full stop."""
+
+    vmid: int
+    what: str
+    message: str
+
+
+def protection(state: ClusterState, guest: Guest) -> Protection:
+    """:param guest: as it is or would be, which may differ from the state."""
+    return Protection(
+        runs=guest.running,
+        backups=frozenset(job.id for job in state.backup_jobs if _saves(state, job, guest)),
+        offsite=frozenset(place.job for place in state.offsite_of(guest.vmid) if place.node == guest.node),
+    )
+
+
+def _saves(state: ClusterState, job: BackupJob, guest: Guest) -> bool:
+    if not job.covers(guest.vmid, guest.node, guest.pool):
+        return False
+    storage = state.storage(job.storage) if job.storage else None
+    return storage is None or storage.on(guest.node)
+
+
+def depends_on_node(state: ClusterState) -> bool:
+    """Whether a move can cost a guest its backups."""
+    storages = (state.storage(job.storage) for job in state.backup_jobs if job.storage)
+    return any(job.node for job in state.backup_jobs) or any(item and item.nodes is not None for item in storages)
+
+
+def losses(state: ClusterState, before: Guest, after: Guest) -> list[Loss]:
+    """Another backup job is as good as the earlier one if it writes to the same storage."""
+    had, has = protection(state, before), protection(state, after)
+    found = []
+    if had.runs and not has.runs:
+        found.append(Loss(after.vmid, RUNNING, f"{after.label} ran on {before.node}, and is off on {after.node}"))
+    if had.backups - has.backups:
+        storages = {job.id: job.storage for job in state.backup_jobs}
+        if ended := sorted(job for job in had.backups if storages[job] not in map(storages.get, has.backups)):
+            message = f"{after.label} is backed up by job {joined(ended)} on {before.node}, but not on {after.node}"
+            found.append(Loss(after.vmid, BACKUP, message))
+    if ended := sorted(had.offsite - has.offsite):
+        message = f"{after.label} gets offsite copies by job {joined(ended)} on {before.node}, but not on {after.node}"
+        found.append(Loss(after.vmid, OFFSITE, message))
+    return found
+
+
+def lost_by_move(state: ClusterState, guest: Guest, source: str, target: str) -> list[Loss]:
+    """Return what a move that succeeds costs."""
+    if not state.offsite_of(guest.vmid) and not state.backup_jobs:
+        return []
+    return losses(state, replace(guest, node=source), replace(guest, node=target))
+
+
+def better_at_home(state: ClusterState, homes: dict[int, str]) -> dict[int, str]:
+    """Return those guests with their homes that have lost something by being away."""
+    guests = filter(None, map(state.guest, homes))
+    return {
+        guest.vmid: homes[guest.vmid] for guest in guests if lost_by_move(state, guest, homes[guest.vmid], guest.node)
+    }
