@@ -23,15 +23,12 @@
 #   guests (all): IDs or names, or a selector such as tags=db
 #   exclude: guests to leave alone
 #   to (all): the only nodes that get guests and new replicas (list)
-#   accept: missing-disk, missing-device, mixed-times, no-room, may-not-start or moved-away (list)
+#   accept: missing-disk, missing-device, mixed-times, no-room, may-not-start, moved-away or placement (list)
 #   accept_old_copy: guests that may start from a copy that is far older than its schedule promises, or than another
 #   discard: guests, or all, whose data beyond the recovered copy is not kept
 #   start (auto): auto for the guests that ran; all; or none
 #   boot_order (as a node starts them): tags; guests with the first one boot first (list)
-#   proof: port or command that proves that a guest has booted (by default as in failover_drill)
-#   proof_by_tag: the same for guests with a tag (dictionary)
-#   boot_timeout (5m): how long to wait for the proof of each guest
-#   policy: how guests move; its options, such as parallel, max_down, max_pause, bwlimit and target_storage, are also
+#   policy: how guests move; its options, such as parallel, max_down, proof, proof_by_tag and boot_timeout, are also
 #     variables of their own, as in the module migrate (dictionary)
 #   restore_redundancy (false): replace the replicas on the dead node by new ones on the remaining nodes
 #   move_home (true): with state=returned, whether the guests move back
@@ -62,9 +59,6 @@
       discard: "{{ variables.given.discard }}"
       start: "{{ variables.given.start }}"
       boot_order: "{{ variables.given.boot_order }}"
-      proof: "{{ variables.given.proof }}"
-      proof_by_tag: "{{ variables.given.proof_by_tag }}"
-      boot_timeout: "{{ variables.given.boot_timeout }}"
       policy: "{{ variables.given.policy }}"
       restore_redundancy: "{{ variables.given.restore_redundancy }}"
       move_home: "{{ variables.given.move_home }}"
@@ -90,9 +84,6 @@
           discard:
           start: auto
           boot_order: []
-          proof: ""
-          proof_by_tag: {}
-          boot_timeout: 5m
           restore_redundancy: false
           move_home: true
           take_over: false

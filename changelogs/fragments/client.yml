@@ -1,3 +1,4 @@
+---
 bugfixes:
   - Requests go through proxmoxer again, which has to be installed. An ``api_host`` that redirects works again, and
     execution environments get proxmoxer with the collection.

@@ -8,6 +8,7 @@ minor_changes:
     ``policy``. So do their playbooks, and the roles in ``drain_node_policy`` and ``rolling_upgrade_policy``.
   - Moves warn when a guest leaves its backup job or its offsite copies behind, and list that in ``lost``. An upgrade brings
     such guests home. ``offsite_copies`` notes its jobs in the cluster for this, with the new module ``offsite_note``.
+  - With ``proof`` or ``proof_by_tag``, a guest that was moved or started again only counts as done when it serves.
   - migrate - spreads guests over several targets.
   - Playbooks take ``to`` for ``targets``, ``guests=all``, and selectors as dictionaries. ``rolling_upgrade`` takes ``reboot``.
 deprecated_features:
@@ -16,4 +17,7 @@ deprecated_features:
 bugfixes:
   - Playbooks refuse a variable that should limit their work and would be ignored, such as ``guests`` for ``evacuate_node``.
   - drain - a guest that a failed move has left off is started by the next run, or by the return.
+  - Moves, the audit and recoveries count the devices of PCI mappings (``mapping-taken``). A running container with a device
+    of its node no longer moves, unless you accept ``container-device``.
+  - move_disk - refuses to move a TPM state to iSCSI where the VM would no longer start.
   - drain - shuts no guest down after a move has failed, and its error names the first cause.

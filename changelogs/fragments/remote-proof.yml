@@ -1,3 +1,4 @@
+---
 bugfixes:
   - remote_migrate - never starts a copy that no task has handed over, even if somebody has unlocked it.
   - remote_migrate - ``delete`` keeps the source if the target was replaced or restored, or the source was used, since the move.

@@ -75,6 +75,25 @@ options:
     description: Age in seconds from which a replica is updated before the move.
     type: str
     default: 15m
+  proof:
+    description:
+      - What shows that a running guest serves after it was moved or started. Only then does it count as done, also for
+        O(max_down). V(HOST:PORT), such as V({name}.example.org:53), has to accept connections from the controller.
+      - A port or a command is checked inside the guest. For VMs that needs the guest agent and
+        C(VM.GuestAgent.Unrestricted). Only M(pve.mobility.recover_node) can do it in containers; other modules refuse
+        to move them.
+      - By default, a moved guest only has to run, and a recovered one proves its boot as in
+        M(pve.mobility.failover_drill).
+    type: str
+    default: ""
+  proof_by_tag:
+    description: The same for guests with a tag.
+    type: dict
+    default: {}
+  boot_timeout:
+    description: Seconds to wait for the proof of each guest, or a duration such as V(10m).
+    type: str
+    default: 5m
   policy:
     description:
       - "Options of this module as one dictionary, such as V({parallel: 2, max_down: {dns: 1}}), so that several tasks

@@ -79,6 +79,7 @@ IMPORT: dict[str, dict[str, Any]] = {
     "live": {"type": "bool", "default": False},
     "proof": {"type": "str", "default": ""},
     "boot_timeout": {"type": "str", "default": "5m"},
+    "placement": {"type": "raw"},
     **FINDINGS,
 }
 """Options that an import has, and all imports of a wave."""

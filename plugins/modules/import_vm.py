@@ -33,6 +33,7 @@ extends_documentation_fragment:
   - pve.mobility.attributes
   - pve.mobility.options.findings
   - pve.mobility.options.imports
+  - pve.mobility.policy.placement
 attributes:
   diff_mode:
     details:

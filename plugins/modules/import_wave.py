@@ -24,6 +24,7 @@ extends_documentation_fragment:
   - pve.mobility.attributes
   - pve.mobility.options.findings
   - pve.mobility.options.imports
+  - pve.mobility.policy.placement
   - pve.mobility.options.report
 attributes:
   diff_mode:

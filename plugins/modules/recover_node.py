@@ -80,9 +80,10 @@ options:
       missing-disk: Remove disks without a copy from the configuration. Their lines stay in the notes of the guest.
       missing-device: The same for devices that the target does not have.
       mixed-times: Start a guest whose replica is older than its disks on shared storage.
-      no-room: Start a guest although the memory of the target is assigned to others.
+      no-room: Start a guest although the memory, or a mapped device, of the target is assigned to others.
       may-not-start: Take a guest although the target lacks something else, such as a bridge.
       moved-away: Take a guest that may have moved to another cluster. If it was off, it stays off and locked.
+      placement: Take a guest to a node that a strict placement rule does not allow.
     default: []
   accept_old_copy:
     description:
@@ -107,18 +108,6 @@ options:
     type: list
     elements: str
     default: []
-  proof:
-    description: A port or a command that proves that a guest has booted, as in M(pve.mobility.failover_drill).
-    type: str
-    default: ""
-  proof_by_tag:
-    description: The same for guests with a tag.
-    type: dict
-    default: {}
-  boot_timeout:
-    description: Seconds to wait for the proof of each guest, or a duration such as V(10m).
-    type: str
-    default: 5m
   restore_redundancy:
     description: Replace each replica on the dead node by a new one on a remaining node, and wait for it.
     type: bool
@@ -252,9 +241,6 @@ SPEC = spec(
     discard={"type": "raw"},
     start={"type": "str", "choices": ["auto", "all", "none"], "default": "auto"},
     boot_order={"type": "list", "elements": "str", "default": []},
-    proof={"type": "str", "default": ""},
-    proof_by_tag={"type": "dict", "default": {}},
-    boot_timeout={"type": "str", "default": "5m"},
     **WHOLE,
     restore_redundancy={"type": "bool", "default": False},
     move_home={"type": "bool", "default": True},

@@ -35,6 +35,7 @@ CAUSES: dict[str, str] = {
     "confidential": r"uses local devices: .*(?:amd-sev|intel-tdx)",
     "clipboard": r"machine versions older than 10\.1|uses local devices: .*clipboard",
     "hookscript-local": r"hookscript error|script '\S+' does not exist",
+    "mapping-taken": r"already in use by VMID|could not find a free device",
     "mapping-missing": r"missing mapped devices|device mapping not found",
     "version-backwards": r"keeping the guest identity",
     "storage-not-on-target": r"is not available on node|is disabled",

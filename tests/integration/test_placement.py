@@ -6,8 +6,9 @@ import pytest
 
 from tests.chaos.wire import connected
 from tests.conformance.client import Lab
+from tests.integration import test_import_vm as imports
 from tests.integration.as_user import call
-from tests.integration.recovery_case import STORAGES, running
+from tests.integration.recovery_case import STORAGES, dead, recover, running
 from tests.integration.upgrade_job import Job
 from tests.integration.worker import run_task
 
@@ -91,3 +92,25 @@ def test_a_drain_that_has_failed_stops_nobody():
     outcome = call(lab, "drain", {"node": "pve1", "pinned": "stop"})
     assert "no luck" in outcome.result["msg"]
     assert nodes_of(lab, 111) == {"pve1"}
+
+
+def test_a_recovery_keeps_guests_apart_and_waits_for_consent_if_it_cannot():
+    shared = {"node": "pve1", "memory": "1G", "disk": "nas:8G", "tags": ["dns"]}
+    guests = {100: shared, 101: shared | {"node": "pve2"}, 102: {"node": "pve3", "memory": "16G", "disk": "nas:8G"}}
+    lab = dead(guests)
+    recover(lab, placement=[DNS])
+    assert nodes_of(lab, 100) == {"pve3"}
+    lab, strict = dead(guests), [DNS | {"strict": True}]
+    assert "accept=placement" in recover(lab, to=["pve2"], placement=strict)["problems"][0]
+    accepted = recover(lab, to=["pve2"], placement=strict, accept=["placement"])
+    assert "against the placement rule 'name servers'" in " ".join(accepted["warnings"])
+    assert nodes_of(lab, 100) == {"pve2"}
+
+
+def test_imports_obey_the_rules():
+    lab = imports.lab()
+    rules = [{"guests": "web*", "keep": "apart"}, {"guests": "web1", "nodes": "pve2", "strict": True}]
+    rows = imports.wave(lab, "esx:web1", "esx:web2", check=True, placement=rules)["vms"]
+    assert rows[0]["node"] == "pve2" != rows[1]["node"]
+    (problem,) = imports.wave(lab, "esx:web1", check=True, placement=rules, node="pve1")["problems"]
+    assert "placement-strict" in problem

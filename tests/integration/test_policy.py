@@ -3,6 +3,7 @@
 """Each option of the policy through each command that moves guests: it is obeyed or refused, never ignored."""
 
 import itertools
+from unittest import mock
 
 import pytest
 
@@ -26,7 +27,7 @@ def cluster():
         {
             VM: guest(agent=1),
             BUSY: guest(agent=1, memory="4G", memory_used="2G", dirty_rate="100G", working_set="500M"),
-            CT: guest(type="ct", tags=["dns"]),
+            CT: guest(type="ct", name="dns", tags=["dns"]),
         },
         datacenter={"bwlimit": {"migration": 200 * 1024}},
         node_defaults={"release": "9.1", "upgrade": "9.2"},
@@ -77,7 +78,11 @@ class Seen:
         homes = dict(recovery_case.running(lab))
         before = {row["upid"] for row in lab.get("/cluster/tasks")}
         lab.gateway.log.clear()
-        run({name: value(homes) if callable(value) else value for name, value in policy.items()})
+        if "boot_timeout" in policy:
+            policy = {"proof_by_tag": OBEYED["proof_by_tag"][0], **policy}
+        with mock.patch("socket.create_connection", side_effect=ConnectionRefusedError) as connect:
+            run({name: value(homes) if callable(value) else value for name, value in policy.items()})
+        self.tried = [address[0] for (address, _seconds), _more in connect.call_args_list]
         self.writes = [entry for entry in lab.gateway.log.since(0) if entry.write]
         self.starts = {int(entry.path.split("/")[4]): entry for entry in self.writes if entry.path.endswith("/migrate")}
         lab.advance(30)
@@ -107,6 +112,9 @@ OBEYED = {
     "restart_timeout": ("77s", lambda seen: str(seen.sent(CT, "timeout")) == "77"),
     "sync_first": (True, lambda seen: seen.syncs >= 3),
     "sync_max_age": ("1s", lambda seen: seen.syncs >= 3),
+    "proof": ("service.example:53", lambda seen: seen.tried.count("service.example") > 3 * 3),
+    "proof_by_tag": ({"dns": "{name}.example:53"}, lambda seen: set(seen.tried) == {"dns.example"}),
+    "boot_timeout": (0, lambda seen: seen.tried == ["dns.example"]),
     "placement": (stay, lambda seen: VM not in seen.starts),
 }
 ALWAYS_OBEYED = {each_guest: "parallel", return_after_recovery: "sync"}
@@ -129,6 +137,19 @@ def test_a_command_obeys_each_option(command):
         if obeyed(usual) and not name.startswith(ALWAYS_OBEYED.get(command, ())):
             unproven.append(name)
     assert (ignored, unproven) == ([], [])
+
+
+def test_a_proof_that_cannot_run_in_a_container_is_refused_before_anything_moves():
+    outcome = drain(cluster())({"proof": "53"})
+    assert (outcome.result["failure"]["kind"], outcome.writes) == ("unsupported", [])
+
+
+def test_a_guest_that_does_not_serve_counts_against_its_budget():
+    lab = recovery_case.alive({vmid: guest(type="ct", tags=["dns"]) for vmid in (200, 201)})
+    with mock.patch("socket.create_connection", side_effect=ConnectionRefusedError):
+        outcome = drain(lab)({"proof": "{name}:53", "max_down": {"dns": 1}})
+    assert "has not proved that it serves" in outcome.result["msg"]
+    assert sorted(node for _vmid, node in recovery_case.running(lab)) == ["pve1", "pve2"]
 
 
 def test_no_option_is_left_out():

@@ -33,7 +33,7 @@ def update_job(call: Call) -> None:
 def _save(call: Call, name: str, values: dict[str, str]) -> None:
     values |= {key: str(value) for key, value in call.params.items() if key not in {"id", "delete"}}
     for key in ("tmpdir", "dumpdir", "script", "job-id"):
-        if key in call.params and call.user.authuser != "root@pam":
+        if key in call.params and not call.identity.is_root_ticket:
             raise BadParameters({key: "Only root may set this option."})
     for key in ("type", "next-run", "digest"):
         if key in call.params:

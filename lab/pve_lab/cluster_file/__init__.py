@@ -34,6 +34,7 @@ from pve_lab.cluster_file.storages import fill, read_storages
 from pve_lab.cluster_file.strays import read_volumes
 from pve_lab.cluster_file.vmware import read_esxi, read_exports
 from pve_lab.cluster_file.votes import read_votes
+from pve_lab.guests.start import reserve_for_running
 from pve_lab.pve.boot import start_daemons
 from pve_lab.pve.cluster import Cluster
 from pve_lab.sim.engine import Engine
@@ -74,6 +75,7 @@ def _read(top: Map, cluster: Cluster) -> Cluster:
     write_corosync(cluster)
     read_vnets(top, cluster)
     read_mappings(top, cluster)
+    reserve_for_running(cluster)
     read_backup_jobs(top, cluster)
     read_definitions(top, cluster)
     read_ceph(top, cluster)

@@ -86,6 +86,7 @@ def _read_node(spec: Map, name: str, number: int, where: str) -> Node:
     node.nics = _read_network(spec, address)
     node.disks = [dict(Map(f"{spec.at('disks')}[{i}]", row).rest()) for i, row in enumerate(spec.rows("disks"))]
     node.pci = [_device(f"{spec.at('pci')}[{i}]", row, "id") for i, row in enumerate(spec.rows("pci"))]
+    node.devices = [str(path) for path in spec.rows("devices")] if spec.has("devices") else None
     node.usb = [_device(f"{spec.at('usb')}[{i}]", row, "vendid") for i, row in enumerate(spec.rows("usb"))]
     return node
 

@@ -195,10 +195,11 @@ def boot_ct(cluster: Cluster, node: Node, entry: VmEntry, config: GuestConfig, t
 
     :raises Die: a bridge, a volume or the hook script is missing on the node.
     """
-    from pve_lab.guests.start import check_hookscript
+    from pve_lab.guests.start import check_container_devices, check_hookscript
     from pve_lab.guests.start_network import not_attached
 
     yield cluster.engine.sleep(START_SECONDS["lxc"])
+    check_container_devices(node, config)
     try:
         check_hookscript(cluster, node, entry.vmid, config)
     except StartFailure as failure:

@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import re
 from typing import TYPE_CHECKING
 
@@ -11,7 +12,7 @@ from pve_lab.errors import Die
 from pve_lab.guests.drives import drives
 from pve_lab.guests.resources import mapping_nodes
 from pve_lab.guests.start_network import mtu_too_big, not_attached
-from pve_lab.pve.formats import GuestConfig, parse_property_string
+from pve_lab.pve.formats import GuestConfig, parse_guest_config, parse_property_string
 from pve_lab.pve.mapping import parse_mappings
 from pve_lab.pve.node import Node, Running
 from pve_lab.pve.pvestatd import guest_memory, memory_used
@@ -86,6 +87,8 @@ def check_start(cluster: Cluster, node: Node, vmid: int, config: GuestConfig, ma
     _machine(node, machine)
     _volumes(cluster, node, config)
     _devices(cluster, node, config)
+    reserve_pci(cluster, node, vmid, config)
+    _tpm(cluster, node, config)
     _network(cluster, node, vmid, config)
     _cpus(node, config)
     _cpu(node, config)
@@ -162,6 +165,55 @@ def _devices(cluster: Cluster, node: Node, config: GuestConfig) -> None:
                 raise StartFailure(f"no PCI device found for '{options.get('host')}'")
 
 
+def _tpm(cluster: Cluster, node: Node, config: GuestConfig) -> None:
+    """Before qemu-server 9.1.10, swtpm is handed the ``iscsi://`` address of the volume (bug 3662)."""
+    storage = config.current.get("tpmstate0", "").partition(":")[0].removeprefix("file=")
+    if storage and cluster.storages.definition(storage).type in ("zfs", "iscsidirect"):
+        installed = tuple(int(part) for part in re.findall(r"\d+", node.packages["qemu-server"]))
+        if installed < (9, 1, 10):
+            raise StartFailure("start failed: command 'swtpm_setup' failed: exit code 1")
+
+
+def reserve_pci(cluster: Cluster, node: Node, vmid: int, config: GuestConfig) -> list[str]:
+    """The addresses that a VM gets (QemuServer/PCI.pm:choose_hostpci_devices). Mediated devices are shared."""
+    owners = {address: other.vmid for other in node.running.values() if other.vmid != vmid for address in other.pci}
+    chosen: list[str] = []
+    for key, value in sorted(config.current.items()):
+        options = parse_property_string(value, "host") if re.fullmatch(r"hostpci\d+", key) else {}
+        if not options or "mdev" in options:
+            continue
+        choices = [options.get("host", "")]
+        if mapping := cluster.fs.parsed("mapping/pci.cfg", parse_mappings).get(options.get("mapping", "")):
+            entries = map(parse_property_string, mapping.entries)
+            choices = [entry["path"] for entry in entries if entry["node"] == node.name]
+        free = [address for address in choices if address not in owners and address not in chosen]
+        if not free and len(choices) == 1 and choices[0] in owners:
+            raise StartFailure(f"PCI device '{choices[0]}' already in use by VMID '{owners[choices[0]]}'")
+        if not free:
+            raise StartFailure(f"could not find a free device for '{key}'")
+        chosen.append(free[0])
+    return chosen
+
+
+def reserve_for_running(cluster: Cluster) -> None:
+    """Guests that a cluster file declares as running hold their devices, as far as there are enough."""
+    for node in cluster.nodes.values():
+        for vmid, process in node.running.items():
+            path = cluster.fs.vmlist[vmid].path
+            if "hostpci" in (cluster.fs.read(path) or ""):
+                with contextlib.suppress(StartFailure):
+                    process.pci = reserve_pci(cluster, node, vmid, cluster.fs.parsed(path, parse_guest_config))
+
+
+def check_container_devices(node: Node, config: GuestConfig) -> None:
+    """They are looked up before the start (pve-container LXC/Tools.pm)."""
+    for key, value in config.current.items():
+        if re.fullmatch(r"dev\d+", key) and node.devices is not None:
+            path = parse_property_string(value, "path")["path"]
+            if path not in node.devices:
+                raise Die(f"Device {path} does not exist")
+
+
 def _network(cluster: Cluster, node: Node, vmid: int, config: GuestConfig) -> None:
     too_big = mtu_too_big(node, config)
     if too_big is not None:
@@ -228,5 +280,8 @@ def launch(cluster: Cluster, node: Node, entry: VmEntry, config: GuestConfig, ma
         entry.vmid, entry.type, node.new_pid(), cluster.engine.now,
         machine=(machine or running_machine(node, config)) if qemu else "", qemu=node.qemu if qemu else "",
     )  # fmt: skip
+    with contextlib.suppress(StartFailure):
+        # Not every caller has made the checks of a start.
+        process.pci = reserve_pci(cluster, node, entry.vmid, config)
     node.running[entry.vmid] = process
     return process

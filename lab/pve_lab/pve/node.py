@@ -63,6 +63,7 @@ class Running:
     The API shows it only where the guest's configuration is: not a kvm that waits for its migration to this node.
 
     :ivar mirrored: drives that QEMU still mirrors although the worker that wanted it was killed.
+    :ivar pci: addresses that are reserved for it.
     """
 
     vmid: int
@@ -73,6 +74,7 @@ class Running:
     machine: str = ""
     qemu: str = ""
     mirrored: list[str] = field(default_factory=list)
+    pci: list[str] = field(default_factory=list)
 
 
 @dataclass(slots=True)
@@ -87,6 +89,7 @@ class Node:
     :ivar proxy_starts: how often pveproxy was started; a request does not survive it. :ivar daemon_starts: likewise.
     :ivar own_memory: bytes in use without guests. :ivar links: corosync addresses, link 0 first.
     :ivar disks: rows of ``disks/list``; :ivar pci, usb: rows of ``hardware/pci`` and ``hardware/usb``.
+    :ivar devices: the paths that containers can get; None for any.
     :ivar zfs_installed: False on a node without zfsutils-linux.
     :ivar sources: files below ``/etc/apt`` by path. :ivar files: other files that programs of the lab write.
     :ivar home: folder of this machine that stands for the home of root, with the keys for SSH.
@@ -120,6 +123,7 @@ class Node:
     links: list[str] = field(default_factory=list)
     disks: list[dict[str, Any]] = field(default_factory=list)
     pci: list[dict[str, Any]] = field(default_factory=list)
+    devices: list[str] | None = None
     usb: list[dict[str, Any]] = field(default_factory=list)
     zfs_installed: bool = True
     efi: bool = True

@@ -75,12 +75,11 @@ def _held(move: MoveFacts) -> dict[str, Travel | None]:
 
 
 def _travels(move: MoveFacts, volume: Travel, storage: Storage) -> bool:
-    if storage.type == "zfspool":
-        return True
-    if move.guest.type == "lxc":
-        return storage.type == "btrfs"
+    travel = storage.can.snapshots_travel
+    if travel == "all" or move.guest.type == "lxc":
+        return bool(travel)
     inside = volume.disk.format == "qcow2" and not storage.chained
-    return inside or (storage.type == "btrfs" and volume.disk.format == "raw")
+    return inside or (travel == "plain" and volume.disk.format == "raw")
 
 
 def clones(move: MoveFacts) -> Iterator[Finding]:

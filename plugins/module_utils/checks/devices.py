@@ -6,7 +6,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ..model.move import MoveFacts
+from ..model.guest_config import GuestConfig
+from ..model.mapped_devices import capacity, holders, wanted
+from ..model.move import Mode, MoveFacts
+from ..model.propstring import properties
+from ..model.quantity import count, few
+from ..model.release import parse_version
 from .finding import Finding, Kind, Severity
 
 PASSTHROUGH = Kind("passthrough", Severity.BLOCK)
@@ -23,7 +28,20 @@ CLIPBOARD = Kind(
     "clipboard", Severity.BLOCK, "set the clipboard of its display back to default and restart it, or move it offline"
 )
 ARGUMENTS = Kind("qemu-args", Severity.WARN, "review the arguments, and test the move with a copy of the VM first")
-CONTAINER_DEVICE = Kind("container-device", Severity.WARN, "check that the target has the device under the same path")
+CONTAINER_DEVICE = Kind(
+    "container-device",
+    Severity.BLOCK,
+    "accept this if the target has the device under the same path, or stop the container",
+)
+TAKEN = Kind("mapping-taken", Severity.BLOCK, "choose another node, or add a device of the target to the mapping")
+TPM_ADDRESS = Kind(
+    "tpm-on-iscsi", Severity.BLOCK, "upgrade the node first, or keep the TPM state on another type of storage"
+)
+TPM_ADDRESS_SINCE = (9, 1, 10)
+"""The version of qemu-server from which swtpm can open a volume that only has an iSCSI address."""
+_EVERYWHERE = frozenset(
+    {"/dev/net/tun", "/dev/fuse", "/dev/kvm", "/dev/kmsg", "/dev/null", "/dev/random", "/dev/urandom"}
+)
 _CONFIDENTIAL = frozenset({"amd-sev", "intel-tdx"})
 
 
@@ -118,12 +136,61 @@ def unchecked(move: MoveFacts) -> Iterator[Finding]:
     guest = move.guest
     if config.args:
         yield ARGUMENTS.found(f"{guest.label} has custom QEMU arguments: {config.args}", args=config.args)
-    for device in config.devices:
-        if guest.type == "lxc" and device.kind == "dev":
-            yield CONTAINER_DEVICE.found(
-                f"{device.key} of {guest.label} is {device.value} of {guest.node}, which may be missing on"
-                f" {move.target.name}",
-                node=move.target.name,
-                key=device.key,
-                device=device.value,
+    for key, value in _container_devices(config):
+        # It is only started on the target when it has left its node.
+        harmless = move.mode is Mode.OFFLINE or properties(value, "path").get("path") in _EVERYWHERE
+        yield CONTAINER_DEVICE.found(
+            f"{key} of {guest.label} is {value} of {guest.node}, which may be missing on {move.target.name}",
+            "check that the target has the device under the same path" if harmless else None,
+            severity=Severity.WARN if harmless else None,
+            node=move.target.name,
+            key=key,
+            device=value,
+        )
+
+
+def _container_devices(config: GuestConfig) -> Iterator[tuple[str, str]]:
+    yield from ((device.key, device.value) for device in config.devices if device.kind == "dev")
+    mounted = config.ties.get("lxc.mount.entry", "").split(", ")
+    yield from (("lxc.mount.entry", path) for path in mounted if path.startswith("/dev/"))
+
+
+def taken(move: MoveFacts) -> Iterator[Finding]:
+    """Report mapped PCI devices that other VMs hold on the target, or will hold."""
+    needs = wanted(move.config)
+    if not needs or move.mode is Mode.OFFLINE:
+        return
+    state, target = move.state, move.target.name
+    vmids = ({guest.vmid for guest in state.guests_on(target)} - move.leaving) | move.arriving
+    running = {
+        guest.vmid: guest for guest in map(state.guest, sorted(vmids - {move.guest.vmid})) if guest and guest.running
+    }
+    for name, number in needs.items():
+        mapping = state.mapping("pci", name)
+        if mapping is None or not mapping.on(target):
+            continue
+        others, there = holders(state, mapping, target, running), capacity(mapping, target)
+        if others.total() + number > there:
+            needed = f"{move.guest.label} needs {count(number, 'device')} of the mapping {name}"
+            held = f", held by {few([running[vmid].label for vmid in others])}" if others else ""
+            yield TAKEN.found(
+                f"{needed}, and {target} has {there}{held}",
+                node=target,
+                mapping=name,
+                holders=sorted(others),
             )
+
+
+def tpm_address(move: MoveFacts) -> Iterator[Finding]:
+    """Report a TPM state that the target's release cannot open."""
+    state, target = move.state, move.target.name
+    disk = move.config.disk("tpmstate0") if move.config is not None else None
+    storage = state.storage(disk.storage or "") if disk is not None else None
+    if storage is None or not storage.can.iscsi_url or (facts := state.facts(target)) is None:
+        return
+    if () < parse_version(facts.packages.get("qemu-server")) < TPM_ADDRESS_SINCE:
+        yield TPM_ADDRESS.found(
+            f"the TPM state of {move.guest.label} is on {storage.id} ({storage.type}), where {target} cannot open it",
+            node=target,
+            storage=storage.id,
+        )

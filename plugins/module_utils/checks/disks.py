@@ -12,8 +12,11 @@ from ..model.disk import DiskKind, is_foreign, owner_of
 from ..model.disk_move import DiskMove
 from ..model.propstring import natural
 from ..model.quantity import count, gib
+from ..model.release import text
 from ..model.storage import DISK_CONTENT, takes_disks
+from ..model.storage_types import ZFS
 from ..model.zfs_space import SpaceNeed
+from .devices import TPM_ADDRESS_SINCE
 from .finding import Finding, Kind, Severity
 
 TARGET = Kind("disk-target", Severity.BLOCK)
@@ -31,6 +34,7 @@ REPLICATION = Kind(
     "choose a ZFS storage that the replication targets also have, set replicate=0 for the disk, or remove the job",
 )
 TPM = Kind("disk-tpm-running", Severity.BLOCK, "shut the VM down first, or move only the other disks")
+TPM_ISCSI = Kind("disk-tpm-iscsi", Severity.BLOCK, "upgrade the node first, or move only the other disks")
 IO_URING = Kind(
     "disk-io-uring",
     Severity.BLOCK,
@@ -60,6 +64,7 @@ def judge_disks(moves: Sequence[DiskMove]) -> Iterator[Finding]:
         for check in (same, snapshots, replication) if move.renamed else (running, snapshots, replication, clones):
             findings += check(move)
         findings += other_users(move)
+        findings += tpm_address(move)
     for found in (*findings, *space(moves)):
         yield replace(found, guest=moves[0].guest.vmid)
 
@@ -125,6 +130,17 @@ def other_users(move: DiskMove) -> Iterator[Finding]:
         )
 
 
+def tpm_address(move: DiskMove) -> Iterator[Finding]:
+    """Report a TPM state that would go where its node cannot open it."""
+    if move.disk.kind is DiskKind.TPMSTATE and move.target.can.iscsi_url and move.qemu_server < TPM_ADDRESS_SINCE:
+        yield TPM_ISCSI.found(
+            f"{move.disk.key} is the TPM state of {move.guest.label}, which would not start with it on {move.target.id}"
+            f" ({move.target.type}) before qemu-server {text(TPM_ADDRESS_SINCE)}",
+            storage=move.target.id,
+            qemu_server=text(move.qemu_server) or None,
+        )
+
+
 def running(move: DiskMove) -> Iterator[Finding]:
     """Report disks that a running VM keeps in use."""
     disk, guest = move.disk, move.guest
@@ -187,14 +203,14 @@ def replication(move: DiskMove) -> Iterator[Finding]:
     jobs = [job for job in move.jobs if job.removing is None]
     disk, place = move.disk, move.target
     # A disk that comes from shared storage becomes a part of the jobs.
-    inside = move.source is not None and (move.source.type == "zfspool" or (move.source.shared and not place.shared))
+    inside = move.source is not None and (move.source.type == ZFS or (move.source.shared and not place.shared))
     if not jobs or not inside or not disk.replicable:
         return
     missing = sorted({job.target for job in jobs if not place.on(job.target)}, key=natural)
-    if place.type == "zfspool" and not missing:
+    if place.type == ZFS and not missing:
         return
     listed = ", ".join(job.id for job in jobs)
-    if place.type == "zfspool":
+    if place.type == ZFS:
         why = f"{place.id} is not available on {', '.join(missing)}, where its replicas are"
     elif place.shared:
         why = f"on {place.id} ({place.type}, shared) it would no longer be replicated"

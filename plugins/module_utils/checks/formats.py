@@ -6,9 +6,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ..model.disk_move import FILES
 from ..model.move import MoveFacts
-from ..model.storage import MOVABLE, Storage
+from ..model.storage import Storage
 from ..model.travel import Travel
 from .finding import Finding, Kind, Severity
 
@@ -32,15 +31,6 @@ MAPPING_IGNORED = Kind(
     "move the disks with move_disk afterwards",
 )
 
-_FORMATS = {
-    "dir": frozenset({"raw", "qcow2", "vmdk", "subvol"}),
-    "nfs": frozenset({"raw", "qcow2", "vmdk"}),
-    "cifs": frozenset({"raw", "qcow2", "vmdk"}),
-    "glusterfs": frozenset({"raw", "qcow2", "vmdk"}),
-    "btrfs": frozenset({"raw", "subvol"}),
-}
-_RAW = frozenset({"raw"})
-
 
 def formats(move: MoveFacts) -> Iterator[Finding]:
     """Check that both storages support the format of each volume that is copied, not mirrored."""
@@ -49,7 +39,7 @@ def formats(move: MoveFacts) -> Iterator[Finding]:
         if not volume.copied or source is None or target is None:
             continue
         where = f"{volume.disk.key} of {move.guest.label} is on {source.id} ({source.type})"
-        if source.type not in MOVABLE:
+        if not source.can.movable:
             yield SOURCE_TYPE.found(
                 f"{where}, and Proxmox VE cannot copy volumes from this type of storage",
                 storage=source.id,
@@ -73,16 +63,16 @@ def _fits(move: MoveFacts, volume: Travel, source: Storage, target: Storage) -> 
     form = volume.disk.format or "raw"
     config = move.config
     held = config is not None and bool(config.snapshots_of(volume.disk))
-    if source.type == "zfspool" or target.type == "zfspool":
+    if source.can.own_stream or target.can.own_stream:
         return source.type == target.type
-    if source.type != target.type and form not in _FORMATS.get(target.type, _RAW):
+    if source.type != target.type and form not in target.can.formats:
         return False
     if form in ("qcow2", "vmdk"):
-        return target.type in FILES
-    if held and source.type == "btrfs":
+        return target.can.files
+    if held and source.can.snapshots_travel:
         # Snapshots that other types could not send at all are reported as such.
-        return target.type == "btrfs"
-    return form != "subvol" or target.type in FILES
+        return target.type == source.type
+    return form != "subvol" or target.can.files
 
 
 def thin(move: MoveFacts) -> Iterator[Finding]:
@@ -92,8 +82,8 @@ def thin(move: MoveFacts) -> Iterator[Finding]:
         if not volume.full_copy or source is None or target is None or not _thin(move, source):
             continue
         mirrored = volume.mirrored(move.live)
-        thick = target.type == "lvm" or (target.type == "zfspool" and not target.sparse and mirrored)
-        if not thick and not (mirrored and target.type == "lvmthin"):
+        thick = target.can.thin == "never" or (target.can.thin == "sparse" and not target.sparse and mirrored)
+        if not thick and not (mirrored and target.can.filled_by_mirror):
             continue
         why = "which allocates the full size" if thick else "and a live move writes every block"
         yield THIN_LOST.found(
@@ -108,9 +98,9 @@ def thin(move: MoveFacts) -> Iterator[Finding]:
 
 
 def _thin(move: MoveFacts, storage: Storage) -> bool:
-    if storage.type == "zfspool":
+    if storage.can.thin == "sparse":
         return storage.sparse or move.guest.type == "lxc"
-    return storage.type != "lvm"
+    return storage.can.thin != "never"
 
 
 def mapping(move: MoveFacts) -> Iterator[Finding]:

@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 
-from ..model.disk_move import FILES, MIB, StoragePlace
+from ..model.disk_move import MIB, StoragePlace
 from ..model.foreign_vm import ForeignVm, NewVm
 from ..model.propstring import whole
 from ..model.quantity import and_more, count, gib
@@ -250,7 +250,7 @@ def archive(facts: ImportFacts) -> Iterator[Finding]:
     if not facts.source.archive:
         return
     place = facts.places.get(facts.working or "")
-    if place is None or place.type not in FILES or "images" not in takes_disks(place.content) or not place.active:
+    if place is None or not place.can.files or "images" not in takes_disks(place.content) or not place.active:
         yield WORKING.found(
             f"{facts.source.source} cannot be extracted on {facts.node}: {facts.working or 'no storage'} does not hold"
             " files and disk images",

@@ -73,6 +73,8 @@ MOVE_CHECKS: tuple[MoveCheck, ...] = (
     protection.by_move,
     devices.passthrough,
     devices.mappings,
+    devices.taken,
+    devices.tpm_address,
     devices.unchecked,
     ties.files,
     ties.settings,
@@ -136,6 +138,8 @@ PREVENTS_START = frozenset(
         ha.NODE_AFFINITY,
         devices.PASSTHROUGH,
         devices.MAPPING,
+        devices.TAKEN,
+        devices.TPM_ADDRESS,
         ties.HOOKSCRIPT,
         ties.SNIPPET,
         devices.CONTAINER_DEVICE,
@@ -191,7 +195,7 @@ def disk_kinds() -> dict[str, Kind]:
 
 def import_kinds() -> dict[str, Kind]:
     """Return every kind of finding about imports, by ID."""
-    return {kind.id: kind for kind in _kinds_of(imports)}
+    return {kind.id: kind for kind in (*_kinds_of(imports), placement.STRICT, placement.YIELDS)}
 
 
 def _kinds_of(module: ModuleType) -> Iterator[Kind]:

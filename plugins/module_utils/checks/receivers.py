@@ -9,9 +9,9 @@ from collections.abc import Iterable, Iterator
 from ..model.cluster import Guest
 from ..model.quantity import duration
 from ..model.state import ClusterState
+from ..model.storage_types import ZFS
 from ..model.streams import StreamReceiver, end_command
 from .finding import Finding, Kind, Severity
-from .replication import ZFS
 from .scope import Scope
 
 WAITING = Kind("zfs-waiting-receiver", Severity.WARN, "end pvesm import first, and then zfs recv")

@@ -9,12 +9,11 @@ import re
 from collections.abc import Iterator
 
 from ..model.disk import CT_KEYS, VM_KEYS, Disk, DiskKind
-from ..model.disk_move import FILES
 from ..model.propstring import properties, truth, words
 from ..model.quantity import few
 from ..model.release import parse_version
 from ..model.remote import ClusterFacts, Departure
-from ..model.storage import BUILT_IN, DISK_CONTENT, MOVABLE, Storage, same_volume, takes_disks
+from ..model.storage import DISK_CONTENT, Storage, same_volume, takes_disks
 from ..model.travel import Travel
 from ..model.version import older
 from . import blocking, formats, media, network, releases, storage
@@ -51,8 +50,6 @@ _NEW_KEYS = {
     "ms-cert=2023k": ("qemu-server", "9.1.5"),
 }
 """Keys, properties and values, with the first version in which a token can set them."""
-_IMPORT_RAW = frozenset({*FILES, "btrfs", "lvm", "lvmthin", "rbd"})
-_EXPORT_RAW = _IMPORT_RAW | {"iscsi", "iscsidirect"}
 
 
 def judge_guest(departure: Departure, source: ClusterFacts, target: ClusterFacts) -> Iterator[Finding]:
@@ -131,7 +128,7 @@ def _volumes(departure: Departure, source: ClusterFacts) -> Iterator[Finding]:
             yield blocking.LINKED_CLONE.found(f"{what} is a linked clone")
         elif guest.template and any(volid.startswith(f"{disk.volid}/") for volid in departure.stored):
             yield blocking.HAS_CLONES.found(f"{what} has linked clones")
-        elif guest.type == "lxc" and place.type not in MOVABLE | {"cifs", "nfs", "rbd"}:
+        elif guest.type == "lxc" and not place.can.exports_containers:
             yield formats.SOURCE_TYPE.found(f"{what} cannot be copied from storage of type {place.type}")
         elif disk.volid not in departure.stored and source.may(f"/vms/{guest.vmid}", "VM.Config.Disk"):
             yield VOLUME.found(f"{what} does not exist on {guest.node}", "restore it, or remove it from the guest")
@@ -144,7 +141,7 @@ def _may_own(departure: Departure, disk: Disk, place: Storage) -> bool:
         return listed.vmid == departure.guest.vmid
     if named := _OWNER.search(disk.volid):
         return int(named[1] or named[2]) == departure.guest.vmid
-    return listed is None and place.type not in BUILT_IN
+    return listed is None and not place.can.built_in
 
 
 def _settings(departure: Departure) -> Iterator[Finding]:
@@ -249,7 +246,7 @@ def _storages(departure: Departure, source: ClusterFacts, target: ClusterFacts, 
                 mirrors = guest.type == "qemu" and Travel(disk, origin, new, copied=True).mirrored(live=True)
                 if disk.storage != old or (mirrors and guest.running):
                     continue
-                if plugins := {origin.type, usable[new].type} - BUILT_IN:
+                if plugins := {end.type for end in (origin, usable[new]) if not end.can.built_in}:
                     yield formats.FORMAT.found(
                         f"{disk.key} of {guest.label} is copied offline, and it is unknown whether the storage plugin"
                         f" {few(sorted(plugins))} can do that",
@@ -266,8 +263,10 @@ def _storages(departure: Departure, source: ClusterFacts, target: ClusterFacts, 
 
 def _streams(disk: Disk, source: Storage, target: Storage) -> bool:
     """Return whether the source exports a format that the target imports."""
-    if "zfspool" in (source.type, target.type):
+    if source.can.own_stream or target.can.own_stream:
         return source.type == target.type
     if disk.format == "raw":
-        return source.type in _EXPORT_RAW and target.type in _IMPORT_RAW
-    return {source.type, target.type} <= ({"dir", "btrfs"} if disk.format == "subvol" else set(FILES))
+        return source.can.exports_raw and target.can.imports_raw
+    if disk.format == "subvol":
+        return "subvol" in source.can.formats & target.can.formats
+    return source.can.files and target.can.files

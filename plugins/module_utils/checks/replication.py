@@ -15,6 +15,7 @@ from ..model.recovery import command, holder
 from ..model.replication import ReplicationJob
 from ..model.schedule import longest_gap
 from ..model.state import ClusterState
+from ..model.storage_types import ZFS
 from ..model.thresholds import Thresholds
 from .finding import Finding, Kind, Severity
 
@@ -28,8 +29,6 @@ STALE = Kind("replica-stale", Severity.WARN, "check the log of the job, and the 
 DISABLED = Kind("replica-disabled", Severity.WARN, "enable the job, or remove it")
 HELD = Kind("replica-held", Severity.BLOCK)
 DRILL = Kind("replica-drill", Severity.WARN, "if no drill is running, run failover_drill again, which removes it")
-
-ZFS = "zfspool"
 
 
 def target_is_replica(move: MoveFacts) -> Iterator[Finding]:

@@ -9,7 +9,6 @@ from collections.abc import Iterator
 from ..model.move import MoveFacts
 from ..model.quantity import gib
 from ..model.state import ClusterState
-from ..model.storage import MOVABLE
 from .finding import Finding, Kind, Severity
 from .scope import Scope
 
@@ -28,7 +27,7 @@ def not_shared(move: MoveFacts) -> Iterator[Finding]:
     told: set[str] = set()
     for volume in move.volumes:
         storage = volume.storage
-        if storage is None or storage.id in told or not storage.shared or storage.type not in MOVABLE:
+        if storage is None or storage.id in told or not storage.shared or not storage.can.movable:
             continue
         told.add(storage.id)
         sizes = _sizes(move.state, storage.id, move.guest.node, move.target.name)

@@ -11,6 +11,7 @@ from ..model.cluster import Guest
 from ..model.grouped import grouped
 from ..model.move import MoveFacts
 from ..model.quantity import count, gib
+from ..model.storage_types import ZFS
 from ..model.travel import Route, Travel, travelling
 from ..model.zfs_space import MOST_PER_BYTE, Shortage, SpaceNeed, snapshot_space
 from .finding import Finding, Kind, Severity
@@ -126,7 +127,7 @@ def needs(route: Route, volumes: Iterable[Travel]) -> dict[str, StorageNeed]:
 
 def snapshots(route: Route, guest: Guest, volumes: Iterable[Travel]) -> Iterator[Finding]:
     """Report storages of the source that may have no space for the snapshot from which thick volumes are sent."""
-    on_zfs = (volume for volume in volumes if volume.full_copy and volume.storage and volume.storage.type == "zfspool")
+    on_zfs = (volume for volume in volumes if volume.full_copy and volume.storage and volume.storage.type == ZFS)
     for name, group in grouped((str(volume.disk.storage), volume) for volume in on_zfs).items():
         status = route.state.storage_on(name, route.source)
         if status is None or not status.active or status.avail > MOST_PER_BYTE * sum(one.full_copy for one in group):

@@ -14,7 +14,9 @@ from ..model.cluster import Guest, Node
 from ..planning.placement.budgets import parse_max_down
 from ..planning.placement.plan import ParallelLimits
 from ..planning.placement.policy import Pinned, Policy
-from .accepting import check_minimum, judging, names
+from .accepting import check_minimum, judging, names, requested
+from .move.request import MoveRequest
+from .proofs import Proofs
 
 PLACEMENT: dict[str, dict[str, Any]] = {"placement": {"type": "raw"}}
 POLICY: dict[str, dict[str, Any]] = {
@@ -29,6 +31,9 @@ POLICY: dict[str, dict[str, Any]] = {
     "restart_timeout": {"type": "str"},
     "sync_first": {"type": "bool"},
     "sync_max_age": {"type": "str", "default": "15m"},
+    "proof": {"type": "str", "default": ""},
+    "proof_by_tag": {"type": "dict", "default": {}},
+    "boot_timeout": {"type": "str", "default": "5m"},
     **PLACEMENT,
 }
 """Every module and playbook that moves guests takes these. ``doc_fragments/policy.py`` describes them."""
@@ -60,6 +65,14 @@ def move_policy(options: Mapping[str, Any], *, parallel_in_all: bool = False) ->
         to=names(options.get("to")) or None,
         max_down=parse_max_down(options.get("max_down")),
         rules=parse_placement(options.get("placement")),
+    )
+
+
+def each_move(options: Mapping[str, Any], policy: Policy) -> MoveRequest:
+    """Return what each move of larger work is asked for with."""
+    judge, proofs = policy.judge, Proofs.from_options(options)
+    return requested(
+        MoveRequest, options, guest="", targets=(), storage_map=judge.storage_map, accept=judge.accept, proofs=proofs
     )
 
 

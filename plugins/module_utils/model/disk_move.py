@@ -12,17 +12,15 @@ from .cluster import Guest
 from .codec import read
 from .disk import Disk, DiskKind
 from .propstring import truth, whole
+from .release import Version
 from .replication import ReplicationJob
 from .storage import Storage, storage
+from .storage_types import ZFS, StorageType, storage_type
 from .zfs_space import Layout, SpaceNeed, VolumeCopy, ZfsPlace, block_size, zfs_space
 
 MIB = 2**20
-FILES = frozenset({"dir", "nfs", "cifs", "btrfs", "cephfs", "glusterfs"})
-"""Types that keep volumes as files, which take only what is written to them unless told otherwise."""
 SMALL = {DiskKind.CLOUDINIT: 4 * MIB, DiskKind.EFIDISK: 4 * MIB, DiskKind.TPMSTATE: 4 * MIB}
 """Sizes that Proxmox VE gives these whatever their configuration says; some storages round up to 4 MiB."""
-_LOCATED = FILES | {"zfspool", "lvm", "lvmthin", "rbd", "zfs"}
-"""Types whose definitions are known to say where the volumes are."""
 _NOT_LAYOUT = frozenset(
     """
     storage type digest content nodes disable shared bwlimit format prune-backups max-protected-backups maxfiles
@@ -63,16 +61,19 @@ class StoragePlace:
     vdevs: Layout = ()
 
     @property
+    def can(self) -> StorageType:
+        return storage_type(self.type)
+
+    @property
     def zfs(self) -> ZfsPlace | None:
-        if self.type != "zfspool":
+        if self.type != ZFS:
             return None
         return ZfsPlace(self.vdevs, thin=self.thin, block=block_size(self.layout.get("blocksize")))
 
     def same_as(self, other: StoragePlace) -> bool:
         """Return whether a copy from one to the other would provably store the same data in the same way and place."""
-        return (
-            {self.type, other.type} <= _LOCATED and bool(self.backing & other.backing) and self.layout == other.layout
-        )
+        located = self.can.located and other.can.located
+        return located and bool(self.backing & other.backing) and self.layout == other.layout
 
     def holds(self, form: str) -> bool:
         """Whether a volume can have this format there; block storage holds raw alone."""
@@ -89,7 +90,7 @@ class StoragePlace:
     @property
     def troubled_by_io_uring(self) -> bool:
         """Proxmox VE refuses a live move of a drive that uses io_uring to these, krbd only for cached drives."""
-        return self.type in ("lvm", "cifs") or self.krbd
+        return self.can.io_uring_trouble or self.krbd
 
 
 def places(status: Iterable[Mapping[str, Any]], definitions: Iterable[Mapping[str, Any]]) -> dict[str, StoragePlace]:
@@ -116,7 +117,7 @@ def _place(row: Mapping[str, Any], definition: Mapping[str, Any]) -> StoragePlac
         krbd=truth(definition.get("krbd")),
         backing=_backing(defined, definition) if definition else frozenset(),
         layout={key: str(value) for key, value in definition.items() if key not in _NOT_LAYOUT and str(value) != "0"},
-        pool=defined.where if kind == "zfspool" else None,
+        pool=defined.where if kind == ZFS else None,
     )
 
 
@@ -140,11 +141,12 @@ def _formats(row: Mapping[str, Any]) -> tuple[tuple[str, ...], str]:
 
 
 def _thin(kind: str, definition: Mapping[str, Any]) -> bool:
-    if kind in ("zfspool", "zfs"):
+    thin = storage_type(kind).thin
+    if thin == "sparse":
         return truth(definition.get("sparse"))
-    if kind in FILES:
+    if thin == "preallocation":
         return definition.get("preallocation") not in ("full", "falloc")
-    return kind not in ("lvm", "iscsi", "iscsidirect")
+    return thin == "always"
 
 
 @dataclass(frozen=True, slots=True)
@@ -177,6 +179,7 @@ class DiskMove:
     :ivar running: the guest runs while it is copied. :ivar machine: machine version of the running VM.
     :ivar snapshots: the guest's snapshots that hold this volume. :ivar jobs: the guest's replication jobs.
     :ivar clones: volumes that are linked clones of it. :ivar aliases: other attached disks with the same volume.
+    :ivar qemu_server: the version on its node, if that matters; empty if it is unknown.
     """
 
     guest: Guest
@@ -192,6 +195,7 @@ class DiskMove:
     jobs: tuple[ReplicationJob, ...] = ()
     clones: tuple[str, ...] = ()
     aliases: tuple[str, ...] = ()
+    qemu_server: Version = ()
 
     @property
     def renamed(self) -> bool:

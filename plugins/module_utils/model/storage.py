@@ -12,20 +12,13 @@ from typing import Any
 from .codec import read
 from .names import Address, NodeName, Path, StorageName, VolumeId
 from .propstring import properties, truth, words
+from .storage_types import ZFS, StorageType, storage_type
 from .zfs_space import Vdev, ZfsPlace, block_size
 
-ALWAYS_SHARED = frozenset(
-    {"iscsi", "nfs", "cifs", "rbd", "cephfs", "iscsidirect", "zfs", "drbd", "pbs", "glusterfs", "esxi"}
-)
-MOVABLE = frozenset({"dir", "btrfs", "zfspool", "lvmthin", "lvm"})
-"""Types whose local volumes Proxmox VE can carry to another node."""
-BUILT_IN = MOVABLE | (ALWAYS_SHARED - {"drbd"})
-"""Types that come with Proxmox VE. Of other plugins, it is unknown how they name volumes and what they can do."""
 DISK_CONTENT = {"qemu": "images", "lxc": "rootdir"}
 """Content type of the volumes of a guest, by its type."""
 DISKS = frozenset(DISK_CONTENT.values())
 _WHOLE = {"images": "images", "vm-vol": "images", "rootdir": "rootdir", "ct-vol": "rootdir"}
-_MOUNTED = frozenset({"nfs", "cifs", "cephfs", "glusterfs"})
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,13 +42,17 @@ class Storage:
     chained: bool = False
     bwlimit: Mapping[str, float] = field(default_factory=dict)
 
+    @property
+    def can(self) -> StorageType:
+        return storage_type(self.type)
+
     def on(self, node: str) -> bool:
         """Enabled, and meant for the node; whether it is really there is :class:`StorageStatus`."""
         return not self.disabled and (self.nodes is None or node in self.nodes)
 
     def zfs_place(self, status: StorageStatus | None) -> ZfsPlace | None:
         """Return what decides the space of its volumes on a node; None if it is no ZFS pool."""
-        if self.type != "zfspool":
+        if self.type != ZFS:
             return None
         layout = status.layout if status is not None else ()
         return ZfsPlace(layout, thin=self.sparse, block=block_size(self.blocksize))
@@ -70,7 +67,7 @@ class Storage:
         if self.type == "dir":
             return frozenset({where})
         # A directory storage may lie on the mount point of a server's.
-        mount = {f"/mnt/pve/{self.id}"} if self.type in _MOUNTED else set()
+        mount = {f"/mnt/pve/{self.id}"} if self.can.mounted else set()
         return frozenset({f"{self.type} {self.server or ''} {where}", *mount})
 
 
@@ -141,7 +138,7 @@ def storage(row: Mapping[str, Any]) -> Storage:
         type=kind,
         content=frozenset(words(row.get("content"))) - {"none"},
         disabled=truth(row.get("disable")),
-        shared=kind in ALWAYS_SHARED or truth(row.get("shared")),
+        shared=storage_type(kind).shared or truth(row.get("shared")),
         where=where,
         server=server or None,
         is_mountpoint=bool(row.get("is_mountpoint")) and str(row.get("is_mountpoint")) not in ("0", "no"),

@@ -11,6 +11,7 @@ from .disk import Disk, DiskKind
 from .guest_config import GuestConfig
 from .state import ClusterState
 from .storage import Storage
+from .storage_types import ZFS
 from .zfs_space import SpaceNeed, VolumeCopy, zfs_space
 
 _APART = frozenset({DiskKind.TPMSTATE, DiskKind.CLOUDINIT, DiskKind.VMSTATE, DiskKind.UNUSED})
@@ -80,7 +81,7 @@ class Route:
         if place := storage.zfs_place(self.state.storage_on(volume.to, self.target)):
             return zfs_space(copy, place)
         # A mirror writes every block, unless QEMU turns its zeroes into holes. An offline copy keeps them.
-        if storage.type == "lvm" or (volume.mirrored(self.live) and volume.disk.options.get("discard") != "on"):
+        if storage.can.thin == "never" or (volume.mirrored(self.live) and volume.disk.options.get("discard") != "on"):
             return SpaceNeed.between(size, size, size)
         if copy.used is None:
             return SpaceNeed.between(0, size, size)
@@ -106,7 +107,7 @@ def travelling(
             continue
         storage = state.storage(disk.storage)
         local = storage is not None and not storage.shared
-        replicated = bool(jobs) and storage is not None and storage.type == "zfspool" and config.replicates(disk)
+        replicated = bool(jobs) and storage is not None and storage.type == ZFS and config.replicates(disk)
         # Proxmox VE never maps shared storage in a move within the cluster, nor what a job sends.
         mapped = local and not replicated
         to = storage_map.get(disk.storage, storage_map.get("", disk.storage)) if mapped else disk.storage

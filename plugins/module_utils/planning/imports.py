@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from ..model.disk_move import FILES, MIB, StoragePlace
+from ..model.disk_move import MIB, StoragePlace
 from ..model.errors import Invalid
 from ..model.foreign_vm import ForeignCard, ForeignVm, NewCard, NewDisk, NewVm
 from ..model.propstring import whole
@@ -192,7 +192,7 @@ def hardware(vm: NewVm | None) -> dict[str, Any]:
 
 def _format(place: StoragePlace | None, wish: ImportWish) -> str | None:
     """Return what to ask for: a VMDK would stay one where disks are files, and have no snapshots."""
-    if wish.format or place is None or place.type not in FILES - {"btrfs"}:
+    if wish.format or place is None or "qcow2" not in place.can.formats:
         return wish.format
     return "qcow2" if place.holds("qcow2") else place.default
 

@@ -11,8 +11,10 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.checks.finding import Severity
 from ansible_collections.pve.mobility.plugins.module_utils.checks.judge import judge_move
+from ansible_collections.pve.mobility.plugins.module_utils.model.guest_config import guest_config
 from ansible_collections.pve.mobility.plugins.module_utils.model.mapping import MappedDevice, ResourceMapping
 from ansible_collections.pve.mobility.plugins.module_utils.model.move import Mode
+from ansible_collections.pve.mobility.plugins.module_utils.model.node_facts import NodeFacts
 from ansible_collections.pve.mobility.plugins.module_utils.model.running import RunningVm
 from ansible_collections.pve.mobility.plugins.module_utils.model.storage import SeenVolume
 
@@ -37,7 +39,24 @@ def seen(node: str) -> dict[str, Any]:
     return {"volumes": (SeenVolume(node, "local:snippets/hook.pl"),)}
 
 
+def beside(line: str) -> Any:
+    """A move of a VM with a mapped device to the node of a VM with this line."""
+    own = {**VM_DISK, "hostpci0": "mapping=gpu"}
+    configs = (guest_config(104, "qemu", "pve1", own), guest_config(105, "qemu", "pve2", {"hostpci0": line}))
+    guests = (VM, replace(VM, vmid=105, node="pve2"))
+    return move(state={"guests": guests, "guest_configs": configs, "mappings": (replace(GPU, live=True),)})
+
+
+def tpm_on_iscsi(version: str) -> Any:
+    storages = (*STORAGES[:-1], replace(NFS, type="zfs"))
+    facts = (NodeFacts("pve2", packages={"qemu-server": version}),)
+    return with_line("tpmstate0", "nfs:vm-104-disk-1,size=4M", state={"storages": storages, "node_facts": facts})
+
+
 FIXTURES = [
+    Fixture("mapping-taken", lambda: beside("mapping=gpu"), lambda: beside("mapping=gpu,mdev=i915-GVTg_V5_4")),
+    Fixture("mapping-taken", lambda: beside("42:00"), lambda: beside("0000:43:00.0")),
+    Fixture("tpm-on-iscsi", lambda: tpm_on_iscsi("9.1.4"), lambda: tpm_on_iscsi("9.1.10")),
     Fixture("passthrough", lambda: with_line("hostpci0", "0000:01:00.0"), lambda: with_line("usb0", "spice")),
     Fixture("passthrough", lambda: with_line("serial0", "/dev/ttyS0"), lambda: with_line("serial0", "socket")),
     Fixture("passthrough", lambda: with_line("parallel0", "/dev/parport0"), move),

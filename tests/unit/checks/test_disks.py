@@ -87,6 +87,11 @@ CASES: dict[str, tuple[str, DiskMove, DiskMove]] = {
         move("scsi0: tank:vm-104-disk-0,size=32G", replace(TANK, id="tank2", nodes=("pve1", "pve2")), jobs=(JOB,)),
     ),
     "TPM state of a running VM": ("disk-tpm-running", move(TPM, running=True), move(TPM)),
+    "TPM state to ZFS over iSCSI": (
+        "disk-tpm-iscsi",
+        move(TPM, replace(CEPH, type="zfs"), qemu_server=(9, 1, 9)),
+        move(TPM, replace(CEPH, type="zfs"), qemu_server=(9, 1, 10)),
+    ),
     "io_uring to LVM": (
         "disk-io-uring",
         move(target=VG, running=True, machine="pc-i440fx-9.2+pve1"),

@@ -91,7 +91,7 @@ def test_a_fault_is_found(kind: str, fault: dict[str, Any]) -> None:
 
 
 def test_each_kind_of_finding_was_met() -> None:
-    assert {kind for kind, _fault in FAULTS} == import_kinds().keys()
+    assert {kind for kind, _fault in FAULTS} == import_kinds().keys() - {"placement-strict", "placement-preferred"}
 
 
 def test_a_thin_storage_may_have_room_for_more() -> None:

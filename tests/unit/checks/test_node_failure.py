@@ -76,7 +76,7 @@ def test_an_operator_fills_the_nodes_evenly_until_they_are_full() -> None:
     found = of(several(dict.fromkeys(range(1, 6), "nfs"), nodes=SMALL))
     assert [target for target, fate in fates(found).values() if fate is RestartFate.STARTS] == ["pve2", "pve3"] * 2
     assert fates(found)[5][1] is RestartFate.NO_ROOM
-    assert found.restarts[4].why == "it needs 4 GiB, but pve2 has only 0 MiB left"
+    assert found.restarts[4].why == "it needs 4 GiB of memory, but pve2 has only 0 MiB left"
 
 
 def test_the_ha_manager_does_not_look_at_memory() -> None:

@@ -41,7 +41,7 @@ VM_TIES = {
 CT_TIES = {
     "dev0": ("/dev/dri/renderD128", "container-device"),
     "hookscript": ("local:snippets/hook.sh", "hookscript-local"),
-    "lxc": ([["lxc.mount.entry", "/dev/dri dev/dri none bind,optional,create=dir"]], "node-setting"),
+    "lxc": ([["lxc.mount.entry", "/srv/media media none bind,optional,create=dir"]], "node-setting"),
     "mp0": ("/srv,mp=/srv", "local-path"),
 }
 OTHER_CHECKS = """
@@ -112,3 +112,8 @@ def test_what_may_still_work_only_warns() -> None:
     hidden = {"unknown": (Unknown("storages.volumes", "Datastore.Allocate is missing."),)}
     unseen = move(VM, VM_DISK | {"hookscript": "local:snippets/hook.sh"}, state=hidden)
     assert [item.severity.value for item in (*judged(unseen), *judged(vm(affinity="8-23")))] == ["warn", "warn"]
+
+
+def test_a_mounted_device_keeps_a_running_container_on_its_node() -> None:
+    raw = [["lxc.mount.entry", "/dev/dri dev/dri none bind,optional,create=dir"]]
+    assert "container-device" in ids(move(CT, CT_DISK | {"lxc": raw}))

@@ -57,7 +57,7 @@ def _start_left_off(work: DrainRecord, result: dict[str, Any], report: Report) -
     if owed == here:
         return result
     try:
-        for row in start_stopped(work.session, work.own(), but=here):
+        for row in start_stopped(work.session, work.own(), but=here, proofs=work.proofs):
             report.say(f"  {label_of(row)}  is running again; a failed move had left it off")
     except TaskFailed as error:
         warning = f"{error.message} state=returned brings it home and starts it there."
@@ -102,6 +102,8 @@ class DrainRun:
         if not check:
             self._wait_for_moves_in_progress()
         prepared = prepare(work, self.request, self.report)
+        restarting = (move.guest for move in prepared.plan.moves_of(prepared.step) if move.mode is Mode.RESTART)
+        self.request.move.proofs.require_possible(filter(None, map(prepared.snapshot.guest, restarting)))
         result = check_mode_result(prepared.plan, prepared.step, self.path)
         result |= {
             "changed": True,

@@ -113,7 +113,10 @@ class StepMoves:
                 if moving.asked_at > self.session.clock.monotonic():
                     # This machine was restarted, and its clock with it.
                     moving.asked_at, moving.calm_since, moving.still_since, moving.master_seen = 0.0, None, None, None
-                self.group.items[entry.move.id] = Follower(self.session, moving, log_every=LOG_EVERY)
+                self.group.items[entry.move.id] = self._follower(moving)
+
+    def _follower(self, moving: Moving) -> Follower:
+        return Follower(self.session, moving, log_every=LOG_EVERY, inside=self.request.proofs.inside)
 
     @property
     def over(self) -> bool:
@@ -387,6 +390,7 @@ class StepMoves:
         ours = {item.move.guest for item in entries if item.open and item.asked} - {guest.vmid}
         ours |= {item.move.guest for item in entries if item.stage == ALONG and item.move.along in ours}
         moving = containers & (ours | {item.vmid for item in guests if not is_calm(item)})
+        moving |= {item.move.guest for item in entries if item.error is not None and "proof" in item.error.details}
         for budget in budgets_of(guests, self.view.policy.max_down):
             if why := budget.excess(stopping, moving):
                 if budget.members.keys() & {item.moving.vmid for item in self.followers.values()}:
@@ -461,8 +465,7 @@ class StepMoves:
             moving.asked_at = self.session.clock.monotonic()
         entry.resting_since = None
         entry.started = True
-        follower = Follower(self.session, moving, log_every=LOG_EVERY)
-        self.group.add(entry.move.id, follower)
+        self.group.add(entry.move.id, self._follower(moving))
         if decision.start:
             self.queue.asked(entry, moving, self.session.clock.monotonic())
         self.state.change(entry, stage=MOVING, handle=moving.as_dict(), asked=True, target=moving.target)

@@ -60,6 +60,7 @@ class DrainRecord(ExitStack):
     ) -> None:
         super().__init__()
         self.session, self.lease, self.borrowed = session, lease, lease is not None
+        self.proofs = request.move.proofs
         self._take_over, self._discard = request.take_over, discard
         self.path = request.journal or default_journal(session, request)
         self.journal = DrainState(Journal(self.path, []))

@@ -15,7 +15,7 @@ from ...planning.placement.plan import Plan, Step, plan_from
 from ...planning.placement.policy import Pinned, Policy
 from ..accepting import check_minimum, requested
 from ..move.request import MoveRequest
-from ..policy import move_policy
+from ..policy import each_move, move_policy
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,14 +82,13 @@ def from_options(options: Mapping[str, Any]) -> DrainRequest:
     if plan is not None and policy.pinned is Pinned.FAIL and plan.pinned in ("stop", "skip"):
         # The default must not overrule what the plan was made with.
         policy = replace(policy, pinned=Pinned(plan.pinned))
-    judge = policy.judge
     given = {name: value for name, value in options.items() if value is not None}
     return requested(
         DrainRequest,
         options,
         node=node,
         policy=policy,
-        move=requested(MoveRequest, options, guest="", targets=(), storage_map=judge.storage_map, accept=judge.accept),
+        move=each_move(options, policy),
         plan=plan,
         journal=Path(given["journal"]) if "journal" in given else None,
         nodes=(),

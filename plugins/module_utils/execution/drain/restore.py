@@ -153,7 +153,7 @@ def _start(
     if check or not work.record.stopped:
         rows = [guest_row(guest, "stopped") for item in work.record.stopped if (guest := seen.guest(item.vmid))]
     else:
-        rows = start_stopped(work.session, work.own(), but=but)
+        rows = start_stopped(work.session, work.own(), but=but, proofs=work.proofs)
         for row in work.journal.off if work.journal.journal.events else ():
             work.journal.note("started", vmid=row["vmid"])
     for row in rows:

@@ -7,6 +7,7 @@ All at a time: each takes as long as its operating system does. The record keeps
 
 from __future__ import annotations
 
+import contextlib
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
@@ -20,11 +21,14 @@ from ...model.quantity import are, few
 from ...model.record import RecordedGuest
 from ...planning.placement.budgets import budgets_of
 from ...planning.placement.plan import Fate
-from ...work.engine import wait
+from ...work.engine import Group, wait
 from ...work.owner import NotOwner
 from ...work.record import Lease
 from ...work.report import Report
+from ...work.steps import ClusterSteps, Lane, Steps
+from ..failover.boot import QUEUED_S, start_guest
 from ..locate import read_resources
+from ..proofs import NO_PROOFS, Proofs
 from ..rights import read_rights, require
 from .arrivals import LIST_LAG_S
 from .record import open_moves, union
@@ -34,7 +38,6 @@ from .view import ClusterView
 POLL = 3.0
 SLACK = 60.0
 """Seconds beyond a guest's own time; the HA manager acts every 10 s."""
-START = 240.0
 STOP_TASKS = ("qmshutdown", "qmstop", "vzshutdown", "vzstop")
 
 
@@ -91,7 +94,7 @@ class Shutdowns:
         self.lease.check()
         self.state.note("stopping", row=guest_row(guest, "stopping"))
         try:
-            power(self.session, guest, guest.managed, on=False, timeout=self.timeout)
+            _power_off(self.session, guest, self.timeout)
         except TransientError:
             raise
         except MobilityError as error:
@@ -132,7 +135,12 @@ def guest_row(guest: Guest, state: str) -> dict[str, Any]:
 
 
 def start_stopped(
-    session: Session, lease: Lease, nodes: Collection[str] | None = None, *, but: Collection[int] = ()
+    session: Session,
+    lease: Lease,
+    nodes: Collection[str] | None = None,
+    *,
+    but: Collection[int] = (),
+    proofs: Proofs = NO_PROOFS,
 ) -> list[dict[str, Any]]:
     """Start the guests that the record lists as shut down, wherever they are now, and return their rows.
 
@@ -143,7 +151,7 @@ def start_stopped(
     if not due:
         return []
     guests = [guest for guest in session.insist(lambda: read_resources(session)).guests if guest.vmid in due]
-    failed = _start(session, guests, lease)
+    failed = _start(session, guests, lease, proofs)
     if len(guests) < len(due):
         # The others were deleted, unless this user may not see them.
         require(read_rights(session), ["drain"], "to find the guests that were shut down")
@@ -175,71 +183,76 @@ def restart_containers(session: Session, lease: Lease, report: Report) -> None:
         report.say(f"  {guest.label}  is running again; an interrupted move had left it off")
 
 
-def _start(session: Session, guests: Iterable[Guest], lease: Lease | None) -> dict[int, str]:
-    """Start guests and wait until they run. Return by ID why some do not."""
-    waiting = {guest.vmid: guest for guest in guests}
-    asked: set[int] = set()
+def _start(
+    session: Session, guests: Iterable[Guest], lease: Lease | None, proofs: Proofs = NO_PROOFS
+) -> dict[int, str]:
+    """Start guests, all at a time, and wait until they serve. Return by ID why some do not."""
+    group: Group[Guest, Lane] = Group(session.clock)
+    for guest in guests:
+        group.add(guest, Lane(_restart(ClusterSteps(session), guest, lease, proofs)))
     failed: dict[int, str] = {}
-
-    def ask(guest: Guest) -> None:
-        rows = tasks.of_guest(session, guest.node, guest.vmid)
-        if any(row["type"] in STOP_TASKS and tasks.listed_status(row).running for row in rows):
-            # It still runs, but not for long.
-            return
-        if guest.managed or status_of(session, guest_row(guest, "")) != "running":
-            if lease is not None:
-                lease.check()
-            power(session, guest, guest.managed, on=True)
-        asked.add(guest.vmid)
 
     def look() -> bool:
         if lease is not None:
             lease.keep_alive()
-        for vmid, guest in list(waiting.items()):
-            try:
-                if vmid not in asked:
-                    ask(guest)
-            except PermissionDenied:
-                raise
-            except ApiError as error:
-                failed[vmid] = error.message
-            if vmid in asked and status_of(session, guest_row(guest, "")) == "running":
-                del waiting[vmid]
-        return not waiting
+        for guest, _lane, error in group.poll():
+            if isinstance(error, PermissionDenied | NotOwner):
+                raise error
+            if error is not None:
+                failed[guest.vmid] = error.message
+        return not group.items
 
-    wait(
-        look,
-        session.clock,
-        session.clock.monotonic() + START,
-        POLL,
-        lambda: f"{few([guest.label for guest in waiting.values()])} to start",
-    )
-    return {vmid: failed.get(vmid, "See its latest task.") for vmid in waiting}
+    wait(look, session.clock, None, 1.0, lambda: f"{few([guest.label for guest in group.items])} to start")
+    return failed
+
+
+def _restart(cluster: ClusterSteps, guest: Guest, lease: Lease | None, proofs: Proofs) -> Steps:
+    session = cluster.session
+
+    def ask() -> Any:
+        if lease is not None:
+            lease.check()
+        if guest.managed:
+            return session.put(f"/cluster/ha/resources/{guest.sid}", {"state": "started"})
+        return session.post(f"{guest.path}/status/start")
+
+    def is_stopping() -> bool:
+        rows = tasks.of_guest(session, guest.node, guest.vmid)
+        return any(row["type"] in STOP_TASKS and tasks.listed_status(row).running for row in rows)
+
+    # It may still run, but not for long.
+    until = session.clock.monotonic() + QUEUED_S
+    while (yield from cluster.ask(is_stopping)):
+        if session.clock.monotonic() > until:
+            raise TaskFailed("It is still being shut down.")
+        yield POLL
+    if not (yield from start_guest(cluster, guest.path, ask=ask, ha=guest.managed)) and guest.managed:
+        # The HA manager may have yet to act on the request to stop it.
+        with contextlib.suppress(MaybeSent):
+            yield from cluster.ask(ask)
+    if proofs.is_possible(guest):
+        yield from proofs.require(cluster, guest)
 
 
 def _require_started(guests: Iterable[Guest], failed: Mapping[int, str]) -> None:
     if names := [guest.label for guest in guests if guest.vmid in failed]:
         raise TaskFailed(
-            f"{', '.join(names)} {are(names, 'was', 'were')} stopped earlier and did not start again within"
-            f" {START:.0f} s. {failed[min(failed)]}",
+            f"{', '.join(names)} {are(names, 'was', 'were')} stopped earlier and did not start again:"
+            f" {failed[min(failed)]}",
             guests=sorted(failed),
         )
 
 
-def power(session: Session, guest: Guest, managed: bool, *, on: bool, timeout: int = 180) -> None:
+def _power_off(session: Session, guest: Guest, timeout: int) -> None:
     """Ask for it; a guest under HA is asked for through the HA manager, which would undo anything else."""
-    try:
-        if managed:
-            session.put(f"/cluster/ha/resources/{guest.sid}", {"state": "started" if on else "stopped"})
-        elif on:
-            session.post(f"{guest.path}/status/start")
+    # What becomes of it is looked at anyhow.
+    with contextlib.suppress(MaybeSent):
+        if guest.managed:
+            session.put(f"/cluster/ha/resources/{guest.sid}", {"state": "stopped"})
         elif guest.condition is Condition.STRANDED:
             session.post(f"{guest.path}/status/stop")
         else:
             session.post(f"{guest.path}/status/shutdown", {"timeout": timeout})
-    except MaybeSent:
-        # What becomes of it is looked at anyhow.
-        return
 
 
 def status_of(session: Session, row: Mapping[str, Any]) -> str:

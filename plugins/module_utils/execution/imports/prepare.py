@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import contextlib
 from collections import Counter
+from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
 from ...api import read
@@ -13,14 +14,18 @@ from ...api.errors import Invalid, MobilityError, NotFound
 from ...api.session import Session
 from ...checks.finding import Finding
 from ...checks.imports import RESTART, ImportFacts, judge_import
+from ...checks.placement import STRICT, YIELDS
+from ...inputs.placement import placement_of
 from ...model.cluster import Guest, Resources
-from ...model.disk_move import FILES, StoragePlace, places
+from ...model.disk_move import StoragePlace, places
 from ...model.foreign_vm import ANY_ESXI, ForeignVm, ImportNote, NewVm
 from ...model.guest_config import MIB
 from ...model.meant import spelled
+from ...model.placement import PlacementRule
 from ...model.propstring import whole
 from ...model.record import cordons
 from ...model.storage import takes_disks
+from ...model.storage_types import ESXI
 from ...planning.imports import new_vm, without_identity
 from ...work.record import Records
 from ..locate import find_node, read_resources
@@ -72,6 +77,7 @@ class ImportPlanner:
         self._cordons = cordons(Records(session).all())
         self._taken: Counter[tuple[str, str]] = Counter()
         self._planned: dict[str, list[ImportPlan]] = {}
+        self._stand_ins: dict[str, int] = {}
         self._claimed: dict[str | int | None, str] = {}
 
     def plan(self, request: ImportRequest) -> ImportPlan:
@@ -98,14 +104,44 @@ class ImportPlanner:
         if known is None and self._is_closed(node):
             require_uncordoned(self.session, node)
             require_in_service(self.session, node)
-        return self._new(request, self._catalog.read(node, rows), node, known)
+        plan = self._new(request, self._catalog.read(node, rows), node, known)
+        return self._placed(plan, nodes) if known is None and request.placement else plan
+
+    def _placed(self, plan: ImportPlan, nodes: Sequence[str]) -> ImportPlan:
+        """Return the plan for the node that suits the placement rules best. Only now the name of the VM is known."""
+        request, new = plan.request, self._as_guest(plan)
+        earlier = [self._as_guest(other) for plans in self._planned.values() for other in plans if other.guest is None]
+        guests = {guest.vmid: guest for guest in (*self.seen.guests, *earlier, new)}
+        names = [node.name for node in self.seen.nodes]
+        # Rules may name VMs that are imported later.
+        rules = placement_of(request.placement, {}, guests.values(), names, lenient=True).of(new.vmid)
+        counts = {rule: rule.count(lambda vmid: guests[vmid].node, without=new.vmid) for rule in rules}
+
+        def broken(node: str) -> list[PlacementRule]:
+            return [rule for rule in rules if rule.breach(counts[rule], node)]
+
+        open_nodes = (node for node in nodes if not self._is_closed(node))
+        best = min([plan.node, *open_nodes], key=lambda node: (any(r.strict for r in broken(node)), len(broken(node))))
+        if best != plan.node:
+            with contextlib.suppress(NotFound):
+                rows = [self._catalog.find([best], wanted)[1] for wanted in request.source]
+                plan = self._new(request, self._catalog.read(best, rows), best, None)
+        for rule in broken(plan.node) if request.preflight != "skip" else ():
+            message = f"{plan.name} would be on {plan.node}, against the placement rule '{rule.name}'"
+            plan.findings.append((STRICT if rule.strict else YIELDS).found(message, node=plan.node, rule=rule.name))
+        return plan
+
+    def _as_guest(self, plan: ImportPlan) -> Guest:
+        """A VM whose ID is not known yet gets one that no guest can have."""
+        vmid = plan.request.vmid or self._stand_ins.setdefault(plan.name, -1 - len(self._stand_ins))
+        return Guest(vmid, "qemu", plan.node, name=plan.name)
 
     def _with_host(self, request: ImportRequest) -> ImportRequest:
         """Find the ESXi host of a VM of which only the name is known."""
         storage, _colon, name = request.source[0].partition(":")
         if storage != ANY_ESXI:
             return request
-        hosts = [item.id for item in self._storages.values() if item.type == "esxi"]
+        hosts = [item.id for item in self._storages.values() if item.type == ESXI]
         if not hosts:
             raise NotFound("The cluster has no storage of type ESXi that the user may see: add one for the old host.")
         found = []
@@ -222,7 +258,7 @@ def _working(request: ImportRequest, source: ForeignVm, there: dict[str, Storage
         name
         for name in [*first, *sorted(there)]
         if name in there
-        and there[name].type in FILES
+        and there[name].can.files
         and there[name].active
         and "images" in takes_disks(there[name].content)
     )

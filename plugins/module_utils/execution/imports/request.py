@@ -13,11 +13,14 @@ from typing import Any
 from ...api.errors import Invalid
 from ...checks.judge import import_kinds
 from ...inputs.cells import mebibytes
+from ...inputs.placement import parse_placement
 from ...inputs.tables import SUFFIXES
 from ...inputs.vm_table import VmList, read_vm_table
+from ...model.placement import WantedRule
 from ...planning.imports import ImportWish, networks
 from ...planning.preflight.request import storage_map
 from ..accepting import accepted, requested
+from ..proofs import is_address
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -40,11 +43,12 @@ class ImportRequest:
     boot_timeout: float = 300.0
     preflight: str = "enforce"
     accept: frozenset[str] = frozenset()
+    placement: tuple[WantedRule, ...] = ()
 
     @property
     def outside(self) -> bool:
         """Whether ``proof`` is an address that has to accept connections, and not something inside the guest."""
-        return re.fullmatch(r"[\w.{}-]+:\d+", self.proof) is not None
+        return is_address(self.proof)
 
     def differs_from(self, other: ImportRequest) -> bool:
         """Whether two requests for one source are for two VMs."""
@@ -83,6 +87,7 @@ def from_options(options: Mapping[str, Any]) -> ImportRequest:
             memory=_memory(options["memory"]),
             port_groups=tuple(options["port_groups"]),
         ),
+        placement=parse_placement(options.get("placement")),
         working=options["working_storage"],
         accept=accepted(options, import_kinds()),
     )

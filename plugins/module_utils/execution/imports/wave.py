@@ -14,6 +14,7 @@ from ...api.errors import MobilityError
 from ...api.session import Session
 from ...model.foreign_vm import ANY_ESXI
 from ...model.quantity import count, duration, gib
+from ...model.storage_types import ESXI
 from ...planning.imports import hardware, worded
 from ...work.engine import Group, drive
 from ...work.report import Report, Row
@@ -191,7 +192,7 @@ def _require(session: Session, requests: Sequence[ImportRequest]) -> None:
     rights, storages = read_rights(session), {name for item in requests for name in item.wish.storages.values()}
     require(rights, uses, "to import VMs", storage=sorted(storages))
     sources = {name.partition(":")[0] for item in requests for name in item.source}
-    hosts = [item.id for item in read.storages(session) if item.type == "esxi" and sources & {item.id, ANY_ESXI}]
+    hosts = [item.id for item in read.storages(session) if item.type == ESXI and sources & {item.id, ANY_ESXI}]
     require(rights, ["import_vm.esxi"], "to read disks of an ESXi host", storage=hosts)
 
 

@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass, replace
 from typing import Any
 
 from ...api import tasks
@@ -11,6 +12,8 @@ from ...api.errors import ApiError, MaybeSent, TransientError
 from ...api.progress import Phase
 from ...api.upid import Upid
 from ...work.report import Row
+from ...work.steps import ClusterSteps, Lane
+from ..proofs import Inside, Proofs
 from . import outcome
 from .observe import POLL, MoveObserver
 from .verdict import MoveState
@@ -21,14 +24,28 @@ CLOSELY = 0.5
 """Seconds between polls while the allowed pause grows towards ``max_pause``: it can double twice in two seconds."""
 
 
+@dataclass(slots=True)
 class Follower(MoveObserver):
-    """Follows one move to its real end; see :class:`Work`."""
+    """Follows one move to its real end, and to the proof that the guest serves; see :class:`Work`.
+
+    :ivar inside: as in :class:`Proofs`.
+    """
+
+    inside: Inside | None = None
+    _proving: Lane | None = None
+
+    @property
+    def over(self) -> bool:
+        arrived = self.verdict.state is MoveState.DONE
+        return arrived and (not self.moving.proof or (self._proving is not None and self._proving.over))
 
     def poll(self) -> None:
         """Look once.
 
         :raises MobilityError: the move has failed, with where the guest is now.
         """
+        if self._proving is not None:
+            return self._proving.poll()
         if self.moving.max_pause_ms:
             self.log_every = 0.0
         verdict = self.observe()
@@ -38,6 +55,10 @@ class Follower(MoveObserver):
             raise outcome.failed(self, verdict)
         if self._limits_pause and (self.progress.allowed_pause_ms or 0) > self.moving.max_pause_ms:
             self._cancel_for_pause()
+        if verdict.state is MoveState.DONE and self.moving.proof:
+            proofs = Proofs(self.moving.proof, timeout=self.moving.proof_s, inside=self.inside)
+            arrived = replace(self.moving.guest, node=self.moving.target)
+            self._proving = Lane(proofs.require(ClusterSteps(self.session), arrived))
 
     @property
     def _limits_pause(self) -> bool:
@@ -61,6 +82,8 @@ class Follower(MoveObserver):
             moving.cancelled_at_ms = self.progress.allowed_pause_ms or 0
 
     def pause(self) -> float:
+        if self._proving is not None:
+            return self._proving.pause()
         struggles = self.progress.allowed_pause_ms or self.progress.dirty_rate
         return CLOSELY if self._limits_pause and struggles else POLL
 
@@ -77,7 +100,9 @@ class Follower(MoveObserver):
             "waiting_for_ha": moving.ha and moving.task is None,
             "progress": self.progress.values(),
         }
-        if self.waiting_for:
+        if self._proving is not None and not self.over:
+            row |= {"state": MoveState.GOING.value, "waiting_for": f"the proof {moving.proof}"}
+        elif self.waiting_for:
             row["waiting_for"] = self.waiting_for
         if self.over:
             row |= {"downtime_ms": self.progress.downtime_ms, "duration_s": outcome.duration(self)}

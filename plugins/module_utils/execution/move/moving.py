@@ -34,6 +34,7 @@ class Moving:
     :ivar max_pause_ms: it is cancelled when the allowed pause is raised above this; 0 for never.
     :ivar cancelled_at_ms: the allowed pause at which that was done.
     :ivar abandoned_since: clock since when the target has the guest, and the source cannot finish the move.
+    :ivar proof: that the guest has to give on the target, within ``proof_s`` seconds; see :class:`Proofs`.
     """
 
     vmid: int
@@ -65,6 +66,8 @@ class Moving:
     max_pause_ms: int = 0
     cancelled_at_ms: int = 0
     abandoned_since: float | None = None
+    proof: str = ""
+    proof_s: float = 0.0
 
     @classmethod
     def of(cls, guest: Guest, target: str, *, mode: Mode, was_running: bool, ha: bool) -> Moving:

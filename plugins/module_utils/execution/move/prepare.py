@@ -107,6 +107,9 @@ def decide(session: Session, request: MoveRequest, around: Around | None = None)
         raise
     if decision.moving is not None:
         decision.moving.max_pause_ms = math.ceil(round(request.max_pause * 1000, 3))
+        if decision.moving.was_running and not decision.moving.was_paused:
+            request.proofs.require_possible([guest])
+            decision.moving.proof, decision.moving.proof_s = request.proofs.of(guest), request.proofs.timeout
     return decision
 
 
@@ -117,6 +120,9 @@ def _known(
     if guest.template and before.local_disks:
         # Only their configurations show which guests are its linked clones.
         vmids |= {item.vmid for item in seen.guests if item.node == guest.node}
+    if any(key.startswith("hostpci") for key in before.mapped):
+        # The VMs on a target may hold its mapped devices.
+        vmids |= {item.vmid for item in seen.guests if item.node in targets and item.type == "qemu" and item.running}
     return snapshot_for(session, seen, vmids, targets)
 
 

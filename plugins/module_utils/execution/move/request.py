@@ -14,6 +14,7 @@ from ...api.errors import Invalid, Unsupported
 from ...checks.judge import kinds
 from ...planning.preflight.request import storage_map
 from ..accepting import accepted, check_minimum, names, requested
+from ..proofs import Proofs
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,6 +42,7 @@ class MoveRequest:
     timeout: float = 3600.0
     on_timeout: str = "leave"
     max_pause: float = 0.0
+    proofs: Proofs = field(default_factory=Proofs)
 
     @property
     def dropped_by_ha(self) -> list[str]:
@@ -81,6 +83,7 @@ def from_options(options: Mapping[str, Any], connection: Connection) -> MoveRequ
         targets=targets,
         storage_map=storage_map(options.get("target_storage")),
         accept=accepted(options, kinds()),
+        proofs=Proofs.from_options(options),
         migration_network=_network(network) if network is not None else None,
     )
 

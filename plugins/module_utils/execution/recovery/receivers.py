@@ -11,8 +11,8 @@ from collections.abc import Callable, Collection, Iterable
 from functools import cache
 
 from ...api.errors import Lost
-from ...checks.replication import ZFS
 from ...model.quantity import count, few
+from ...model.storage_types import ZFS
 from ...model.streams import LIST_STREAMS, StreamReceiver, is_fed, process_ids, receivers, rolled_back
 from ...planning.recovery.plan import Casualty
 from ...work.engine import wait

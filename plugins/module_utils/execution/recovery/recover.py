@@ -15,6 +15,7 @@ from dataclasses import replace
 from ...api.errors import Blocked, Conflict, Lost
 from ...model.grouped import grouped
 from ...model.left_behind import failback_command
+from ...model.mapped_devices import wanted
 from ...model.quantity import count, few, gib, joined
 from ...model.record import RecordedGuest, utc
 from ...model.recovery import command, held_jobs, unsaved_copies
@@ -25,9 +26,10 @@ from ...planning.recovery.set_back import align_commands
 from ..failover.last_seen import died_at, were_running
 from ..locate import read_resources
 from ..offsite.hosts import config_path
+from ..policy import for_cluster
 from . import holds
 from .backups import name_backups
-from .context import Recovery
+from .context import Recovery, read_state
 from .details import with_details
 from .proof import require_fit_to_fence, require_off, require_quorum
 from .receivers import WaitingReceivers
@@ -115,18 +117,30 @@ def _plan(run: Recovery, items: list[Casualty], unsafe: Mapping[str, str]) -> tu
             unread[name] = error.message.rstrip(".")
     starting = {item.guest.vmid: replace(item.guest, status="running") for item in (*owed, *_waiting_for_quorum(run))}
     request = run.request
+    if any(wanted(item.config) for item in items):
+        # The VMs of the other nodes may hold the mapped devices.
+        state = replace(state, guest_configs=read_state(run.session, "guest_configs").guest_configs)
+    placement = for_cluster(request.policy, state.guests, state.nodes, lenient=True).judge.placement
     planner = RescuePlanner(
         state=replace(state, guests=tuple(starting.get(guest.vmid, guest) for guest in state.guests)),
         datasets=datasets,
         unread=unread,
         policy=RescuePolicy(
-            to=request.to, accept=frozenset(request.accept), discard=run.discarded(), old_copy=run.with_old_copy()
+            to=request.to,
+            accept=frozenset(request.accept),
+            discard=run.discarded(),
+            old_copy=run.with_old_copy(),
+            placement=placement,
         ),
         died_at=run.result.died_at or state.collected_at,
     )
     rescues = planner.plan(items, chosen)
     for rescue in rescues:
         _describe(run, rescue)
+        for name in rescue.against:
+            run.result.warnings.append(
+                f"{rescue.guest.label} is on {rescue.target}, against the placement rule '{name}'."
+            )
     return rescues, owed
 
 

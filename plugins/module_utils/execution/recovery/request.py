@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from ...api.errors import Invalid
@@ -14,7 +14,7 @@ from ...inputs.guests import parse_guests
 from ...planning.placement.policy import Policy
 from ..accepting import check_minimum, names, requested
 from ..move.request import MoveRequest
-from ..policy import move_policy
+from ..policy import each_move, move_policy
 from ..replication.info import facts_by_host
 
 
@@ -35,9 +35,6 @@ class RecoveryRequest:
     accept_old_copy: Any = None
     start: str = "auto"
     boot_order: tuple[str, ...] = ()
-    proof: str = ""
-    proof_by_tag: Mapping[str, Any] = field(default_factory=dict)
-    boot_timeout: float = 300.0
     parallel: int = 4
     restore_redundancy: bool = False
     move_home: bool = True
@@ -64,8 +61,6 @@ def from_options(options: Mapping[str, Any]) -> RecoveryRequest:
         raise Invalid(f"powered_off must name the node that has died. If {node} is off, set powered_off={node}.")
     # Here, accept names risks of the recovery, not findings.
     policy = move_policy({**options, "accept": None}, parallel_in_all=True)
-    move = requested(
-        MoveRequest, options, guest="", targets=(node,), storage_map=policy.judge.storage_map, accept=frozenset()
-    )
+    move = replace(each_move(options, policy), targets=(node,))
     offsite = facts_by_host("offsite", options)
     return requested(RecoveryRequest, options, node=node, offsite=offsite, policy=policy, move=move, **lists)

@@ -6,6 +6,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import partial
 
 from ...api.errors import Blocked
 from ...checks.media import CLOUDINIT_NAME
@@ -21,7 +22,7 @@ from . import holds
 from .context import Recovery
 from .keys import with_loaded_keys
 from .receivers import WaitingReceivers
-from .starts import Starter, owed_starts, unsettled_starts
+from .starts import Starter, owed_starts, run_inside, unsettled_starts
 
 _ENDED_BY_RELEASE = frozenset(kind.id for kind in (HELD, CLOUDINIT_NAME))
 """Findings that only check mode sees, because it leaves the holds and the old disks in place."""
@@ -89,6 +90,7 @@ def _move_home(run: Recovery, guests: Sequence[Guest]) -> None:
     request = replace(
         run.request.move, targets=(run.node,), sync_first=bool(run.request.move.sync_first), timeout=run.request.timeout
     )
+    request = replace(request, proofs=replace(request.proofs, inside=partial(run_inside, run)))
     # The cordon of this recovery is for the guests whose old disks are still in the way, and those are not among these.
     others = (record for record in run.session.insist(run.records.all) if record.title != run.record.title)
     accept = frozenset() if run.node in cordons(others) else frozenset({CORDONED.id})

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 
 from ...api import read
-from ...api.errors import MaybeSent, MobilityError, PermissionDenied, TaskFailed
+from ...api.errors import PermissionDenied, TaskFailed
 from ...model.cluster import Guest
 from ...model.record import RecordedGuest
 from ...planning.recovery.datasets import locked_roots
@@ -17,13 +17,11 @@ from ...planning.recovery.plan import Casualty, dataset_name
 from ...work.engine import Group, drive, wait
 from ...work.report import Row
 from ...work.steps import ClusterSteps, Lane, Steps
-from ..failover.boot import Boot
+from ..failover.boot import Boot, start_guest
 from ..locate import read_resources
 from ..offsite.hosts import config_path
+from ..proofs import is_address
 from .context import Recovery
-
-LOST_ANSWER_S = 10.0
-"""Time for a start whose answer was lost."""
 
 
 @dataclass(slots=True, kw_only=True)
@@ -136,41 +134,28 @@ class Starter:
 
     def _start(self, item: Casualty) -> Steps:
         session, guest = self.run.session, item.guest
-        cluster, began = ClusterSteps(session), session.clock.monotonic()
+        began = session.clock.monotonic()
         row = self.run.result.of(guest)
         row.target, row.start = guest.node, True
-        if not (yield from cluster.ask(read.is_running, session, guest)):
-            try:
-                yield from cluster.task(session.post, f"{guest.path}/status/start")
-            except MobilityError as error:
-                # An interrupted run may have asked for it too.
-                yield LOST_ANSWER_S if isinstance(error, MaybeSent) else 0.0
-                if not (yield from cluster.ask(read.is_running, session, guest)):
-                    raise
+        if (yield from start_guest(ClusterSteps(session), guest.path)):
             self.run.result.changed = True
         row.state, row.proof = "started", "not checked"
         self.started[guest.vmid] = item, began
 
     def _proof(self, item: Casualty) -> str:
-        by_tag = self.run.request.proof_by_tag
-        return str(next((by_tag[tag] for tag in item.guest.tags if tag in by_tag), self.run.request.proof))
+        return self.run.request.move.proofs.of(item.guest)
 
     def _watch(self, item: Casualty, began: float) -> Steps:
         run, guest = self.run, item.guest
-
-        def inside(command: str) -> None:
-            words = ("timeout", "10", "pct", "exec", str(guest.vmid), "--", "sh", "-c", command)
-            if (output := run.shell.run(guest.node, words)[0]).rc:
-                raise TaskFailed(output.text)
-
         boot = Boot(
             cluster=ClusterSteps(run.session),
             path=guest.path,
             proof=self._proof(item),
-            timeout=run.request.boot_timeout,
+            outside=is_address(self._proof(item)),
+            timeout=run.request.move.proofs.timeout,
             agent=item.config.agent,
             windows=(item.config.ostype or "").startswith("w"),
-            inside=inside if guest.type == "lxc" else None,
+            inside=partial(run_inside, run, guest) if guest.type == "lxc" else None,
         )
         row = run.result.of(guest)
         try:
@@ -179,6 +164,13 @@ class Starter:
             row.proof = refusal.message.rstrip(".")
         else:
             row.state, row.proof, row.problem, row.boot_s = seen.state, seen.proof, seen.problem, seen.seconds
+
+
+def run_inside(run: Recovery, guest: Guest, command: str) -> None:
+    """Run a command in a container. :raises TaskFailed: it fails."""
+    words = ("timeout", "10", "pct", "exec", str(guest.vmid), "--", "sh", "-c", command)
+    if (output := run.shell.run(guest.node, words)[0]).rc:
+        raise TaskFailed(output.text)
 
 
 def unsettled_starts(run: Recovery) -> list[RecordedGuest]:

@@ -7,6 +7,7 @@ from __future__ import annotations
 import contextlib
 import shlex
 from dataclasses import dataclass, replace
+from functools import partial
 
 from ...api import read, tasks
 from ...api.errors import ApiError, Lost, MaybeSent, MobilityError, TaskFailed
@@ -17,6 +18,7 @@ from ...model.remote import GuestCopy, Transfer
 from ...model.storage import takes_disks
 from ...work.owner import NotOwner
 from ...work.steps import ClusterSteps, Steps
+from ..failover.boot import start_guest
 from . import belongings, deletion
 from .attempt import Attempt, Reception, reception
 from .result import TransferResult
@@ -137,15 +139,9 @@ class Settlement:
             return True
         action = "resume" if guest.running else "start"
         try:
-            try:
-                yield from ClusterSteps(side.session).task(
-                    side.write, side.session.post, f"{guest.path}/status/{action}"
-                )
-            except MaybeSent:
-                yield 10.0
-            if (yield from side.ask(side.read_copy, guest)).guest.status != "running":
-                raise TaskFailed("it is not running afterwards.")
-        except (ApiError, TaskFailed) as error:
+            ask = partial(side.write, side.session.post, f"{guest.path}/status/{action}")
+            yield from start_guest(ClusterSteps(side.session), guest.path, ask=ask)
+        except (ApiError, MaybeSent, TaskFailed) as error:
             self.result.problems.append(f"It did not {action} on {guest.node}: {error.message}")
             return False
         if action == "start" and guest.type == "qemu":

@@ -16,6 +16,7 @@ from ...api.session import Session
 from ...model.disk_move import StoragePlace
 from ...model.guest_config import GuestConfig
 from ...model.storage import Storage, StorageStatus
+from ...model.storage_types import ZFS
 from ...model.zfs_space import MOST_PER_BYTE, Layout, layout_of_tree
 from .reader import Reader
 
@@ -44,9 +45,7 @@ class LayoutReading:
     def __init__(self, reader: Reader, storages: Iterable[Storage]) -> None:
         self._reader = reader
         self._local = {item.id for item in storages if not item.shared}
-        self._pools = {
-            item.id: item.where.partition("/")[0] for item in storages if item.type == "zfspool" and item.where
-        }
+        self._pools = {item.id: item.where.partition("/")[0] for item in storages if item.type == ZFS and item.where}
         self._found: dict[tuple[str, str], Layout] = {}
 
     def steps(

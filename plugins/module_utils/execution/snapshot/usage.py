@@ -14,10 +14,10 @@ from functools import partial
 
 from ...api.errors import ApiError, NodeUnreachable
 from ...model.disk import Disk
-from ...model.disk_move import FILES
 from ...model.guest_config import GuestConfig
 from ...model.propstring import whole
 from ...model.storage import StorageStatus, takes_disks
+from ...model.storage_types import ZFS
 from ...model.zfs_space import MOST_PER_BYTE
 from .cluster import ClusterReading
 from .reader import Reader
@@ -36,7 +36,9 @@ class UsageReading:
     ) -> Iterator[Callable[[], None]]:
         """:param statuses: storages of each node that answers."""
         storages = [
-            item for item in self._cluster.storages if item.type in ("zfspool", *FILES) and takes_disks(item.content)
+            item
+            for item in self._cluster.storages
+            if (item.type == ZFS or item.can.files) and takes_disks(item.content)
         ]
         types, local = {item.id: item.type for item in storages}, {item.id for item in storages if not item.shared}
         least: dict[str, float] = {}
@@ -47,7 +49,7 @@ class UsageReading:
             size = sum(disk.size or 0 for disk in disks)
             for disk in disks:
                 name = disk.storage or ""
-                most = size * MOST_PER_BYTE if types[name] == "zfspool" else size
+                most = size * MOST_PER_BYTE if types[name] == ZFS else size
                 if most > least.get(types[name], math.inf) and self._cluster.sees_volumes(name, config.vmid):
                     yield partial(self._read, config, disk)
 

@@ -33,6 +33,8 @@ from ...model.disk import Disk
 from ...model.guest_config import GuestConfig, guest_config
 from ...work.owner import require_controller
 from ...work.report import Row
+from ...work.steps import ClusterSteps, Lane
+from ..failover.boot import start_guest
 from ..move.start import find_started
 from . import outcome as disk_outcome
 from .in_progress import MOVE_TASKS, running_move, take_up
@@ -44,7 +46,6 @@ STOPPING = 60.0
 """Seconds beyond its own time limit after which a shutdown counts as failed; the HA manager acts every 10 s."""
 QUIET = 20
 """Seconds after its last task in which a guest is not yet left off: a run that is alive does the next step sooner."""
-STARTING = 180.0
 """Seconds that a guest may take to start."""
 TRIES = 3
 """How often another change of the guest may come first."""
@@ -68,6 +69,7 @@ class DiskMover:
     longest: float = POLL
     _log: tasks.TaskLog | None = None
     _seen: GuestConfig | None = None
+    _starting: Lane | None = None
 
     @property
     def lines(self) -> list[str]:
@@ -195,7 +197,7 @@ class DiskMover:
             work.phase = "move"
             return
         limit = work.request.stop_timeout
-        failure = self._power("shutdown", limit + STOPPING, {"timeout": limit})
+        failure = self._shut_down(limit)
         if failure is not None:
             failure.message = (
                 f"{work.guest.label} could not be shut down within {limit} s ({failure.message}), so no volume was"
@@ -205,23 +207,27 @@ class DiskMover:
 
     def _start(self) -> None:
         work = self.work
-        if not self._running():
-            failure = self._power("start", STARTING, {})
-            if failure is None:
-                return
-            text = f"{work.guest.label} could not be started again after its volumes were moved: {failure.message}."
+        if self._starting is None:
+            self._starting = Lane(start_guest(ClusterSteps(self.session), work.guest.path, ha=work.guest.managed))
+        try:
+            self._starting.poll()
+        except (ApiError, MaybeSent, TaskFailed) as failure:
+            text = f"{work.guest.label} could not be started again after its volumes were moved: {failure.message}"
             if work.trouble is None:
-                raise TaskFailed(text, **failure.details)
+                raise TaskFailed(text, **(disk_outcome.facts(work) | {"task": failure.details.get("task")})) from None
             work.trouble.message += f" {text}"
+        else:
+            if not self._starting.over:
+                return
         self._end()
 
-    def _power(self, action: str, limit: float, params: dict[str, Any]) -> MobilityError | None:
+    def _shut_down(self, seconds: int) -> MobilityError | None:
         """Ask for it once, and return why it failed; None while it may still succeed."""
         work, now = self.work, self.session.clock.monotonic()
         if work.power_since is None:
             # Without an answer, only the state of the guest shows whether it was carried out.
             with contextlib.suppress(MaybeSent):
-                work.power_task = str(self.session.post(f"{work.guest.path}/status/{action}", params))
+                work.power_task = str(self.session.post(f"{work.guest.path}/status/shutdown", {"timeout": seconds}))
             work.power_since = now
             return None
         details = {"task": work.power_task, **disk_outcome.facts(work)}
@@ -233,7 +239,7 @@ class DiskMover:
                 log = tasks.TaskLog(upid)
                 log.read_on(self.session)
                 return TaskFailed(tasks.cause(log.lines, status.exitstatus), **details)
-        return TimedOut("it takes too long", **details) if now - work.power_since > limit else None
+        return TimedOut("it takes too long", **details) if now - work.power_since > seconds + STOPPING else None
 
     def _running(self) -> bool:
         return read.is_running(self.session, self.work.guest)

@@ -22,9 +22,11 @@ from ...api.errors import (
     MobilityError,
     NodeUnreachable,
     NotFound,
+    PermissionDenied,
     Unsupported,
 )
 from ...api.session import Session
+from ...checks.devices import TPM_ADDRESS_SINCE
 from ...checks.disks import judge_disks
 from ...checks.finding import Finding
 from ...checks.locks import remedy
@@ -34,8 +36,11 @@ from ...model.disk import Disk, DiskKind
 from ...model.disk_move import DiskMove, StoragePlace, StoredVolume, places
 from ...model.guest_config import GuestConfig
 from ...model.meant import meant
+from ...model.node_facts import package_fields
+from ...model.release import Version, parse_version
 from ...model.replication import ReplicationJob
 from ...model.storage import DISKS, same_backing, same_volume, storage, takes_disks
+from ...model.storage_types import ZFS
 from ..changes import refuse_blocking
 from ..controller import is_controller
 from ..locate import find_guest, read_resources
@@ -236,9 +241,11 @@ def _facts(
         snapshot_configs(session, guest),
     )
     jobs: tuple[ReplicationJob, ...] = ()
-    if any(known[name].type == "zfspool" for name in sources if name in known):
+    if any(known[name].type == ZFS for name in sources if name in known):
         jobs = read.replication_jobs(session, guest)
     running, machine = _state(session, guest, disks, target)
+    tpm_by_address = target.can.iscsi_url and any(disk.kind is DiskKind.TPMSTATE for disk in disks)
+    qemu_server = _qemu_server(session, guest.node) if tpm_by_address else ()
     held = {name: volids(snapshot) for name, snapshot in sorted(snapshots.items())}
     return [
         DiskMove(
@@ -251,6 +258,7 @@ def _facts(
             source=known.get(str(disk.storage)),
             volume=next((item for item in stored if item.volid == disk.volid), None),
             machine=machine,
+            qemu_server=qemu_server,
             snapshots=tuple(
                 name
                 for name, volumes in held.items()
@@ -316,6 +324,16 @@ def _state(session: Session, guest: Guest, disks: Sequence[Disk], target: Storag
     row = read.current(session, guest)
     machine = row.get("running-machine")
     return row.get("status") == "running", str(machine) if machine else None
+
+
+def _qemu_server(session: Session, node: str) -> Version:
+    try:
+        packages = package_fields(session.get(f"/nodes/{node}/apt/versions", fresh=60.0) or ())["packages"]
+    except PermissionDenied:
+        # Any user may ask for the release, and that of 9.2 brings a newer one.
+        release = parse_version(session.get(f"/nodes/{node}/version").get("version"))
+        return TPM_ADDRESS_SINCE if release >= (9, 2) else ()
+    return parse_version(packages.get("qemu-server"))
 
 
 def _anywhere(session: Session, guest: Guest, config: GuestConfig) -> Orphans:

@@ -23,6 +23,7 @@ from ...model.guest_config import GuestConfig
 from ...model.propstring import natural, words
 from ...model.quantity import count
 from ...model.storage import storage
+from ...model.storage_types import ZFS
 from ...model.zfs_storage import ZfsDefinition, wanted
 from ...planning.storage.zfs_standard import Audit, DiskOn, Standard, Stray, audit
 from ..datacenter.newest_node import newest_host
@@ -101,7 +102,7 @@ def run(
         strays = [
             Stray(item, on_nodes(answers, item.id, str(item.where)))
             for item in (storage(rows[name]) for name in others)
-            if item.type == "zfspool"
+            if item.type == ZFS
         ]
         found = audit(held, strays, _disks(reader, resources, strays, facts), capacity)
         found.findings += _unread(reader, hidden=bool(strays) and not sees_disks)

@@ -74,7 +74,11 @@ def from_variables(variables: Mapping[str, Any], explicit: Collection[str] = ())
     for name, read in {
         "bwlimit": kib,
         "max_pause": seconds,
-        **{name: seconds for name in ("restart_timeout", "sync_max_age") if options.get(name) is not None},
+        **{
+            name: seconds
+            for name in ("restart_timeout", "sync_max_age", "boot_timeout")
+            if options.get(name) is not None
+        },
         **{f"{name}_timeout": seconds for name in _TIMEOUTS},
     }.items():
         try:

@@ -19,6 +19,7 @@ from ...model.propstring import properties, whole
 from ...model.replication import ReplicationJob
 from ...model.schedule import shortest_gap
 from ...model.storage import Storage
+from ...model.storage_types import ZFS
 
 _KEPT = {
     "qemu": re.compile(
@@ -115,7 +116,7 @@ def stand_in(
         without one they have no link. :raises Invalid: the replica has no disk to boot from.
     """
     config = guest_config(guest.vmid, guest.type, guest.node, row)
-    pools = {item.id: item.where for item in storages if item.type == "zfspool"}
+    pools = {item.id: item.where for item in storages if item.type == ZFS}
     disks, clones, sizes = {}, {}, {}
     left_out = [item.key for item in config.devices if item.bound] + ["lxc"] * bool(row.get("lxc"))
     for disk in (disk for disk in config.disks if disk.attached and not disk.empty):

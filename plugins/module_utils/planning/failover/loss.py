@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from ...checks.replication import ZFS, replicated
+from ...checks.replication import replicated
 from ...model.cluster import Guest
 from ...model.disk import Disk, DiskKind
 from ...model.guest_config import GuestConfig
@@ -20,6 +20,7 @@ from ...model.ha_config import allowed_nodes
 from ...model.propstring import natural
 from ...model.quantity import duration
 from ...model.state import ClusterState
+from ...model.storage_types import ZFS
 from .copies import Contents, Start, Starts
 
 _SNAPSHOT = re.compile(r"^__replicate_(\d+)-\d+_(\d+)__$")

@@ -19,8 +19,8 @@ from ...checks.replication import replicated
 from ...model.cluster import Guest
 from ...model.ha import HaStatus
 from ...model.ha_config import allowed_nodes
-from ...model.quantity import gib
 from ...model.release import parse_version
+from ...model.state import ClusterState
 from ..placement.affinity import Affinity, is_running
 from ..placement.capacity import Ledger, ResourceNeed
 from ..placement.moves import Movers
@@ -29,7 +29,7 @@ from .loss import Outlook, Outlooks
 
 
 class RestartFate(enum.Enum):
-    """``NO_ROOM``: it could start, but the memory of the node does not suffice for all guests there."""
+    """``NO_ROOM``: it could start, but the node lacks the memory or the mapped devices for all guests there."""
 
     STARTS = "starts"
     NO_ROOM = "no_room"
@@ -76,17 +76,21 @@ class _Cluster:
     """The other nodes while guests are placed on them. :ivar where: nodes of running guests."""
 
     online: frozenset[str]
+    state: ClusterState
     ledger: Ledger
     busy: Counter[str]
     where: MutableMapping[int, set[str]] = field(default_factory=dict)
 
+    def need(self, guest: Guest) -> ResourceNeed:
+        return ResourceNeed.to_start(guest, self.state.config(guest.vmid))
+
     def put(self, guest: Guest, node: str) -> None:
-        self.ledger.take(node, ResourceNeed(guest.maxmem))
+        self.ledger.take(node, self.need(guest))
         self.busy[node] += 1
         self.where[guest.vmid] = {node}
 
     def take_away(self, guest: Guest, node: str) -> None:
-        self.ledger.give(node, ResourceNeed(guest.maxmem))
+        self.ledger.give(node, self.need(guest))
         self.busy[node] -= 1
 
 
@@ -127,7 +131,8 @@ class NodeFailures:
             return NodeFailure(node, False, tuple(lost))
         cluster = _Cluster(
             frozenset(item.name for item in others if not item.maintenance),
-            ledger=replace(self._ledger, memory=dict(self._ledger.memory)),
+            state=self._state,
+            ledger=replace(self._ledger, memory=dict(self._ledger.memory), devices=dict(self._ledger.devices)),
             busy=Counter(self._busy),
             where=ChainMap({item.guest.vmid: set() for item in items}, self._where),
         )
@@ -201,7 +206,7 @@ class NodeFailures:
 
     def _started(self, item: Outlook, cluster: _Cluster) -> Restart:
         """Return the best node on which it starts and has room; otherwise why there is none."""
-        need = ResourceNeed(item.guest.maxmem)
+        need = cluster.need(item.guest)
         nodes = sorted(cluster.online, key=lambda node: (cluster.ledger.load(node, need), node))
         if item.copies:
             copies = sorted(item.copies, key=lambda copy: -(copy.last_sync or 0))
@@ -234,12 +239,11 @@ class NodeFailures:
         why, certain, loss = self._problem(item, node)
         if why:
             fate = RestartFate.CANNOT_START if certain else RestartFate.UNKNOWN
-        elif ledger.fits(node, ResourceNeed(guest.maxmem)):
+        elif ledger.fits(node, cluster.need(guest)):
             fate = RestartFate.STARTS
         else:
             fate = RestartFate.NO_ROOM
-            left = max(0, ledger.limit(node) - ledger.memory.get(node, 0))
-            why = f"it needs {gib(guest.maxmem)}, but {node} has only {gib(left)} left"
+            why = ledger.shortage(node, cluster.need(guest))
         return Restart(guest, by_ha, fate, target=node, loss=loss, why=why)
 
     def _problem(self, item: Outlook, node: str) -> tuple[str, bool, int | None]:

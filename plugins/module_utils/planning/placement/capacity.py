@@ -8,8 +8,11 @@ from collections import Counter
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
-from ...model.cluster import Node
+from ...model.cluster import Guest, Node
+from ...model.guest_config import GuestConfig
+from ...model.mapped_devices import free_devices, wanted
 from ...model.move import MoveFacts
+from ...model.quantity import gib
 from ...model.state import ClusterState, Load
 from ...model.thresholds import Thresholds
 from ...model.travel import Route
@@ -17,18 +20,24 @@ from ...model.travel import Route
 
 @dataclass(frozen=True, slots=True)
 class ResourceNeed:
-    """What a guest takes where it arrives: memory, and bytes by storage."""
+    """What a guest takes where it arrives: memory, bytes by storage, and PCI devices by mapping."""
 
     memory: int = 0
     disks: Mapping[str, int] = field(default_factory=dict)
+    devices: Mapping[str, int] = field(default_factory=dict)
 
     @classmethod
     def total(cls, needs: Iterable[ResourceNeed]) -> ResourceNeed:
-        memory, disks = 0, Counter[str]()
+        memory, disks, devices = 0, Counter[str](), Counter[str]()
         for need in needs:
             memory += need.memory
             disks.update(need.disks)
-        return cls(memory, disks)
+            devices.update(need.devices)
+        return cls(memory, disks, devices)
+
+    @classmethod
+    def to_start(cls, guest: Guest, config: GuestConfig | None) -> ResourceNeed:
+        return cls(guest.maxmem, devices=wanted(config))
 
 
 def need_of(facts: MoveFacts) -> ResourceNeed:
@@ -38,7 +47,9 @@ def need_of(facts: MoveFacts) -> ResourceNeed:
         if volume.full_copy:
             route = Route(facts.state, facts.guest.node, facts.target.name, live=facts.live)
             disks[volume.to] += route.full_size(volume)
-    return ResourceNeed(facts.guest.maxmem if facts.guest.running else 0, disks)
+    if not facts.guest.running:
+        return ResourceNeed(0, disks)
+    return ResourceNeed(facts.guest.maxmem, disks, wanted(facts.config))
 
 
 @dataclass(slots=True)
@@ -55,6 +66,7 @@ class Ledger:
     memory: dict[str, int]
     free: dict[tuple[str, str], int]
     relaxed: bool = False
+    devices: dict[tuple[str, str], int] = field(default_factory=dict)
 
     @classmethod
     def of(cls, state: ClusterState, thresholds: Thresholds) -> Ledger:
@@ -68,6 +80,7 @@ class Ledger:
                 for item in state.storage_status
                 if item.active and item.total
             },
+            devices=free_devices(state),
         )
 
     def limit(self, node: str) -> int:
@@ -78,13 +91,30 @@ class Ledger:
         limit = self.limit(node)
         if need.memory and limit and self.memory.get(node, 0) + need.memory > limit:
             return False
+        if need.devices and self.lacking_device(node, need):
+            return False
         return all(self.free.get((storage, node), size) >= size for storage, size in need.disks.items())
+
+    def lacking_device(self, node: str, need: ResourceNeed) -> str:
+        """Return a mapping that has too few free devices on the node, or nothing."""
+        short = (name for name, number in need.devices.items() if self.devices.get((name, node), number) < number)
+        return next(short, "")
+
+    def shortage(self, node: str, need: ResourceNeed) -> str:
+        """Return why a guest that is to start does not fit."""
+        if mapping := self.lacking_device(node, need):
+            return f"the devices of the mapping {mapping} on {node} are taken by other guests"
+        left = max(0, self.limit(node) - self.memory.get(node, 0))
+        return f"it needs {gib(need.memory)} of memory, but {node} has only {gib(left)} left"
 
     def take(self, node: str, need: ResourceNeed, times: int = 1) -> None:
         self.memory[node] = self.memory.get(node, 0) + times * need.memory
         for storage, size in need.disks.items():
             if (storage, node) in self.free:
                 self.free[storage, node] -= times * size
+        for name, number in need.devices.items():
+            if (name, node) in self.devices:
+                self.devices[name, node] -= times * number
 
     def give(self, node: str, need: ResourceNeed) -> None:
         """Undo :meth:`take`."""

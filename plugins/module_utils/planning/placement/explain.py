@@ -17,7 +17,7 @@ ROOM = frozenset({"no-memory", "no-storage", "memory", "space"})
 """Reasons that are gone when there is room."""
 _PASSING = ROOM | {
     "placement-strict", "ha-rule", "ha-partner", "ha-partner-stuck", "ha-busy", "older-release", "target-too-old",
-    "version-backwards", "guest-locked", "guest-in-transition", "task-running", "backup-running",
+    "version-backwards", "guest-locked", "guest-in-transition", "task-running", "backup-running", "mapping-taken",
 }  # fmt: skip
 """Reasons that may be gone when other guests have moved and other nodes are upgraded."""
 _CHOICE = "ha-choice"

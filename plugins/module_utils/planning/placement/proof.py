@@ -18,6 +18,7 @@ from ...model.move import Mode
 from ...model.quantity import gib, joined
 from ...model.release import Version, parse_version
 from ...model.state import ClusterState
+from ...model.storage_types import ZFS
 from ...model.travel import Route, travelling
 from .affinity import Affinity
 from .plan import Fate, How, Move, Proof, Room, Stay, Step, StepKind, rounds_of
@@ -157,7 +158,7 @@ def _room(replay: _Replay, guest: Guest, move: Move, node: str) -> Counter[Place
         storage = volume.storage
         if not volume.copied or storage is None:
             continue
-        if not (replicated and volume.disk.replicate and storage.type == "zfspool" and volume.to == storage.id):
+        if not (replicated and volume.disk.replicate and storage.type == ZFS and volume.to == storage.id):
             route = Route(replay.state, move.source, node, live=move.mode is Mode.ONLINE)
             found[node, volume.to] += route.full_size(replace(volume, replica=False))
     return found

@@ -7,15 +7,16 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from ...checks.replication import ZFS
 from ...model.cluster import Guest, Node
 from ...model.disk import Disk, DiskKind
 from ...model.guest_config import GuestConfig, guest_config
+from ...model.placement import Placement, PlacementRule
 from ...model.propstring import natural, properties, whole
 from ...model.quantity import gib, joined, several
 from ...model.recovery import KIND
 from ...model.schedule import DEFAULT
 from ...model.state import ClusterState
+from ...model.storage_types import ZFS
 from ...model.thresholds import Thresholds
 from ..failover.copies import Starts
 from ..failover.drill import LAST
@@ -25,7 +26,7 @@ from .age import why_too_old
 from .datasets import Dataset, DatasetSnapshot, NodeDatasets, PoolRoom, locked_roots, newest_common
 from .set_back import SetBack, set_back
 
-RISKS = ("missing-disk", "missing-device", "mixed-times", "no-room", "may-not-start", "moved-away")
+RISKS = ("missing-disk", "missing-device", "mixed-times", "no-room", "may-not-start", "moved-away", "placement")
 """What keeps a guest from being recovered until the user accepts it."""
 CLOUDINIT_BYTES = 6 * 2**20
 """The reservation of a volume of 4 MiB."""
@@ -77,7 +78,7 @@ class Rescue:
     :ivar snapshot: to which ``disks`` are set back; None on shared storage. :ivar steps: how, disk by disk.
     :ivar missing: keys of the configuration that it has to do without. :ivar create: cloud-init datasets.
     :ivar newer_on: other nodes that have, or may have, data that the target lacks.
-    :ivar too_old: why its copy is, if it is.
+    :ivar too_old: why its copy is, if it is. :ivar against: names of the placement rules that yield.
     """
 
     item: Casualty
@@ -90,6 +91,7 @@ class Rescue:
     create: tuple[str, ...] = ()
     newer_on: tuple[str, ...] = ()
     too_old: str = ""
+    against: tuple[str, ...] = ()
 
     @property
     def guest(self) -> Guest:
@@ -124,6 +126,11 @@ class RescuePolicy:
     accept: frozenset[str] = frozenset()
     discard: frozenset[int] = frozenset()
     old_copy: frozenset[int] = frozenset()
+    placement: Placement = field(default_factory=Placement)
+
+
+def _need(item: Casualty) -> ResourceNeed:
+    return ResourceNeed.to_start(item.guest, item.config) if item.start else ResourceNeed()
 
 
 def dataset_name(state: ClusterState, disk: Disk) -> str:
@@ -149,6 +156,7 @@ class RescuePlanner:
     policy: RescuePolicy = field(default_factory=RescuePolicy)
     died_at: int | None = None
     rooms: dict[str, PoolRoom] = field(default_factory=dict, init=False)
+    _targets: dict[int, str] = field(default_factory=dict, init=False)
 
     def plan(self, casualties: Iterable[Casualty], chosen: frozenset[int]) -> list[Rescue]:
         """Return the plans in the order of their start. Those that start first get memory first."""
@@ -163,8 +171,9 @@ class RescuePlanner:
             rescue = self._best(item, starts, ledger)
             # Guests of the HA manager need memory too, wherever it puts them.
             if rescue.state == "planned" and item.start:
-                ledger.take(rescue.target, ResourceNeed(item.guest.maxmem))
+                ledger.take(rescue.target, _need(item))
             if rescue.state == "planned" and not managed:
+                self._targets[item.guest.vmid] = rescue.target
                 self._room(rescue.target).take(step.need for step in rescue.keep)
             if item.guest.vmid in chosen:
                 found.append(self._left_to_ha(rescue) if managed else rescue)
@@ -203,7 +212,7 @@ class RescuePlanner:
         return Rescue(item=rescue.item, state="blocked", problem=problem)
 
     def _best(self, item: Casualty, starts: Starts, ledger: Ledger) -> Rescue:
-        guest, need = item.guest, ResourceNeed(item.guest.maxmem * item.start)
+        guest, need = item.guest, _need(item)
         data = [disk for disk in item.config.disks if disk.kind not in _NO_DATA]
         if item.config.lock in _UNFINISHED:
             return Rescue(item=item, state="no_copy", problem=f"it was being {_UNFINISHED[item.config.lock]}")
@@ -238,6 +247,7 @@ class RescuePlanner:
                 len(offer.missing),
                 -times.get(offer.target, 0),
                 not ledger.fits(offer.target, need),
+                len(self._broken_rules(offer)),
                 ledger.load(offer.target, need),
             )
         )
@@ -245,11 +255,22 @@ class RescuePlanner:
         for offer in offers:
             problems.append("; ".join(self._obstacles(offer, data, starts, ledger)))
             if not problems[-1]:
+                offer = replace(offer, against=tuple(rule.name for rule in self._broken_rules(offer)))
                 others = sorted(holders - {offer.target}, key=natural)
                 return replace(offer, newer_on=tuple(name for name in others if self._has_newer(name, offer)))
         # The operator may prefer an older copy to the risks of the best one.
         older = [problem for offer, problem in zip(offers[1:], problems[1:], strict=True) if offer.too_old]
         return replace(offers[0], state="blocked", problem="; ".join([several([problems[0], *reasons]), *older[:1]]))
+
+    def _broken_rules(self, offer: Rescue) -> list[PlacementRule]:
+        """Guests of the dead node that have no target yet are nowhere."""
+
+        def where(vmid: int) -> str | None:
+            other = self.state.guest(vmid)
+            return self._targets.get(vmid, other.node if other and other.node != offer.guest.node else None)
+
+        rules = self.policy.placement.of(offer.guest.vmid)
+        return [rule for rule in rules if rule.breach(rule.count(where, without=offer.guest.vmid), offer.target)]
 
     def _with_age(self, offer: Rescue, times: Mapping[str, int]) -> Rescue:
         if offer.target not in times:
@@ -340,9 +361,10 @@ class RescuePlanner:
             yield "mixed-times", f"its replica is older than {joined(shared)} on shared storage"
         elif shared and item.config.lock == "rollback":
             yield "mixed-times", "a rollback of its disks was interrupted"
-        if item.start and not ledger.fits(node, ResourceNeed(item.guest.maxmem)):
-            left = max(0, ledger.limit(node) - ledger.memory.get(node, 0))
-            yield "no-room", f"it needs {gib(item.guest.maxmem)} of memory, but {node} has only {gib(left)} left"
+        if not ledger.fits(node, _need(item)):
+            yield "no-room", ledger.shortage(node, _need(item))
+        if strict := [f"'{rule.name}'" for rule in self._broken_rules(offer) if rule.strict]:
+            yield "placement", f"on {node} it would break the strict placement rule {joined(strict)}"
         if hindrances := starts.on(item.guest, node).hindrances:
             yield "may-not-start", several(hindrances)
 

@@ -17,6 +17,7 @@ from ...model.quantity import few
 from ...model.release import parse_version
 from ...model.remote import Belongings, ClusterFacts, Departure, Transfer
 from ...model.replication import ReplicationJob
+from ...model.storage_types import ZFS
 from ..placement.capacity import Ledger, ResourceNeed
 from ..replication.ha_rules import PREFIX, rule_name
 
@@ -100,7 +101,7 @@ class Rebuild:
         if not had.jobs:
             return ()
         sizes = self._local_bytes()
-        if not sizes or any(item.id in sizes and item.type != "zfspool" for item in state.storages):
+        if not sizes or any(item.id in sizes and item.type != ZFS for item in state.storages):
             self._omitted.append(f"replication: its disks are {'not on ZFS' if sizes else 'on shared storage'} there")
             return ()
         need, rule = ResourceNeed(0, sizes), namesake(self.target, had)

@@ -12,6 +12,7 @@ from ...model.cluster import Guest
 from ...model.disk_move import StoredVolume
 from ...model.propstring import by_name, natural
 from ...model.storage import Storage, takes_disks
+from ...model.storage_types import ZFS
 from ...model.zfs_storage import StorageChange
 
 
@@ -188,7 +189,7 @@ def check_node(item: StorageOnNode, dataset: str, no_pool: str, unhealthy: Sever
 def _twice(change: StorageChange, others: Iterable[Storage], here: Iterable[str]) -> Iterator[Finding]:
     pool = (change.after or {}).get("pool")
     for other in sorted(others, key=lambda item: item.id):
-        same_place = other.type == "zfspool" and other.where == pool and other.id != change.id
+        same_place = other.type == ZFS and other.where == pool and other.id != change.id
         shared = sorted((node for node in here if other.on(node)), key=natural)
         if same_place and shared:
             yield block(

@@ -1,0 +1,83 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What shows that a guest serves after it was moved or started: the part of the policy that ``boot.py`` checks."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass, field
+from functools import partial
+from typing import Any
+
+from ..api.errors import PermissionDenied, TaskFailed, Unsupported
+from ..model.cluster import Guest
+from ..model.quantity import few
+from ..work.steps import ClusterSteps, Steps
+from .failover.boot import Boot
+
+Inside = Callable[[Guest, str], None]
+"""Runs a command in a container, and raises an error if it fails."""
+
+
+def is_address(proof: str) -> bool:
+    """Whether a proof is ``HOST:PORT``, and not something inside the guest."""
+    return re.fullmatch(r"[\w.{}-]+:\d+", proof) is not None
+
+
+@dataclass(frozen=True, slots=True)
+class Proofs:
+    """:ivar timeout: seconds for each guest. :ivar inside: None for work that has no shell on the nodes."""
+
+    usual: str = ""
+    by_tag: Mapping[str, Any] = field(default_factory=dict)
+    timeout: float = 300.0
+    inside: Inside | None = None
+
+    @classmethod
+    def from_options(cls, options: Mapping[str, Any]) -> Proofs:
+        timeout = options.get("boot_timeout")
+        usual, by_tag = options.get("proof") or "", options.get("proof_by_tag") or {}
+        return cls(usual, by_tag, timeout=NO_PROOFS.timeout if timeout is None else timeout)
+
+    def of(self, guest: Guest) -> str:
+        """Return the proof for a guest; empty if there is none."""
+        proof = str(next((self.by_tag[tag] for tag in guest.tags if tag in self.by_tag), self.usual))
+        return proof.replace("{name}", guest.name) if is_address(proof) else proof
+
+    def is_possible(self, guest: Guest) -> bool:
+        proof = self.of(guest)
+        return not proof or guest.type == "qemu" or is_address(proof) or self.inside is not None
+
+    def require_possible(self, guests: Iterable[Guest]) -> None:
+        """:raises Unsupported: a proof would have to run in a container."""
+        if labels := [guest.label for guest in guests if not self.is_possible(guest)]:
+            raise Unsupported(
+                f"The proof cannot be checked for {few(labels)}, because the API runs nothing in containers. Give"
+                " HOST:PORT, or use proof_by_tag."
+            )
+
+    def require(self, cluster: ClusterSteps, guest: Guest) -> Steps:
+        """Wait for the proof of a running guest, if it has one. :raises TaskFailed: it does not serve."""
+        if not (proof := self.of(guest)):
+            return
+        config = yield from cluster.ask(cluster.session.get, f"{guest.path}/config")
+        boot = Boot(
+            cluster=cluster,
+            path=guest.path,
+            proof=proof,
+            timeout=self.timeout,
+            outside=is_address(proof),
+            windows=str(config.get("ostype", "")).startswith("w"),
+            inside=partial(self.inside, guest) if self.inside is not None and guest.type == "lxc" else None,
+        )
+        try:
+            problem = (yield from boot.watch(cluster.session.clock.monotonic())).problem
+        except (PermissionDenied, TaskFailed) as error:
+            problem = error.message.rstrip(".")
+        if problem:
+            message = f"{guest.label} is on {guest.node}, but has not proved that it serves: {problem}."
+            raise TaskFailed(message, guest=guest.vmid, node=guest.node, proof=proof, retry=False)
+
+
+NO_PROOFS = Proofs()
