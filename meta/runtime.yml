@@ -21,6 +21,7 @@ action_groups:
     - migrate
     - migration_network_info
     - move_disk
+    - node_hosts
     - node_identity
     - node_maintenance
     - node_packages

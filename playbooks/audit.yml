@@ -21,7 +21,7 @@
 #     replication, over SSH as root. Hosts of other clusters are skipped.
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Audit a cluster
-  hosts: "{{ pve_hosts | default('localhost') }}"
+  hosts: "{{ pve_hosts | default('localhost') if query('ansible.builtin.inventory_hostnames', pve_hosts | default('localhost')) else 'localhost' }}"
   gather_facts: false
   tasks:
     - name: Read the variables

@@ -26,7 +26,7 @@
 #   pve_notify_fields: more fields for it, such as the topic of ntfy or the chat_id of Telegram (dictionary)
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Empty a storage
-  hosts: "{{ pve_hosts | default('localhost') }}"
+  hosts: "{{ pve_hosts | default('localhost') if query('ansible.builtin.inventory_hostnames', pve_hosts | default('localhost')) else 'localhost' }}"
   gather_facts: false
   force_handlers: true
   handlers:

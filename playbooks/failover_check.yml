@@ -26,7 +26,7 @@
 #   offsite_hosts (the group pve_offsite, if it exists): inventory hosts with offsite copies, to list them, over SSH as root
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Check the effects of a failover
-  hosts: "{{ pve_hosts | default('localhost') }}"
+  hosts: "{{ pve_hosts | default('localhost') if query('ansible.builtin.inventory_hostnames', pve_hosts | default('localhost')) else 'localhost' }}"
   gather_facts: false
   module_defaults:
     pve.mobility.failover_info:

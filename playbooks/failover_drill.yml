@@ -17,7 +17,7 @@
 #
 # Variables, with defaults in parentheses (lists can be separated by commas):
 #   guests: IDs or names, or a selector such as tags=db
-#   node_host (the first host in the group pve_nodes): any node as an inventory host, to which Ansible connects as root
+#   node_host (the first node that answers): any node as an inventory host, to which Ansible connects as root
 #   boot_order (as a node starts them): tags; guests with the first one boot first (list)
 #   bridge: isolated bridge for the temporary guests; without it, their network devices have no link
 #   proof: port or command that proves that a guest has booted (by default the guest agent, or systemd of a container)
@@ -30,14 +30,14 @@
 #   pve_notify_fields: more fields for it, such as the topic of ntfy or the chat_id of Telegram (dictionary)
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Start guests from their replicas
-  hosts: "{{ pve_hosts | default('localhost') }}"
+  hosts: "{{ pve_hosts | default('localhost') if query('ansible.builtin.inventory_hostnames', pve_hosts | default('localhost')) else 'localhost' }}"
   gather_facts: false
   tasks:
     - name: Read the variables
       pve.mobility.variables:
         needs: [guests]
         takes:
-          node_host: "{{ groups['pve_nodes'] | default(['localhost']) | first }}"
+          node_host: ""
           boot_order: []
           bridge: ""
           proof: ""
@@ -48,6 +48,12 @@
           first_vmid: 9000000
           report: ""
       register: variables
+
+    - name: Find a node
+      pve.mobility.node_hosts:
+        any_except: []
+      register: failover_node
+      when: variables.given.node_host == ''
 
     - name: Start temporary guests from the replicas, and remove them again
       pve.mobility.failover_drill:
@@ -60,7 +66,7 @@
         timeout: "{{ variables.given.boot_timeout }}"
         first_vmid: "{{ variables.given.first_vmid }}"
         report: "{{ variables.given.report or omit }}"
-      delegate_to: "{{ variables.given.node_host }}"
+      delegate_to: "{{ variables.given.node_host or failover_node.host }}"
       register: failover_drill
 
     - name: Show the result for each guest

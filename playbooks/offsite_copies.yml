@@ -28,11 +28,12 @@
 #   state (present): absent removes the jobs, but no copies
 #   pve_hosts (pve_nodes): inventory hosts that are the nodes of the cluster
 - name: Copy guests to another host
-  hosts: "{{ pve_hosts | default('pve_nodes') }}"
+  hosts: "{{ pve_hosts | default('pve_nodes') if query('ansible.builtin.inventory_hostnames', pve_hosts | default('pve_nodes')) else 'localhost' }}"
   gather_facts: false
   tasks:
     - name: Read the variables
       pve.mobility.variables:
+        hosts: "{{ pve_hosts | default('pve_nodes') }}"
         role: offsite_copies
         role_names: {job: name}
         needs: [host, dataset]

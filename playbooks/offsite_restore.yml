@@ -30,7 +30,7 @@
 #   powered_off: for guests of dead nodes, your statement that these nodes have no power (list)
 #   fence: instead, a file with your tasks that cut the power of fence_node, as for recover_node
 - name: Restore guests from their offsite copies
-  hosts: "{{ node | default('localhost') }}"
+  hosts: "{{ node | default('localhost') if query('ansible.builtin.inventory_hostnames', node | default('localhost')) else 'localhost' }}"
   gather_facts: false
   vars:
     restore_address: >-
@@ -40,6 +40,7 @@
   tasks:
     - name: Read the variables
       pve.mobility.variables:
+        hosts: "{{ node | default('localhost') }}"
         needs: [guest, node, storage, host, dataset]
         takes:
           host: ""

@@ -19,7 +19,7 @@
 #   powered_off: your statement that this node has no power (list)
 #   fence: a file with your tasks that cut the power of fence_node, and fail if they cannot
 #   lower_expected_votes (false): go on although the remaining nodes have no quorum, as with two nodes
-#   node_host (the first other host in the group pve_nodes): a surviving node, to which Ansible connects as root
+#   node_host (the first other node that answers): a surviving node, to which Ansible connects as root
 #   guests (all): IDs or names, or a selector such as tags=db
 #   exclude: guests to leave alone
 #   to (all): the only nodes that get guests and new replicas (list)
@@ -39,12 +39,10 @@
 #   pve_notify_fields: more fields for it, such as the topic of ntfy or the chat_id of Telegram (dictionary)
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Recover a dead node
-  hosts: "{{ pve_hosts | default('localhost') }}"
+  hosts: "{{ pve_hosts | default('localhost') if query('ansible.builtin.inventory_hostnames', pve_hosts | default('localhost')) else 'localhost' }}"
   gather_facts: false
   vars:
-    recovery_survivors: >-
-      {{ groups['pve_nodes'] | default([]) | reject('match', '(?i)' ~ variables.given.node | regex_escape ~ '([.]|$)') }}
-    recovery_host: "{{ variables.given.node_host or recovery_survivors | first | default('localhost') }}"
+    recovery_host: "{{ variables.given.node_host or recovery_survivor.host }}"
   module_defaults:
     pve.mobility.recover_node:
       node: "{{ variables.given.node }}"
@@ -90,6 +88,12 @@
           record: ""
           offsite_hosts: "{{ groups['pve_offsite'] | default([]) }}"
       register: variables
+
+    - name: Find a surviving node
+      pve.mobility.node_hosts:
+        any_except: ["{{ variables.given.node }}"]
+      register: recovery_survivor
+      when: variables.given.node_host == ''
 
     - name: Read offsite copies
       pve.mobility.zfs_info:

@@ -9,7 +9,7 @@
 #   ansible-playbook -i nodes.yml pve.mobility.rolling_upgrade -e auto=true -e pinned=stop -e report=upgrade.html,upgrade.md
 #   ansible-playbook -i nodes.yml pve.mobility.rolling_upgrade -e start_until=05:30 -e parallel_nodes=auto
 #
-# The nodes must be hosts in the inventory where Ansible is root, with the same names as in the cluster (or see node_hosts).
+# The nodes must be hosts in the inventory where Ansible is root.
 #
 # Set the connection in PROXMOX_HOST, PROXMOX_USER, PROXMOX_TOKEN_ID, PROXMOX_TOKEN_SECRET and PROXMOX_CA_PATH, or
 # in the variables pve_api_host, pve_api_user, pve_api_token_id, pve_api_token_secret and pve_ca_path. Give several API
@@ -36,7 +36,7 @@
 #   homing (never): when guests move back: never, end or each
 #   accept: IDs of findings to accept
 #   accept_checks: checks of cluster_ready or of Ceph to accept
-#   node_hosts: inventory host of each node, if the names differ
+#   node_hosts: inventory host of each node, if it is not found by its name or address
 #   before, after: task files to run before and after the upgrade of each node
 #   plan_report: report file for the plan
 #   report: files for the final report, .html, .md or .json
@@ -45,7 +45,7 @@
 #   pve_hosts (localhost): inventory host that represents the cluster
 # You can also set the variables of the role.
 - name: Upgrade the nodes of a cluster
-  hosts: "{{ pve_hosts | default('localhost') }}"
+  hosts: "{{ pve_hosts | default('localhost') if query('ansible.builtin.inventory_hostnames', pve_hosts | default('localhost')) else 'localhost' }}"
   gather_facts: false
   module_defaults:
     group/pve.mobility.api:

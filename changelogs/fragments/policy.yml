@@ -20,4 +20,6 @@ bugfixes:
   - Moves, the audit and recoveries count the devices of PCI mappings (``mapping-taken``). A running container with a device
     of its node no longer moves, unless you accept ``container-device``.
   - move_disk - refuses to move a TPM state to iSCSI where the VM would no longer start.
+  - Playbooks and roles find the host of a node by its name with any domain, by its address, or by its certificate (new
+    module ``node_hosts``). A playbook that matches no host fails.
   - drain - shuts no guest down after a move has failed, and its error names the first cause.

@@ -12,8 +12,10 @@ from pathlib import Path
 from typing import Any
 
 from ansible import context
+from ansible.constants import LOCALHOST
 from ansible.module_utils.common.validation import check_type_bool, check_type_dict, check_type_int, check_type_list
 from ansible.parsing.dataloader import DataLoader
+from ansible.plugins.loader import lookup_loader
 from ansible.utils.display import Display
 from ansible.utils.vars import load_extra_vars
 
@@ -21,6 +23,7 @@ from ..module_utils.execution.policy import POLICY, WHOLE
 from ..module_utils.inputs.files import read_text
 from ..module_utils.inputs.guests import SELECTING, as_conditions
 from ..module_utils.model.errors import Invalid
+from ..module_utils.model.meant import meant, spelled
 from ..module_utils.model.quantity import joined
 from ..module_utils.surface import CONNECTION_SPEC, GUESTS, as_meant
 from ..plugin_utils.action import ROLES, Action
@@ -74,6 +77,7 @@ class ActionModule(Action):
 
     def act(self) -> dict[str, Any]:
         options = self.options()
+        self._require_hosts(options["hosts"] or self._templar.template(self._vars.get("pve_hosts")))
         of_policy = dict.fromkeys(WHOLE) if options["moves_guests"] else {}
         takes = {
             **dict.fromkeys(options["needs"]),
@@ -104,6 +108,21 @@ class ActionModule(Action):
                 raise Invalid(f"{prefix}_policy would replace {joined(list(single))}. Put everything into it.")
             found["policy"] = _as("policy", {}, found["policy"]) | single
         return {"changed": False, "given": found}
+
+    def _require_hosts(self, pattern: Any) -> None:
+        """:raises Invalid: the pattern matches no host of the inventory."""
+        if not pattern or pattern in LOCALHOST or self._vars.get("inventory_hostname") != "localhost":
+            return
+        lookup: Any = lookup_loader.get("ansible.builtin.inventory_hostnames", loader=self._loader)
+        if not lookup.run([pattern], self._vars):
+            groups = self._vars["groups"]
+            names = [*groups["all"], *groups]
+            close = spelled(str(pattern), names)
+            hint = f" Did you mean {close}?" if close in names else meant(close, names)
+            raise Invalid(
+                f"The inventory has no host or group {pattern}, so {self.playbook.stem} has nothing to work on."
+                f" Correct the name, or give the inventory with -i.{hint}"
+            )
 
     def _source(self, name: str, prefixed: str, typed: Mapping[str, Any]) -> str:
         """Return the variable that gives the value. What was typed just now counts more than the inventory."""

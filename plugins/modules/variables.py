@@ -40,6 +40,10 @@ options:
     description: Names and defaults of optional variables. The default also sets the type, if it is a list or a boolean.
     type: dict
     default: {}
+  hosts:
+    description: The hosts on which the play was to run, by default the variable C(pve_hosts). Ansible skips a
+      play without hosts and reports success, so the playbooks fall back to C(localhost), where this task fails.
+    type: raw
   moves_guests:
     description: The playbook moves guests, and takes each option of the policy, such as C(parallel) or C(max_down),
       as a variable. Those that are set are returned together, as C(policy).

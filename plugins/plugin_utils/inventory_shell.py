@@ -1,11 +1,11 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Shells of any nodes in the inventory, for a task that works on two clusters and cannot be delegated to one host."""
+"""Finds the hosts of nodes in the inventory, and gives their shells to a task that is not delegated to one."""
 
 from __future__ import annotations
 
 import contextlib
-from itertools import chain
+from collections.abc import Collection, Iterator, Sequence
 from typing import Any
 
 from ansible.context import CLIARGS
@@ -14,7 +14,7 @@ from ansible.module_utils.parsing.convert_bool import boolean
 from ansible.playbook.play_context import PlayContext
 from ansible.plugins.loader import become_loader, connection_loader
 
-from ..module_utils.api.errors import MobilityError, NodeUnreachable, NotFound
+from ..module_utils.api.errors import MobilityError, NodeUnreachable, NotFound, PermissionDenied
 from ..module_utils.api.session import Session
 from ..module_utils.execution.node.host import Host
 from .action import Action
@@ -22,11 +22,15 @@ from .node_host import host_of
 
 
 class InventoryShell:
-    """A :data:`Shell`. A host is tried if it has the node's name, with any domain, or its address."""
+    """A :data:`Shell`. A host is tried if it has the node's name, with any domain, or its address.
+
+    If there is no such host, those of the group ``pve_nodes`` are.
+    """
 
     def __init__(self, action: Action) -> None:
         self._action = action
         self._proven: dict[tuple[Session, str | None], Host] = {}
+        self._nodes: dict[tuple[Session, str], str | None] = {}
         self._connected: list[Action] = []
 
     def __call__(self, session: Session, node: str | None, command: str) -> str:
@@ -44,25 +48,70 @@ class InventoryShell:
             raise _unusable(node, problem) from None
         return self._proven[session, node]
 
+    def name(self, session: Session, node: str) -> str:
+        """Return the host to delegate to. One that alone fits is not asked: each command proves its host anyway."""
+        fitting = self._fitting(session, node)
+        if len(fitting) != 1:
+            with contextlib.suppress(MobilityError):
+                return self.host(session, node).name
+        return next(iter(fitting), node)
+
+    def any_name(self, session: Session, nodes: Sequence[str], others: Collection[str]) -> str:
+        """Return a host that answers as one of the nodes, but not as one of ``others``."""
+        avoided = {host for node in others for host in self._fitting(session, node)}
+        fitting = (host for node in nodes if node not in others for host in self._fitting(session, node))
+        hosts = [host for host in dict.fromkeys([*fitting, *self._group]) if host not in avoided]
+        answering = (host for host in hosts if self._node_of(session, host) not in (None, *others))
+        return next(answering, next(iter(hosts), "localhost"))
+
+    def _node_of(self, session: Session, host: str) -> str | None:
+        """Return the node of this cluster that a host is, None if it is none or does not answer."""
+        if (session, host) not in self._nodes:
+            self._nodes[session, host] = None
+            with contextlib.suppress(AnsibleError, MobilityError):
+                self._nodes[session, host] = self._connect(host).prove(session, None)
+        return self._nodes[session, host]
+
+    @property
+    def _group(self) -> list[str]:
+        return list(self._action._vars["groups"].get("pve_nodes", ()))
+
+    def _fitting(self, session: Session, node: str) -> list[str]:
+        """Return the hosts with the node's name, or if there is none, those with its address."""
+        everybody = self._action._vars["groups"]["all"]
+        named = [host for host in everybody if host.partition(".")[0].lower() == node.lower()]
+        return named or self._by_address(session, node)
+
+    def _by_address(self, session: Session, node: str) -> list[str]:
+        variables, rows = self._action._vars, []
+        with contextlib.suppress(PermissionDenied):
+            rows = session.get("/cluster/status", fresh=60.0)
+        address = next((row.get("ip") for row in rows if row.get("id") == f"node/{node}"), node)
+        hosts = variables["groups"]["all"]
+        return [host for host in hosts if variables["hostvars"][host].get("ansible_host", host) in (address, node)]
+
+    def _candidates(self, session: Session, node: str) -> Iterator[str]:
+        yield from self._fitting(session, node)
+        yield from self._by_address(session, node)
+
     def _find(self, session: Session, node: str) -> Host:
         """Both clusters may have a node of this name; its certificate tells them apart."""
-        variables = self._action._vars
-        hosts = [host for host in variables["groups"]["all"] if host.partition(".")[0].lower() == node.lower()]
-        address = next((row.get("ip") for row in session.get("/cluster/status") if row.get("id") == f"node/{node}"), "")
-        by_address = (
-            host
-            for host in variables["groups"]["all"]
-            if host not in hosts and variables["hostvars"][host].get("ansible_host", host) in (address, node)
-        )
         problem: MobilityError = NotFound(f"the inventory has no host for {node}")
-        for host in chain(hosts, by_address):
-            found = self._connect(host)
-            try:
-                found.prove(session, node)
-            except MobilityError as error:
-                problem = error
-            else:
-                return found
+        tried = set()
+        for host in self._candidates(session, node):
+            if host not in tried:
+                tried.add(host)
+                try:
+                    found = self._connect(host)
+                    found.prove(session, node)
+                except MobilityError as error:
+                    problem = error
+                else:
+                    return found
+        if not tried:
+            for host in self._group:
+                if self._node_of(session, host) == node:
+                    return self._connect(host)
         raise problem
 
     def _connect(self, host: str) -> Host:

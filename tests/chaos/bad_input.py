@@ -61,7 +61,9 @@ GOOD: dict[str, dict[str, Any]] = {
     "zfs_storage_info": {"storages": {"tank": {}}},
 }
 """Options that work."""
-ON_NODES = frozenset({"node_identity", "node_packages", "offsite_info", "offsite_jobs", "offsite_restore", "zfs_info"})
+ON_NODES = frozenset(
+    {"node_hosts", "node_identity", "node_packages", "offsite_info", "offsite_jobs", "offsite_restore", "zfs_info"}
+)
 """Modules that do not run on the controller."""
 CLUSTER: dict[str, Any] = {
     "name": "input",

@@ -259,7 +259,7 @@ def test_a_guest_that_was_shut_down_stays_and_is_started_where_it_is(journal: Pa
 
 
 def test_guests_return_although_one_did_not_start_at_first(journal: Path) -> None:
-    lab = start(nodes=NODES, guests={**CLUSTER["guests"], 120: GPU, 121: GPU})
+    lab = start(guests={**CLUSTER["guests"], 120: GPU, 121: GPU | {"hostpci0": "0000:42:00.0"}})
     drain(lab, journal, pinned="stop")
     lab.cluster.faults.add({"task": "qmstart", "vmid": 121, "effect": {"fail": "no luck"}, "count": 1})
     with pytest.raises(TaskFailed, match="121 gpu was stopped earlier and did not start again"):

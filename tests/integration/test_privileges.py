@@ -179,4 +179,8 @@ def test_every_module_that_speaks_to_the_api_is_in_the_table() -> None:
     runtime = yaml.safe_load((CHECKOUT / "meta" / "runtime.yml").read_text(encoding="utf-8"))
     # A host is compared with what everybody may see.
     # upgrade_step needs the feature upgrade, with which test_upgrade_steps.py runs it.
-    assert {use.module for use in USES} == set(runtime["action_groups"]["api"]) - {"node_identity", "upgrade_step"}
+    assert {use.module for use in USES} == set(runtime["action_groups"]["api"]) - {
+        "node_hosts",
+        "node_identity",
+        "upgrade_step",
+    }

@@ -4,6 +4,14 @@
 #
 # Guests first, maintenance mode second: what the HA manager has been asked to move stays where it was sent, and what it
 # moves on its own comes back.
+- name: Find the host of the node
+  pve.mobility.node_hosts:
+    nodes: ["{{ drain_node_name }}"]
+  register: drain_node_found
+  when:
+    - drain_node_host | lower in ['', drain_node_name | lower]
+    - drain_node_maintenance | bool
+
 - name: Make sure that maintenance mode can be turned on
   pve.mobility.node_maintenance: &maintenance
     node: "{{ drain_node_name }}"

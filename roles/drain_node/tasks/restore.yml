@@ -5,6 +5,14 @@
   pve.mobility.status:
   register: drain_node_status
 
+- name: Find the host of the node
+  pve.mobility.node_hosts:
+    nodes: ["{{ drain_node_name }}"]
+  register: drain_node_found
+  when:
+    - drain_node_host | lower in ['', drain_node_name | lower]
+    - drain_node_maintenance | bool or 'maintenance' in drain_node_status.work | map(attribute='flags') | flatten | map(attribute='kind')
+
 - name: Take the node out of maintenance mode
   pve.mobility.node_maintenance:
     node: "{{ drain_node_name }}"

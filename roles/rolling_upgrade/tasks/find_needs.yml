@@ -10,7 +10,7 @@
     goal: "{{ rolling_upgrade_run.goal or omit }}"
     major: "{{ rolling_upgrade_run.major }}"
     reboot: "{{ rolling_upgrade_run.reboot }}"
-  delegate_to: "{{ rolling_upgrade_hosts[item] | default(item) }}"
+  delegate_to: "{{ rolling_upgrade_found.hosts[item] | default(item) }}"
   loop: "{{ rolling_upgrade_unknown }}"
   register: rolling_upgrade_asked
 

@@ -11,6 +11,11 @@
   pve.mobility.upgrade_step: {step: look}
   register: rolling_upgrade_run
 
+- name: Find the hosts of the nodes
+  pve.mobility.node_hosts:
+    given: "{{ rolling_upgrade_hosts }}"
+  register: rolling_upgrade_found
+
 - name: Give the upgrade up
   pve.mobility.upgrade_step: {step: abandon}
   delegate_to: "{{ rolling_upgrade_shell }}"

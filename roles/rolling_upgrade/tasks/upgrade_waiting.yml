@@ -7,7 +7,7 @@
 
 - name: Make sure that the hosts are the nodes
   pve.mobility.node_identity: {node: "{{ item }}"}
-  delegate_to: "{{ rolling_upgrade_hosts[item] | default(item) }}"
+  delegate_to: "{{ rolling_upgrade_found.hosts[item] | default(item) }}"
   loop: "{{ rolling_upgrade_run.waiting | select('in', rolling_upgrade_needs) }}"
 
 - name: Find out what the nodes need
@@ -15,7 +15,7 @@
 
 - name: Run pve8to9 on the nodes whose packages were not checked
   pve.mobility.upgrade_step: {step: checklist, node: "{{ item }}", needs: "{{ rolling_upgrade_found }}"}
-  delegate_to: "{{ rolling_upgrade_hosts[item] | default(item) }}"
+  delegate_to: "{{ rolling_upgrade_found.hosts[item] | default(item) }}"
   loop: "{{ rolling_upgrade_run.waiting if rolling_upgrade_run.major else [] }}"
   when: item in rolling_upgrade_needs or rolling_upgrade_find_needs != 'find_needs.yml'
 

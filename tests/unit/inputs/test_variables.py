@@ -127,3 +127,15 @@ def test_an_inventory_variable_without_a_prefix_says_where_it_came_from():
     assert "takes node from the variables of the host lab" in old["warnings"][0]
     assert "failover_check_node" in old["warnings"][0]
     assert new["warnings"] == []
+
+
+@pytest.mark.parametrize(
+    ("playbook", "typed", "cause"),
+    [
+        ("status", "pve_hosts=labs", "no host or group labs"),
+        ("offsite_restore", "node=PVE2", "Did you mean pve2?"),
+    ],
+)
+def test_a_playbook_without_a_host_fails(playbook, typed, cause):
+    inventory = {"inventory_hostname": "localhost", "groups": {"all": ["pve2"], "ungrouped": ["pve2"]}}
+    assert cause in read(playbook, typed, inventory=inventory)["msg"]

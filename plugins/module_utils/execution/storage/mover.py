@@ -46,7 +46,6 @@ STOPPING = 60.0
 """Seconds beyond its own time limit after which a shutdown counts as failed; the HA manager acts every 10 s."""
 QUIET = 20
 """Seconds after its last task in which a guest is not yet left off: a run that is alive does the next step sooner."""
-"""Seconds that a guest may take to start."""
 TRIES = 3
 """How often another change of the guest may come first."""
 SHORT, POLL = 1.0, 2.0

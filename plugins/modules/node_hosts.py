@@ -1,0 +1,70 @@
+#!/usr/bin/python
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+# GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
+"""Finds the inventory hosts of nodes; the work is done by the action plugin of the same name."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: node_hosts
+short_description: Find the inventory hosts of the nodes
+version_added: 1.0.0
+author: pve.mobility contributors (@pve-mobility)
+description:
+  - A host is that of a node if it has its name, with any domain and in any letter case, or its address.
+  - If several hosts fit, or none, it connects to them, or to those of the group C(pve_nodes), and compares their
+    certificates with the cluster's. So the inventory may have several clusters, and any names.
+  - The playbooks and roles of the collection use it.
+notes:
+  - This is an action plugin. It runs on the controller, and needs no privileges in the cluster.
+extends_documentation_fragment:
+  - pve.mobility.api
+  - pve.mobility.attributes.info
+  - pve.mobility.attributes
+options:
+  nodes:
+    description: The nodes whose hosts are wanted. Defaults to all.
+    type: list
+    elements: str
+  given:
+    description: Hosts that are known already, by node.
+    type: dict
+    default: {}
+  any_except:
+    description: Find only one host, which answers as a node of the cluster, and is none of these nodes.
+    type: list
+    elements: str
+seealso:
+  - module: pve.mobility.node_identity
+"""
+
+EXAMPLES = r"""
+- name: Find the host of a node
+  pve.mobility.node_hosts:
+    nodes: [pve1]
+  register: found
+
+- name: Make sure that it is the node
+  pve.mobility.node_identity:
+    node: pve1
+  delegate_to: "{{ found.hosts.pve1 }}"
+"""
+
+RETURN = r"""
+hosts:
+  description: The host of each node. For a node that the inventory lacks, it is the node's name.
+  returned: success, without O(any_except)
+  type: dict
+  sample: {pve1: pve1.example.org}
+host:
+  description: The host that was found. If none answers, the first one that was tried, or else V(localhost).
+  returned: success, with O(any_except)
+  type: str
+  sample: pve2.example.org
+failure:
+  description: C(kind) is one of R(these errors, ansible_collections.pve.mobility.docsite.errors).
+  returned: failure
+  type: dict
+  sample: {kind: node_unreachable}
+"""
