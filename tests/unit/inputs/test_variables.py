@@ -131,10 +131,7 @@ def test_an_inventory_variable_without_a_prefix_says_where_it_came_from():
 
 @pytest.mark.parametrize(
     ("playbook", "typed", "cause"),
-    [
-        ("status", "pve_hosts=labs", "no host or group labs"),
-        ("offsite_restore", "node=PVE2", "Did you mean pve2?"),
-    ],
+    [("status", "pve_hosts=labs", "no host or group labs"), ("audit", "pve_hosts=PVE2", "Did you mean pve2?")],
 )
 def test_a_playbook_without_a_host_fails(playbook, typed, cause):
     inventory = {"inventory_hostname": "localhost", "groups": {"all": ["pve2"], "ungrouped": ["pve2"]}}
