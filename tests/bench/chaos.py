@@ -7,13 +7,14 @@ from __future__ import annotations
 from collections import Counter
 
 from tests.chaos.draw import draw
-from tests.chaos.run import run
+from tests.chaos.run import KINDS, run
+from tests.chaos.safeguards import with_safeguards
 
 RUNS = 2000
-MUST_BE_ZERO = ("chaos_lost", "chaos_untrue", "chaos_hung", "chaos_unfinished")
+MUST_BE_ZERO = tuple(f"chaos_{name}" for name in KINDS)
 
 
 def measure(tiny: bool = False) -> dict[str, float]:
     runs = 3 if tiny else RUNS
-    found = Counter(name for seed in range(runs) for name in run(draw(seed)).bad)
-    return {"chaos_runs": runs} | {f"chaos_{name}": found[name] for name in ("lost", "untrue", "hung", "unfinished")}
+    found = Counter(name for seed in range(runs) for name in run(with_safeguards(draw(seed))).bad)
+    return {"chaos_runs": runs} | {f"chaos_{name}": found[name] for name in KINDS}

@@ -11,7 +11,8 @@ from collections import Counter
 from dataclasses import replace
 
 from tests.chaos.draw import draw
-from tests.chaos.run import run
+from tests.chaos.run import KINDS, run
+from tests.chaos.safeguards import with_safeguards
 
 
 def main() -> int:
@@ -20,10 +21,11 @@ def main() -> int:
     parser.add_argument("--seed", type=int, default=0, help="the first seed")
     parser.add_argument("--show", action="store_true", help="print what happened in each run")
     parser.add_argument("--calm", action="store_true", help="without any fault")
+    parser.add_argument("--safeguards", action="store_true", help="with strict placement rules and backup jobs")
     options = parser.parse_args()
     began, found = time.process_time(), Counter[str]()
     for seed in range(options.seed, options.seed + options.runs):
-        case = draw(seed)
+        case = with_safeguards(draw(seed)) if options.safeguards else draw(seed)
         if options.calm:
             case = replace(case, events=(), kills=(), rival=None)
         outcome = run(case)
@@ -37,7 +39,7 @@ def main() -> int:
     print(f"{options.runs} runs from seed {options.seed} on, {seconds / options.runs:.2f} s of processor time each")
     for name, count in found.most_common():
         print(f"{count:6} {name}")
-    return int(any(found[name] for name in ("lost", "untrue", "hung", "unfinished")))
+    return int(any(found[name] for name in KINDS))
 
 
 if __name__ == "__main__":

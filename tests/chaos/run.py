@@ -17,11 +17,13 @@ from pve_lab.pve.storage import Backing
 from pve_lab.sim.engine import Sim
 from tests.chaos.draw import Case, Event, Task
 from tests.chaos.judge import Judge, run_twice, running
+from tests.chaos.safeguards import MOVING, Safeguards
 from tests.chaos.wire import ACCESS, connected, scratch
 from tests.conformance.client import Lab
 from tests.integration.inprocess import Killed, together
 from tests.integration.worker import run_task
 
+KINDS = ("lost", "untrue", "hung", "unfinished", "unguarded")
 GRACE = 600.0
 """Seconds after its timeout in which a task must end: it may have to wait for an answer about what is left."""
 AGAIN = 4
@@ -38,17 +40,21 @@ class Hung(Killed):
 
 @dataclass(slots=True)
 class Outcome:
-    """:ivar lost, untrue, hung, unfinished: a sentence for each. :ivar story: what happened, with its time."""
+    """:ivar lost, untrue, hung, unfinished, unguarded: a sentence for each.
+
+    :ivar story: what happened, with its time.
+    """
 
     lost: list[str] = field(default_factory=list)
     untrue: list[str] = field(default_factory=list)
     hung: list[str] = field(default_factory=list)
     unfinished: list[str] = field(default_factory=list)
+    unguarded: list[str] = field(default_factory=list)
     story: list[str] = field(default_factory=list)
 
     @property
     def bad(self) -> dict[str, list[str]]:
-        found = {name: getattr(self, name) for name in ("lost", "untrue", "hung", "unfinished")}
+        found = {name: getattr(self, name) for name in KINDS}
         return {name: list(dict.fromkeys(rows)) for name, rows in found.items() if rows}
 
 
@@ -63,6 +69,7 @@ class Run:
         self.cluster = self.lab.cluster
         self.control = Control(self.cluster, self.lab.gateway)
         self.judge = Judge(self.cluster)
+        self.safeguards = Safeguards(case, self.cluster)
         self.filled: dict[str, list[tuple[Backing, int]]] = {}
         self.began = self.lab.now
         self.deadline = 0.0
@@ -126,6 +133,7 @@ class Run:
     def step(self) -> None:
         """Before each request of the controller, and after its answer."""
         self.outcome.lost += run_twice(self.cluster)
+        self.outcome.unguarded += self.safeguards.broken()
         if self.lab.now > self.deadline:
             raise Hung
         if self.left is not None:
@@ -152,6 +160,7 @@ class Run:
         name, options = task
         cluster, hosts = self.cluster, list(self.cluster.nodes)
         began, ran, last = self.lab.now, running(cluster), self.lab.gateway.log.requests
+        unsaved = self.safeguards.without_backup()
         self.deadline = began + _seconds(options.get("timeout", "30m")) + GRACE
         try:
             result = self.last = run_task(name, {**options, **ACCESS, "api_host": hosts})
@@ -166,6 +175,7 @@ class Run:
         if self.case.rival is None:
             found = list(self.judge.untrue(name, options, result, wrote, ran - self.judge.fallen))
             self.outcome.untrue += [f"{name} said '{said}'. {sentence}" for sentence in found]
+            self.outcome.unguarded += self.safeguards.untold_by(result, unsaved) if name in MOVING else []
         if "Internal error" in said:
             self.outcome.untrue.append(said)
         return result if result.get("failed") else None
@@ -178,6 +188,11 @@ class Run:
                 self.in_trouble(folder)
                 self.repair()
                 self.again()
+                if self.safeguards.backups:
+                    self.lab.advance(SETTLE)
+                    self.deadline = self.lab.now + GRACE
+                    status = run_task("status", {**ACCESS, "api_host": list(self.cluster.nodes)})
+                    self.outcome.unguarded += self.safeguards.untold_by_status(status)
             except Hung:
                 return self.outcome
             files = [path for path in folder.rglob("*") if path.is_file()]
@@ -236,6 +251,8 @@ class Run:
                     self.outcome.unfinished += self.judge.missed(name, options, self.last)
                 return
             self.follow_advice(failure)
+        if self.safeguards.refuses_rightly(failure):
+            return
         self.outcome.unfinished.append(f"{self.case.work}: {failure['msg'] if failure else ''}")
 
     def follow_advice(self, failure: Mapping[str, Any] | None = None) -> None:

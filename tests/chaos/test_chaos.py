@@ -9,6 +9,7 @@ import subprocess
 import sys
 from dataclasses import replace
 from pathlib import Path
+from unittest import mock
 
 from tests.chaos.bad_input import MODULES, tried
 from tests.chaos.bad_variables import tried as tried_variables
@@ -16,6 +17,7 @@ from tests.chaos.controllers import Controllers
 from tests.chaos.draw import draw
 from tests.chaos.judge import Judge, run_twice
 from tests.chaos.run import run
+from tests.chaos.safeguards import with_safeguards
 from tests.conformance.client import Lab
 from tools.area import COLLECTIONS
 
@@ -48,6 +50,20 @@ FOUND = {
 
 def test_nothing_is_lost_and_the_work_is_finished_in_the_end() -> None:
     assert {seed: bad for seed in (*range(RUNS), *FOUND) if (bad := run(draw(seed)).bad)} == {}
+
+
+def test_strict_rules_hold_and_lost_backups_are_reported() -> None:
+    assert {seed: bad for seed in (*range(30), 123) if (bad := run(with_safeguards(draw(seed))).bad)} == {}
+
+
+def test_the_judge_notices_a_collection_that_ignores_both() -> None:
+    ignoring = mock.patch(
+        f"{MODULES.removesuffix('modules')}module_utils.execution.policy.parse_placement", lambda _: ()
+    )
+    blind = mock.patch(f"{MODULES.removesuffix('modules')}module_utils.model.protection._saves", lambda *_: True)
+    with ignoring, blind:
+        said = " ".join(row for seed in range(30) for row in run(with_safeguards(draw(seed))).unguarded)
+    assert "against a strict rule" in said and "the result does not say so" in said and "status is wrong" in said
 
 
 def test_controllers_without_common_files_leave_no_guest_off_or_away() -> None:

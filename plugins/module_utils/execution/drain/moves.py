@@ -62,8 +62,10 @@ PATIENCE = 900.0
 AHEAD = 16
 """Copies that are brought up to date while other guests move: runs start at full minutes only."""
 SYNC_TIME = 1800.0
-LOG_EVERY = 8.0
+LOG_EVERY = 20.0
 """Seconds after which the log of a move is read again; how the task stands is known for all of them at once."""
+FIRST_LOG = 8.0
+"""Seconds after which it is read for the first time. Before that, it has no progress."""
 SAME_FAILURES = 3
 """Moves of a guest that may fail with the same cause. Then the cause is not the target, and each attempt disturbs."""
 COMES_ALONG = 180.0
@@ -116,7 +118,8 @@ class StepMoves:
                 self.group.items[entry.move.id] = self._follower(moving)
 
     def _follower(self, moving: Moving) -> Follower:
-        return Follower(self.session, moving, log_every=LOG_EVERY, inside=self.request.proofs.inside)
+        read_at = self.session.clock.monotonic() - LOG_EVERY + FIRST_LOG
+        return Follower(self.session, moving, log_every=LOG_EVERY, read_at=read_at, inside=self.request.proofs.inside)
 
     @property
     def over(self) -> bool:
@@ -217,6 +220,9 @@ class StepMoves:
         wrong = targets or (entry.target or entry.move.target,)
         # The HA manager starts its guests itself.
         ran = entry.handle is not None and entry.handle["was_running"] and not entry.handle["ha"]
+        status, node = error.details.get("status"), error.details.get("node")
+        if ran and status == "stopped":
+            self._owe_start(entry)
         self.state.change(
             entry,
             stage=WAITING,
@@ -228,10 +234,7 @@ class StepMoves:
         )
         self._news.append({**entry.base(), "state": "missed", "target": wrong[0], "msg": cause(error.message)})
         # Nobody has started it again, or it has left its node and the one that it is on does not answer.
-        status, node = error.details.get("status"), error.details.get("node")
         lost = (ran and status == "stopped") or (status == "unknown" and node != entry.move.source)
-        if ran and status == "stopped":
-            self._owe_start(entry)
         # Other targets are only tried because of the first failure, unless this one has left the guest worse off.
         if entry.error is None or lost:
             entry.error = error

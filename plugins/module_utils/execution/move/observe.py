@@ -192,7 +192,8 @@ class MoveObserver:
         if self._log is None or self._log.upid.text != upid.text:
             self._log = tasks.TaskLog(upid)
         now = self.session.clock.monotonic()
-        if not status.running or now >= self.read_at + self.log_every:
+        complete = self._log.exitstatus is not None
+        if not complete and (not status.running or now >= self.read_at + self.log_every):
             self.progress.feed(self._log.read_on(self.session), now)
             self.read_at = now
         if not self.moving.target and self.progress.target:
