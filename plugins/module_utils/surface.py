@@ -143,8 +143,9 @@ def with_policy(spec: Spec, options: dict[str, Any]) -> dict[str, Any]:
         return options
     own = {name: row for name, row in spec.items() if name != "policy" and name not in CONNECTION_SPEC}
     names = {alias: name for name, row in own.items() for alias in (name, *row.get("aliases", ()))}
-    for name in options["policy"].keys() - names.keys():
-        raise Invalid(f"policy: this task has no option {name}, and would ignore it.{meant(str(name), names)}")
+    for name in options["policy"]:
+        if name not in names:
+            raise Invalid(f"policy: this task has no option {name}, and would ignore it.{meant(str(name), names)}")
     # Roles leave what is not set empty.
     given = {names[name]: value for name, value in options["policy"].items() if value not in (None, "")}
     rows = {name: own[name] | {"aliases": []} for name in given}
@@ -163,9 +164,10 @@ def as_meant(spec: Spec, arguments: Mapping[str, Any]) -> dict[str, Any]:
     """
     found = dict(arguments)
     for name, row in spec.items():
-        for typed in (name, *row.get("aliases", ())) if name in SELECTING and row.get("type") == "list" else ():
-            if isinstance(found.get(typed), Mapping):
-                found[typed] = as_conditions(found[typed], typed)
+        if name in SELECTING and row.get("type") == "list":
+            for typed in (name, *row.get("aliases", ())):
+                if isinstance(found.get(typed), Mapping):
+                    found[typed] = as_conditions(found[typed], typed)
         value = found.get(name)
         if row is GUESTS and value is not None and not (isinstance(value, str) and value.startswith("{")):
             selector = found[name] = parse_guests(value, name)

@@ -71,7 +71,9 @@ def measure(tiny: bool = False) -> dict[str, float]:
     without = min(planned(state, ())[0] for _run in range(2))
     seconds, rounds, broken = planned(state, rules_that_hold(state, number))
     ratios = [migrate_ratio(3, 1)] if tiny else [migrate_ratio(30, seed) for seed in range(1, 9)]
+    small = state if tiny else snapshot(Lab.from_dict(generate(nodes, 500, seed=1)), "pve1", EVERYTHING | {"ceph"})
     return {
+        "placement_rounds_500_guests": planned(small, rules_that_hold(small, min(number, 60)))[1],
         "placement_plan_cpu_s": round(seconds, 1),
         "placement_plan_cpu_ratio": round(seconds / without, 2),
         "placement_rounds": rounds,

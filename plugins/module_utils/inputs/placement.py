@@ -39,8 +39,9 @@ def _rule(row: Any, number: int) -> WantedRule:
     values = {_SINGULAR.get(str(key), str(key)): value for key, value in row.items() if value is not None}
     name = " ".join(str(values.get("name", number)).split())
     about = _about(name)
-    for key in values.keys() - set(_KEYS):
-        raise Invalid(f"{about} has no option {key}: use {', '.join(_KEYS)}.{meant(key, _KEYS)}")
+    for key in values:
+        if key not in _KEYS:
+            raise Invalid(f"{about} has no option {key}: use {', '.join(_KEYS)}.{meant(key, _KEYS)}")
     guests = parse_guests(values.get("guests"), f"{about}: guests")
     if not guests:
         raise Invalid(f"{about} has no guests. Name them, or write guests: all.")
@@ -87,8 +88,9 @@ def placement_of(
 def _resolved(rule: WantedRule, index: GuestIndex, nodes: Collection[str], lenient: bool) -> PlacementRule:
     about = _about(rule.name)
     allowed = {spelled(name, nodes) for name in rule.nodes}
-    for name in () if lenient else sorted(allowed - set(nodes)):
-        raise Invalid(f"{about} names {name}, which is not a node of the cluster.{meant(name, nodes)}")
+    gone = sorted(allowed - set(nodes))
+    if gone and not lenient:
+        raise Invalid(f"{about} names {gone[0]}, which is not a node of the cluster.{meant(gone[0], nodes)}")
     selected = index.select(rule.guests, f"{about}: guests")
     vmids = frozenset(guest.vmid for guest in selected if not guest.template)
     return PlacementRule(rule.name, vmids, rule.keep, nodes=frozenset(allowed), strict=rule.strict)

@@ -14,34 +14,30 @@ from typing import Any
 
 from ...api import read
 from ...api.errors import (
-    ApiError,
     Blocked,
     Conflict,
     Locked,
     MobilityError,
     NotFound,
-    TaskFailed,
     TimedOut,
     TransientError,
 )
 from ...api.session import Session
 from ...checks.condition import stranded
 from ...model.cluster import Guest
-from ...model.codec import built, plain
 from ...model.condition import Condition, guest_status
 from ...model.grouped import grouped
 from ...model.ha import MOVING as HA_MOVING
 from ...model.move import Mode
 from ...model.quantity import and_more, count
 from ...model.record import RecordedGuest
-from ...model.replication import ReplicationJob
 from ...planning.placement.budgets import budgets_of
 from ...planning.placement.plan import ParallelLimits
 from ...work.engine import Group, WaitNotice
 from ...work.owner import NotOwner
 from ...work.record import Lease
 from ...work.report import Report, Row
-from ..move import outcome, sync
+from ..move import outcome
 from ..move.follow import POLL, Follower
 from ..move.migrate import foresee_refusal
 from ..move.moving import Moving
@@ -52,16 +48,14 @@ from ..node.cordon import FRESH_S
 from .move_queue import MoveQueue
 from .other_runs import OtherRuns
 from .record import union
-from .state import ALONG, DONE, FAILED, MOVING, SYNCING, WAITING, DrainMove, DrainState, cause
+from .replicas import ReplicaUpdates
+from .state import ALONG, DONE, FAILED, MOVING, WAITING, DrainMove, DrainState, cause
 from .view import ClusterView
 
 REST = 10.0
 """Seconds after which a move that could not begin just now is tried again."""
 PATIENCE = 900.0
 """Seconds for which something may be in the way, such as a backup that holds the guest's lock."""
-AHEAD = 16
-"""Copies that are brought up to date while other guests move: runs start at full minutes only."""
-SYNC_TIME = 1800.0
 LOG_EVERY = 20.0
 """Seconds after which the log of a move is read again; how the task stands is known for all of them at once."""
 FIRST_LOG = 8.0
@@ -93,14 +87,21 @@ class StepMoves:
     exact: bool = False
     group: Group[int, Follower] = field(init=False)
     queue: MoveQueue = field(init=False)
+    replicas: ReplicaUpdates = field(init=False)
     _news: list[Row] = field(default_factory=list)
-    _sync_looks: dict[int, float] = field(default_factory=dict)
     _led_since: dict[int, float] = field(default_factory=dict)
     _notices: dict[int, WaitNotice] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
         self.queue = MoveQueue(self.session, state=self.state, view=self.view, limits=self.limits, order=self.order)
         self.group = Group(self.session.clock)
+        self.replicas = ReplicaUpdates(
+            session=self.session,
+            state=self.state,
+            view=self.view,
+            request=self.request,
+            before_write=lambda: self._require_lease(FRESH_S),
+        )
 
     @property
     def followers(self) -> Mapping[int, Follower]:
@@ -142,10 +143,10 @@ class StepMoves:
         for number, follower, error in self.group.poll():
             self._ended(self.state.entries[number], follower, error)
         self._note_tasks()
-        self._poll_replication()
+        self.replicas.poll()
         self._poll_partners()
         if not self.other_runs.waits:
-            self._bring_up_to_date()
+            self.replicas.ask_for_more()
             self._fill()
 
     # ------------------------------------------------------------ looking
@@ -292,59 +293,6 @@ class StepMoves:
             if now - self._led_since.setdefault(entry.move.id, now) > COMES_ALONG:
                 # It was not taken along after all: it is asked for as any other.
                 entry.stage = WAITING
-
-    # ------------------------------------------------------------ copies
-
-    def _bring_up_to_date(self) -> None:
-        """Let replication run for the next guests while others move."""
-        if self.request.sync_first is False:
-            return
-        places = AHEAD - sum(entry.stage == SYNCING for entry in self.state.entries.values())
-        for entry in self.state.waiting[: AHEAD * 2]:
-            if places <= 0:
-                return
-            if entry.move.sync and not entry.synced and not entry.failed and self._copy(entry):
-                places -= 1
-
-    def _copy(self, entry: DrainMove) -> bool:
-        """Ask for a run of the job to the target; whether there is one to wait for."""
-        entry.synced = True
-        guest = self.view.guest(entry.move.guest)
-        if guest is None or guest.node != entry.move.source:
-            return False
-        try:
-            jobs = read.replication_jobs(self.session, guest)
-            now = self.view.cluster_time(guest.node) or 0
-            job = sync.job_to_sync(self.request, guest, entry.move.target, jobs, now)
-            if job is None:
-                return False
-            self._require_lease(FRESH_S)
-            sync.ask(self.session, job)
-        except ApiError as error:
-            entry.why = error.message
-            return False
-        self.state.change(entry, stage=SYNCING, job=plain(job), synced=True)
-        self._sync_looks[entry.move.id] = self.session.clock.monotonic() + SYNC_TIME
-        return True
-
-    def _poll_replication(self) -> None:
-        now = self.session.clock.monotonic()
-        for entry in self.state.entries.values():
-            if entry.stage != SYNCING or entry.not_before > now:
-                continue
-            entry.not_before = now + sync.POLL
-            deadline = self._sync_looks.setdefault(entry.move.id, now + SYNC_TIME)
-            try:
-                done = sync.synced(self.session, built(ReplicationJob, entry.job))
-            except TransientError:
-                continue
-            except (TaskFailed, ApiError) as error:
-                # The move itself copies what is missing, or says why it cannot.
-                self.state.change(entry, stage=WAITING, why=error.message)
-                continue
-            target = self.view.seen().node(entry.move.target)
-            if done or now >= deadline or (target is not None and target.status == "offline"):
-                self.state.change(entry, stage=WAITING)
 
     # ------------------------------------------------------------ beginning
 

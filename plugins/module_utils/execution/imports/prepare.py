@@ -126,7 +126,9 @@ class ImportPlanner:
             with contextlib.suppress(NotFound):
                 rows = [self._catalog.find([best], wanted)[1] for wanted in request.source]
                 plan = self._new(request, self._catalog.read(best, rows), best, None)
-        for rule in broken(plan.node) if request.preflight != "skip" else ():
+        if request.preflight == "skip":
+            return plan
+        for rule in broken(plan.node):
             message = f"{plan.name} would be on {plan.node}, against the placement rule '{rule.name}'"
             plan.findings.append((STRICT if rule.strict else YIELDS).found(message, node=plan.node, rule=rule.name))
         return plan

@@ -51,10 +51,11 @@ class Affinity:
             else:
                 for vmid in vmids:
                     apart.setdefault(vmid, set()).update(vmids - {vmid})
-        for own in options.placement.rules if options is not None and STRICT.id not in options.accept else ():
-            if own.strict and own.keep == APART:
-                for vmid in own.guests:
-                    apart.setdefault(vmid, set()).update(own.guests - {vmid})
+        if options is not None and STRICT.id not in options.accept:
+            for own in options.placement.rules:
+                if own.strict and own.keep == APART:
+                    for vmid in own.guests:
+                        apart.setdefault(vmid, set()).update(own.guests - {vmid})
         return cls(
             {vmid: tuple(sorted(group)) for vmid, group in together.items() if len(group) > 1},
             {vmid: frozenset(others) for vmid, others in apart.items() if others},
