@@ -18,7 +18,7 @@ BACKUP_LOST = Kind(
     Severity.WARN,
     "let the job run on all nodes (Datacenter, Backup), or bring the guest back afterwards",
 )
-OFFSITE_LOST = Kind("offsite-lost", Severity.WARN, "run offsite_copies again once the guest is there")
+OFFSITE_LOST = Kind("offsite-lost", Severity.WARN, "run offsite_copies after the move")
 _KINDS = {BACKUP: BACKUP_LOST, OFFSITE: OFFSITE_LOST}
 
 
