@@ -153,6 +153,7 @@ empty:
   description:
     - Whether no guest is running on the node and none is moving to it. With O(state=returned), whether no move back has
       failed.
+    - V(null) if that is unknown, because the account can read that it has C(NoAccess) on a guest or pool.
   returned: success
   type: bool
   sample: true

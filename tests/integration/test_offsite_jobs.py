@@ -249,3 +249,9 @@ def test_check_mode_names_disks_that_the_copy_will_lack(site):
     site.add_disk(104, scsi1="local:1", scsi2="local:1,backup=0")
     (warning,) = site.keep("pve1", 104, check=True)["warnings"]
     assert "skips files and linked clones (scsi1)" in warning
+
+
+def test_a_copy_that_fails_half_way_is_a_change(site):
+    site.keep("pve1", 104, 105, 106)
+    again = site.keep("pve1", 104, 105, 106)
+    assert (again["failed"], again["steps"], again["changed"]) == (True, [], True)

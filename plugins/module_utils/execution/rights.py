@@ -70,6 +70,15 @@ def read_rights(session: Session) -> Rights:
     return Rights(session.get("/access/permissions") or {})
 
 
+def hidden_guests_path(session: Session) -> str | None:
+    """Return a guest or pool that ``NoAccess`` hides from this user. None also if the user may not read that entry."""
+    paths = {str(row["path"]) for row in session.get("/access/acl") or () if row.get("roleid") == "NoAccess"}
+    for path in sorted(path for path in paths if path.startswith(("/vms/", "/pool/"))):
+        if not (session.get("/access/permissions", {"path": path}) or {}).get(path):
+            return path
+    return None
+
+
 def require(rights: Rights, uses: Iterable[str], why: str, **names: Iterable[Any]) -> None:
     """Before the first write, and in check mode: everything without which these uses of the table fail.
 

@@ -124,6 +124,8 @@ def write_drain(path: str, result: Mapping[str, Any]) -> None:
     good = good and not (state == "returned" and result.get("left"))
     node = {"name": name, "state": "done" if good else "failed", "why": "" if good else result.get("msg") or ""}
     title, *answers = (text.format(name) for text in _DRAINS.get(state, _DRAINS["drained"]))
+    if state == "drained" and result.get("empty", False) is None:
+        answers[0] = f"It is unknown whether {name} is empty"
     facts = drained(result)
     if state in ("returned", "abandoned"):
         # They are on other nodes.

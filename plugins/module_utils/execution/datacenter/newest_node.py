@@ -107,8 +107,7 @@ def refuse_if_keys_would_be_lost(
     if newer:
         raise Unsupported(
             f"The API host {writer.session.host} runs {runs} and would remove settings from {file.name} that only"
-            f" {_listed(newer, versions)} can read. Add one of these nodes to api_host. Nothing was"
-            " changed.",
+            f" {_listed(newer, versions)} can read. Add one of these nodes to api_host.",
             nodes=newer,
             release=text(writer.release),
         )

@@ -19,6 +19,7 @@ from ...work.engine import wait
 from ...work.record import Lease
 from ...work.report import SILENT, Report, label_of
 from ..locate import read_resources
+from ..rights import hidden_guests_path
 from .arrivals import Arrivals
 from .journal import Journal
 from .other_runs import OtherRuns
@@ -118,7 +119,7 @@ class DrainRun:
                 bool(arriving) or self.interrupted or self._has_unplanned_guests(prepared) or self._needs_record()
             )
         if check or not result["changed"]:
-            return result
+            return self._unless_hidden(result)
         return self._carry_out(self._begin(prepared), prepared.warnings) | {"findings": prepared.findings}
 
     def _is_same_work(self, state: DrainState | None) -> bool:
@@ -156,6 +157,19 @@ class DrainRun:
             wait(quiet, self.session.clock, None, 2.0, "moves in progress")
         if self.interrupted:
             restart_containers(self.session, work.own(), self.report)
+
+    def _unless_hidden(self, result: dict[str, Any]) -> dict[str, Any]:
+        """Call no node empty if there are guests that this user cannot see. An upgrade asks the node itself."""
+        if not result["empty"] or not self.nodes or self.work.borrowed:
+            return result
+        path = self.session.insist(lambda: hidden_guests_path(self.session))
+        if path is None:
+            return result
+        warning = (
+            f"It is unknown whether {result['node']} is empty, because this account has NoAccess on {path}. Look at qm"
+            " list and pct list there before you switch it off."
+        )
+        return result | {"empty": None, "warnings": [*result["warnings"], warning]}
 
     def _has_running_guests(self) -> bool:
         self.view.forget()
@@ -228,5 +242,6 @@ class DrainRun:
         if error is not None:
             raise error
         if not work.borrowed:
+            result = self._unless_hidden(result)
             self.report.say(closing_line(result))
         return summarize_plan(state) | result

@@ -174,6 +174,8 @@ def closing_line(result: Mapping[str, Any]) -> str:
         return f"{moved} back {took}"
     running = [label_of(row) for row in result["left"] if row["vmid"] in result["running"]]
     state = "is empty" if result["empty"] else f"still runs {few(running)}" if running else "is not empty"
+    if result["empty"] is None:
+        state = "may still run guests that this account cannot see"
     return f"{result['node']} {state}: {moved} {took}" + (
         f", {len(result['stopped'])} shut down" if result["stopped"] else ""
     )

@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 from functools import partial
 from typing import Any
@@ -122,3 +122,16 @@ def outdated(session: Session, node: str, note: ImportNote, config: Mapping[str,
     if any(tasks.listed_status(row).running for row in rows) or (now is not None and now - ended <= _PAUSE_S):
         return None
     return "its source may have changed since, and its disks would then be of different times"
+
+
+def may_be_used(session: Session, node: str, vmid: int, own: Collection[str]) -> bool:
+    """Whether an incomplete VM may hold data that its source lacks. :param own: keys of the disks of the import."""
+    config = session.get(f"/nodes/{node}/qemu/{vmid}/config")
+    disks = [*copied_disks(config), *(key for key in config if key.startswith("unused"))]
+    if any(key not in own for key in disks):
+        return True
+    if not disks:
+        return False
+    rows = tasks.listed(session, node, vmid=vmid)
+    created = max((row["starttime"] for row in rows if row["type"] == "qmcreate"), default=0)
+    return not created or any(row["type"] == "qmstart" and row["starttime"] >= created for row in rows)

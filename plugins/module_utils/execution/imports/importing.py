@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import contextlib
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -31,7 +31,7 @@ from ...work.report import Report, Row
 from ...work.steps import ClusterSteps, Steps
 from ..failover.boot import POLL, Boot
 from ..node.cordon import require_in_service, require_uncordoned
-from .existing import ImportedVms, copied_disks, outdated
+from .existing import ImportedVms, copied_disks, may_be_used, outdated
 from .live_lock import acquire_lock, remove_stale_lock
 from .prepare import ImportPlan
 from .sources import SourceCatalog
@@ -142,15 +142,17 @@ class VmImport:
                 continue
             if not trusted:
                 trusted = True
+                # An older version did not note its own, and chose other keys.
+                own = _keys(vm) | set(() if note.version or note.live else copied_disks(config))
                 if why := (
                     yield from self.cluster.ask(outdated, self.cluster.session, self.plan.node, note, config, source)
                 ):
-                    yield from self._discard(why)
+                    yield from self._discard(why, own)
                     continue
-                if not (note.version or note.live) and set(copied_disks(config)) - {disk.key for disk in vm.disks}:
-                    yield from self._discard("an older version of pve.mobility chose another disk controller")
+                if own - _keys(vm):
+                    yield from self._discard("an older version of pve.mobility chose another disk controller", own)
                     continue
-            if note.live and not (yield from self._live_is_complete(config)):
+            if note.live and not (yield from self._live_is_complete(vm, config)):
                 continue
             missing = [] if note.live else [disk for disk in vm.disks if disk.key not in config]
             try:
@@ -190,16 +192,13 @@ class VmImport:
             done |= changed_settings(vm, config)
         yield from self.cluster.ask(session.put, f"{self.path}/config", done)
 
-    def _discard(self, why: str) -> Steps:
+    def _discard(self, why: str, own: Collection[str]) -> Steps:
         """Remove what an earlier run has copied. :raises Conflict: it may hold the only copy of some data."""
-        rows = yield from self.cluster.ask(self._tasks)
-        created = max((row["starttime"] for row in rows if row["type"] == "qmcreate"), default=0)
-        if not created or any(row["type"] == "qmstart" and row["starttime"] >= created for row in rows):
+        if not (yield from self._remove(own)):
             raise Conflict(
                 f"The import as {self.row['vmid']} cannot be resumed, because {why}. That VM may have been used"
                 f" meanwhile: delete it, or accept {RESTART.id} to keep its disks."
             )
-        yield from self._remove()
 
     def _twin(self, source: ForeignVm, lock: Lease | None = None) -> Steps:
         """Return the VM that another run of this import has created, if there is one."""
@@ -247,7 +246,7 @@ class VmImport:
                     f"It runs as {number}, but another run has imported it as {twin.vmid} at the same time. Stop and"
                     " delete one of them, and run this again."
                 )
-            yield from self._remove()
+            yield from self._discard(f"another run has imported it as {twin.vmid}", _keys(vm))
 
     def _request_vm(self, vm: NewVm, source: ForeignVm, lock: Lease | None) -> Steps:
         """Return the task that creates the VM; None if another look has to show whether there is a VM."""
@@ -310,15 +309,19 @@ class VmImport:
             if there:
                 kept = f"{count(len(there), 'disk')} of {len(vm.disks)}"
                 failure.message += f" {self.row['vmid']} keeps {kept}. Run this again to continue, or delete it."
-            else:
-                yield from self._remove()
+            elif not (yield from self._remove(_keys(vm))):
+                failure.message += f" {self.row['vmid']} is kept, because it may have been used."
             raise
         finally:
             self.disk = None
 
-    def _remove(self) -> Steps:
+    def _remove(self, own: Collection[str]) -> Steps:
+        """Destroy the VM unless it may have been used, and return whether it is gone. :param own: keys of its disks."""
+        if (yield from self.cluster.ask(may_be_used, self.cluster.session, self.plan.node, self.row["vmid"], own)):
+            return False
         yield from self.cluster.task(self.cluster.session.delete, self.path, {"purge": True})
         self.row["vmid"] = None
+        return True
 
     def _follow(self, task: str) -> Steps:
         def heard(lines: list[str]) -> None:
@@ -337,7 +340,7 @@ class VmImport:
                 yield from self._follow(str(row["upid"]))
         return bool(running)
 
-    def _live_is_complete(self, config: Mapping[str, Any]) -> Steps:
+    def _live_is_complete(self, vm: NewVm, config: Mapping[str, Any]) -> Steps:
         """Return whether all was copied while the VM was running. Otherwise it is removed.
 
         :raises MobilityError: its lock prevents that, or it is unknown.
@@ -354,7 +357,11 @@ class VmImport:
             return True
         if config.get("lock"):
             raise self._stuck(f"{ended.exitstatus}.")
-        yield from self._remove()
+        if not (yield from self._remove(_keys(vm))):
+            raise Conflict(
+                f"The live import as {self.row['vmid']} has failed, and that VM may have been used meanwhile. Delete it"
+                " if nothing on it is needed, and run this again."
+            )
         return False
 
     def _tasks(self) -> list[dict[str, Any]]:
@@ -405,3 +412,7 @@ class VmImport:
         notes = replace(note, proof=result.proof).within(before)
         yield from self.cluster.ask(session.put, f"{self.path}/config", {"description": notes})
         self.end("boots", proof=result.proof, boot_s=result.seconds)
+
+
+def _keys(vm: NewVm) -> set[str]:
+    return {disk.key for disk in vm.disks}

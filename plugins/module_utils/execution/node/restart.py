@@ -9,7 +9,7 @@ from contextlib import suppress
 
 from ...api.errors import Blocked, MaybeSent, PermissionDenied
 from ...api.session import Session
-from ..rights import Rights, read_rights, require
+from ..rights import hidden_guests_path, read_rights, require
 from .host import Argv, Host, usable
 from .processes import LIST_GUESTS, running_guests
 from .shell import between_nodes, instead
@@ -45,13 +45,11 @@ def require_no_processes(session: Session, node: str, host: Host) -> None:
 
 def _require_nothing_hidden(session: Session, node: str) -> None:
     """Without a shell, only the permissions show that there are guests which the lists omit."""
-    paths = {str(row["path"]) for row in session.get("/access/acl") or () if row.get("roleid") == "NoAccess"}
-    for path in sorted(path for path in paths if path.startswith(("/vms/", "/pool/"))):
-        if not Rights(session.get("/access/permissions", {"path": path}) or {}).paths.get(path):
-            raise Blocked(
-                f"It is unknown whether a guest is running on {node}, because this account has NoAccess on {path}."
-                f" Delegate the task to {node}, so that its shell can be asked."
-            )
+    if path := hidden_guests_path(session):
+        raise Blocked(
+            f"It is unknown whether a guest is running on {node}, because this account has NoAccess on {path}."
+            f" Delegate the task to {node}, so that its shell can be asked."
+        )
 
 
 def restart(session: Session, node: str, host: Host | None = None, check: bool = False) -> None:

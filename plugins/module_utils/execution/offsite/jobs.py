@@ -107,7 +107,7 @@ def run(
                 break
     texts = ("".join(f"{lines[vmid]}\n" for vmid in sorted(lines)) for lines in (before, jobs.lines))
     result = {
-        "changed": bool(jobs.done),
+        "changed": bool(jobs.done) or jobs.wrote,
         "steps": [asdict(step) for step in jobs.done],
         "vmids": sorted(jobs.lines),
         "failed_steps": jobs.failed,
@@ -148,12 +148,16 @@ def _layouts(
 
 @dataclass(slots=True, kw_only=True)
 class NodeJobs:
-    """Changes the jobs of a node, and notes the outcome. :ivar lines: of the cron file by guest, for the diff."""
+    """Changes the jobs of a node, and notes the outcome.
+
+    :ivar lines: of the cron file by guest, for the diff. :ivar wrote: a command has run, even if only half way.
+    """
 
     node: ZfsHost
     wanted: OffsiteJob
     check: bool
     lines: dict[int, str]
+    wrote: bool = False
     done: list[JobStep] = field(default_factory=list)
     failed: list[dict[str, Any]] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
@@ -202,8 +206,10 @@ class NodeJobs:
                 problem = explain(output + errors, job.destination, step.vmid)
                 # The next run sees what becomes of a copy in progress.
                 if problem["kind"] != _RUNNING:
+                    self.wrote = True
                     self.failed.append({"vmid": step.vmid, "action": step.action, **problem})
                 return False
+            self.wrote = True
         self.done.append(step)
         if step.action == "remove":
             del self.lines[step.vmid]

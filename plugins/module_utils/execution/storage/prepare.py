@@ -293,8 +293,7 @@ def _target(guest: Guest, request: DiskRequest, known: Mapping[str, StoragePlace
         can = " and ".join(item for item in target.formats or (target.default,) if item != "subvol")
         raise Unsupported(
             f"{request.storage} is of type {target.type} and does not support {request.format} (only {can}). Proxmox VE"
-            f" would use {target.default} without a warning. Omit format, or choose another storage. Nothing was"
-            " changed."
+            f" would use {target.default} without a warning. Omit format, or choose another storage."
         )
     return target
 
