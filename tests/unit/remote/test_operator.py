@@ -4,11 +4,10 @@
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.execution.remote import deletion
 from pve_lab.remote_shell import run_line
 from tests.chaos import remote_operator
 from tests.chaos.remote import STORAGES, campaign
-from tests.chaos.remote_operator import BACKUP, INCOMPLETE, Copy, labelled_mirrors
+from tests.chaos.remote_operator import INCOMPLETE, Copy, labelled_mirrors
 from tests.chaos.two_clusters import TwoClusters, shipped
 from tests.unit.remote.test_moves import kill_when, one, truth
 
@@ -100,15 +99,6 @@ def test_moving_within_the_target_is_no_reason_to_keep_the_source(kind):
     target.move()
     assert target.entry.node != first
     assert one(lab.migrate(delete=True, **MOVE))["source_copy"] == "deleted" and source.entry is None
-
-
-def test_without_the_proof_the_only_good_copy_is_deleted(monkeypatch):
-    lab, source, target = clusters()
-    lab.migrate(**MOVE)
-    target.restore()
-    monkeypatch.setattr(deletion, "objection", lambda *_arguments: "")
-    lab.migrate(delete=True, **MOVE)
-    assert source.labels | target.labels == {BACKUP}
 
 
 def test_an_operator_loses_nothing_through_us():

@@ -1,0 +1,329 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The steps that cannot be undone. ``python -m tools.irreversible`` writes them into the page on security.
+
+A place is ``FILE:FUNCTION SIGN...``, as ``step_search.py`` finds it. ``tests/lint/test_irreversible_steps.py`` fails
+for one that is not listed here, and ``tests/integration/test_without_proof.py`` takes the proof of each row away.
+"""
+
+from __future__ import annotations
+
+import re
+import sys
+from collections.abc import Iterable
+from dataclasses import dataclass
+
+from tools.area import CHECKOUT
+from tools.privileges import table
+
+PAGE = CHECKOUT / "docs" / "docsite" / "rst" / "security.rst"
+
+
+@dataclass(frozen=True, kw_only=True)
+class Step:
+    """:ivar by: the modules that take it. :ivar proof: what is read just before."""
+
+    what: str
+    by: str
+    proof: str
+    places: tuple[str, ...]
+
+
+STEPS = {
+    "migrate": Step(
+        what="Migrate a guest. That restarts a container, and Proxmox VE deletes the local disks on the source",
+        by="migrate drain upgrade_step recover_node remote_migrate",
+        proof="No check blocks the move, unless you accept its finding or skip the checks. A move to another cluster"
+        " keeps its source.",
+        places=(
+            "execution/move/start.py:start migrate",
+            "execution/move/start.py:_ask_ha_manager migrate",
+            "execution/remote/mover.py:_start migrate",
+        ),
+    ),
+    "cancel": Step(
+        what="Cancel a migration or the move of a disk",
+        by="migrate drain upgrade_step move_disk",
+        proof="It exceeds ``max_pause``, or its timeout with ``on_timeout: cancel``, or it hangs because its target is"
+        " offline. ``follow`` cancels nothing, and the move of a disk is only cancelled by the run that started it.",
+        places=(
+            "execution/move/follow.py:_cancel_for_pause cancel",
+            "execution/move/outcome.py:_cancel cancel",
+            "execution/storage/move_disk.py:_cancel cancel",
+        ),
+    ),
+    "shut-down-pinned": Step(
+        what="Shut down a guest that cannot leave its node",
+        by="drain upgrade_step",
+        proof="You have set ``pinned: stop``, the guest still runs there, and ``max_down`` allows it now. Its start is"
+        " recorded first. Only a VM that is stranded by a failed migration is stopped hard.",
+        places=("execution/drain/stop.py:_power_off stop",),
+    ),
+    "shut-down-for-disk": Step(
+        what="Shut down a guest to move its disks",
+        by="move_disk drain_storage",
+        proof="You have set ``allow_stop``, the disks cannot move while it runs, and no check blocks their move.",
+        places=("execution/storage/mover.py:_shut_down stop",),
+    ),
+    "delete-moved-disk": Step(
+        what="Delete the source of a moved disk (``delete``, and when a storage is emptied)",
+        by="move_disk drain_storage",
+        proof="The volume is the guest's own, and no snapshot, linked clone or other disk uses it. Proxmox VE deletes"
+        " it after the copy, and only if the configuration is still the one that was checked.",
+        places=("execution/storage/mover.py:parameters delete=",),
+    ),
+    "remove-storage": Step(
+        what="Remove a storage from the cluster or from nodes. Its data stays",
+        by="zfs_storage",
+        proof="Each node that loses it has listed its volumes, and no guest needs one.",
+        places=("execution/storage/zfs_storage.py:_write DELETE delete=",),
+    ),
+    "remove-replica": Step(
+        what="Remove a replication job with its copy (``cleanup``)",
+        by="replication_job replication_policy recover_node remote_migrate",
+        proof="If replicas remain declared, one of them has a usable copy. No job that a recovery holds is removed by a"
+        " declaration. A move to another cluster records the jobs first.",
+        places=("execution/replication/writes.py:_send DELETE",),
+    ),
+    "restart": Step(
+        what="Restart a node",
+        by="node_restart upgrade_step",
+        proof="No guest runs there, by the API and by the processes of the node. Without a shell, the account must not"
+        " have a ``NoAccess`` that it can read.",
+        places=("execution/node/restart.py:restart restart", "execution/node/restart.py:COMMAND restart"),
+    ),
+    "install": Step(
+        what="Install updates, and with ``major`` switch the package sources",
+        by="node_packages upgrade_step",
+        proof="The host has the name and the certificate of that node, apt has simulated the upgrade, and it fits. With"
+        " ``major``, ``pve8to9`` reports no failure.",
+        places=("execution/packages/job.py:_SCRIPT install", "execution/packages/major.py:_write rm"),
+    ),
+    "remove-upgrade-pool": Step(
+        what="Delete the pool that marks an upgrade",
+        by="upgrade_step",
+        proof="Its comment is that of an upgrade. Proxmox VE only deletes empty pools.",
+        places=("execution/upgrade/lock_pool.py:unlock DELETE",),
+    ),
+    "fence": Step(
+        what="Cut the power of a node, with your tasks in ``fence``",
+        by="recover_node offsite_restore",
+        proof="Another node sees it offline, and the recovery or restore has been checked and can follow. A node that"
+        " has a quorum is never fenced on the word of one that has none.",
+        places=("playbooks/tasks/fence.yml fence",),
+    ),
+    "lower-votes": Step(
+        what="Lower the expected votes",
+        by="recover_node",
+        proof="You have set ``lower_expected_votes``, all missing nodes are in ``powered_off`` and show no sign of"
+        " life, corosync runs, and no QDevice can vote for the other side.",
+        places=("execution/recovery/proof.py:require_quorum votes",),
+    ),
+    "take-guest": Step(
+        what="Take a guest from a dead node and start it. That removes a stale lock, and the process that a broken"
+        " migration has left",
+        by="recover_node",
+        proof="The node is in ``powered_off`` or was fenced, answers neither ping nor SSH, and has not joined again. A"
+        " copy that is far too old has to be accepted for each guest.",
+        places=(
+            "execution/recovery/recover.py:_move stop unlock",
+            "execution/recovery/recover.py:takeover_line rm unlock",
+            "execution/recovery/starts.py:_give_back rm",
+        ),
+    ),
+    "kill-receiver": Step(
+        what="Kill a process that waits for a replication stream",
+        by="recover_node",
+        proof="The guest's node is the dead one, or has no process that sends this stream. The process IDs are read"
+        " again.",
+        places=("execution/recovery/receivers.py:_end_on kill",),
+    ),
+    "roll-back": Step(
+        what="Roll a replica back to the last snapshot that all disks of its guest have",
+        by="recover_node",
+        proof="ZFS reports no newer data, or that has been copied to a kept dataset, or you have set ``discard``. The"
+        " guest still belongs to the dead node.",
+        places=("planning/recovery/set_back.py:align_commands rollback",),
+    ),
+    "overwrite-old-disks": Step(
+        what="Let replication overwrite the old disks on a node that has returned",
+        by="recover_node",
+        proof="The disk has a snapshot in common with the live one, by GUID, and has no newer data, or you have set"
+        " ``discard``. Any other disk is renamed and kept.",
+        places=("execution/replication/writes.py:_settings delete=",),
+    ),
+    "destroy-cloudinit": Step(
+        what="Destroy an old cloud-init drive",
+        by="recover_node",
+        proof="It has that name, holds no more data than such a drive, and has no hold or clone.",
+        places=("planning/recovery/old_disks.py:set_aside destroy",),
+    ),
+    "destroy-drill-guest": Step(
+        what="Stop and destroy the temporary guest of a drill",
+        by="failover_drill",
+        proof="Its notes have the mark that a drill writes for this ID.",
+        places=("execution/failover/drill_steps.py:remove stop DELETE delete=",),
+    ),
+    "destroy-import": Step(
+        what="Destroy the VM of an import that has failed or is outdated",
+        by="import_vm import_wave",
+        proof="Its notes name this source and call it incomplete. It has no disk, or only those of the import and no"
+        " task has started it.",
+        places=("execution/imports/importing.py:_remove DELETE delete=",),
+    ),
+    "switch-clusters": Step(
+        what="After a move to another cluster, stop the frozen source, and unlock and start the current copy",
+        by="remote_migrate",
+        proof="The task logs show whether the guest was handed over, and nobody has unlocked or started the other"
+        " copy.",
+        places=("execution/remote/settle.py:_complete stop unlock", "execution/remote/settle.py:_revive stop unlock"),
+    ),
+    "remove-remains": Step(
+        what="Destroy the incomplete copy in another cluster, with its volumes, its task and the snapshot it was sent"
+        " from",
+        by="remote_migrate",
+        proof="It was not handed over, it is still locked and unchanged, and no later task has used its ID. Volumes"
+        " must be named in the log of this move.",
+        places=("execution/remote/settle.py:_remove_remains cancel destroy",),
+    ),
+    "go-back": Step(
+        what="Destroy a container in another cluster that does not start, and return to its source",
+        by="remote_migrate",
+        proof="This run has followed its move, the start was refused, and no task has started it since.",
+        places=("execution/remote/settle.py:_go_back destroy",),
+    ),
+    "delete-source": Step(
+        what="Destroy the source of a move to another cluster (``delete``)",
+        by="remote_migrate",
+        proof="The task log shows that each of its disks was copied. It is still locked, not protected, and was not"
+        " used since. The guest in the target was not restored or replaced.",
+        places=(
+            "execution/remote/settle.py:_delete_source destroy",
+            "model/remote.py:removal stop unlock destroy",
+        ),
+    ),
+    "offsite-copy": Step(
+        what="Install pve-zsync, and let it overwrite datasets and prune snapshots on the offsite server",
+        by="offsite_jobs",
+        proof="The dataset there does not exist, or its newest snapshot is one of this disk, by GUID. Otherwise the job"
+        " is not created, or is disabled. Cron does not repeat this check.",
+        places=(
+            "execution/offsite/jobs.py:_commands rollback",
+            "planning/offsite/jobs.py:line rollback",
+            "roles/offsite_copies/tasks/connect.yml install",
+        ),
+    ),
+    "offsite-replace": Step(
+        what="Replace a guest of a dead node by its offsite copy. The old configuration is kept",
+        by="offsite_restore",
+        proof="The cluster has a quorum, HA does not manage the guest, and its node is in ``powered_off`` or was"
+        " fenced, and shows no sign of life. That is read again after the copy.",
+        places=("execution/offsite/restore_guest.py:_write_config rm",),
+    ),
+    "offsite-clean": Step(
+        what="Destroy the datasets of a restore that has failed",
+        by="offsite_restore",
+        proof="This run has restored them, or they are called ``restoring-…`` and lack the snapshot of the copy. A"
+        " volume with the name of a disk is never replaced.",
+        places=(
+            "execution/offsite/restore_guest.py:create destroy",
+            "execution/offsite/restore_guest.py:remove_created destroy",
+        ),
+    ),
+    "revoke": Step(
+        what="Remove a token (``renew``, ``state: absent``), permissions and roles",
+        by="api_access",
+        proof="The file for a new secret can be written. Permissions that others have given are only removed with"
+        " ``exclusive``, or with their token.",
+        places=("planning/access.py:plan DELETE", "planning/access.py:_entry delete="),
+    ),
+}
+
+HARMLESS = {
+    "The transport of steps that are listed where they are decided": (
+        "api/session.py:delete DELETE",
+        "api/tasks.py:cancel DELETE",
+    ),
+    "A command in a message, which is not run": (
+        "api/errors.py:from_answer unlock",
+        "checks/condition.py:stranded stop",
+        "checks/ha.py:stuck unlock",
+        "checks/left_behind.py:_dataset destroy",
+        "checks/locks.py:stale_remedy unlock",
+        "checks/nodes.py:UNREPORTED restart",
+        "checks/remote.py:_identity destroy",
+        "checks/remote.py:judge_guest destroy",
+        "execution/imports/importing.py:_stuck unlock",
+        "execution/offsite/restore.py:attempt destroy",
+        "execution/recovery/backups.py:_restore destroy rm",
+        "execution/recovery/retired.py:_files rm",
+        "execution/recovery/returned.py:returned destroy",
+        "execution/remote/settle.py:_command destroy",
+        "execution/remote/settle.py:_go_back unlock",
+        "execution/remote/settle.py:may_delete destroy",
+        "execution/storage/orphans.py:orphan_warning destroy",
+        "model/streams.py:end_command kill",
+        "planning/recovery/datasets.py:unpin_commands destroy",
+        "planning/recovery/leftovers.py:_membership votes",
+        "planning/recovery/leftovers.py:_without DELETE",
+        "planning/recovery/leftovers.py:leftovers DELETE destroy",
+        "planning/storage/storage_drain.py:_kept destroy",
+        "planning/storage/zfs_standard.py:_moves delete=",
+        "work/record.py:problems DELETE",
+    ),
+    "A setting that the diff shows or the record keeps, so that it can be set again": (
+        "execution/datacenter/cluster_options.py:_write delete=",
+        "execution/offsite/jobs.py:_commands destroy",
+        "execution/remote/backup_jobs.py:end_exclusion delete=",
+        "execution/remote/belongings.py:_leave_ha DELETE",
+        "execution/remote/belongings.py:_leave_pool delete=",
+        "execution/replication/policy.py:create_rules DELETE",
+        "execution/replication/writes.py:_send delete=",
+        "execution/packages/major.py:switch rm",
+    ),
+    "Our own files, records and process": (
+        "execution/api_access.py:_carry_out rm",
+        "execution/packages/checked.py:forget rm",
+        "execution/packages/job.py:_SCRIPT rm",
+        "execution/packages/job.py:begin rm",
+        "execution/packages/job.py:forget rm",
+        "execution/packages/major.py:trial rm",
+        "plugin_utils/reports/page.py:_write rm",
+        "plugin_utils/terminal/printer.py:interruptible kill",
+        "work/stores.py:delete DELETE rm",
+    ),
+    "A question, a simulation, a download, or the signal 0": (
+        "execution/move/prepare.py:_precondition migrate",
+        "execution/packages/apt.py:download install",
+        "execution/packages/apt.py:pending install",
+        "work/owner.py:_is_gone kill",
+    ),
+}
+"""What only looks like such a step, by the reason."""
+
+
+def listed() -> list[str]:
+    """Return the places of both tables, with one sign each."""
+    groups: Iterable[tuple[str, ...]] = (*(step.places for step in STEPS.values()), *HARMLESS.values())
+    places = [place.split() for group in groups for place in group]
+    return [f"{where} {sign}" for where, *signs in places for sign in signs]
+
+
+def page() -> str:
+    """Return the text that the page must have."""
+    rows = [(step.what, ", ".join(f"``{name}``" for name in step.by.split()), step.proof) for step in STEPS.values()]
+    section = re.compile(r"security\.irreversible:\n.*?(\.\. list-table::\n.*?\n\n)(?=\S)", re.DOTALL)
+    text = PAGE.read_text(encoding="utf-8")
+    found = section.search(text)
+    assert found, f"{PAGE}: the section with the table of steps is missing"
+    lines = table(("Step", "Modules", "Only if"), rows)
+    return text[: found.start(1)] + "\n".join(lines) + "\n" + text[found.end(1) :]
+
+
+def main() -> int:
+    PAGE.write_text(page(), encoding="utf-8")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
