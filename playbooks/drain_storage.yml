@@ -7,6 +7,8 @@
 #   ansible-playbook pve.mobility.drain_storage -e storage=nfs-old --check
 #   ansible-playbook pve.mobility.drain_storage -e storage=nfs-old -e targets=ceph-ssd,ceph-hdd -e start_until=05:30
 #
+# The token needs the feature drain_storage. For allow_stop add stop.
+#
 # Set the connection in PROXMOX_HOST, PROXMOX_USER, PROXMOX_TOKEN_ID, PROXMOX_TOKEN_SECRET and PROXMOX_CA_PATH, or
 # in the variables pve_api_host, pve_api_user, pve_api_token_id, pve_api_token_secret and pve_ca_path, for example in
 # an inventory with one host per cluster.

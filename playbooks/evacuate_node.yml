@@ -9,6 +9,9 @@
 #   ansible-playbook pve.mobility.evacuate_node -e node=pve1 -e targets=pve2,pve3 -e pinned=stop -e report=pve1.html
 #   ansible-playbook pve.mobility.evacuate_node -e node=pve1 -e state=returned
 #
+# The token needs the feature drain. For pinned=stop add stop, and also ha if such a guest is under HA. For maintenance
+# and target_storage add the features of those names, and sync to update replicas before a move.
+#
 # Set the connection in PROXMOX_HOST, PROXMOX_USER, PROXMOX_TOKEN_ID, PROXMOX_TOKEN_SECRET and PROXMOX_CA_PATH, or
 # in the variables pve_api_host, pve_api_user, pve_api_token_id, pve_api_token_secret and pve_ca_path, for example in
 # an inventory with one host per cluster.

@@ -8,6 +8,8 @@
 #   ansible-playbook pve.mobility.failover_check -e node=pve1 -e rpo=15m
 #   ansible-playbook pve.mobility.failover_check -e rpo=15m -e '{"rpo_by_tag": {"db": "5m"}, "require_ha": true}'
 #
+# The token needs the feature audit. Add backups to see the backups.
+#
 # Set the connection in PROXMOX_HOST, PROXMOX_USER, PROXMOX_TOKEN_ID, PROXMOX_TOKEN_SECRET and PROXMOX_CA_PATH, or
 # in the variables pve_api_host, pve_api_user, pve_api_token_id, pve_api_token_secret and pve_ca_path, for example in
 # an inventory with one host per cluster.

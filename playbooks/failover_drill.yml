@@ -11,6 +11,8 @@
 #   ansible-playbook pve.mobility.failover_drill -e guests=tags=critical -e boot_order=db,web -e bridge=vmbr9
 #   ansible-playbook pve.mobility.failover_drill -e guests=tags=db -e proof=5432
 #
+# The token needs the feature drill.
+#
 # Set the connection in PROXMOX_HOST, PROXMOX_USER, PROXMOX_TOKEN_ID, PROXMOX_TOKEN_SECRET and PROXMOX_CA_PATH, or
 # in the variables pve_api_host, pve_api_user, pve_api_token_id, pve_api_token_secret and pve_ca_path, for example in
 # an inventory with one host per cluster.

@@ -12,6 +12,9 @@
 # The nodes must be hosts in the inventory, in the group pve_nodes, and the server a host too. Ansible must be root on all
 # of them.
 #
+# The token needs the feature audit. With drain, it also notes its jobs in the cluster, so that moves warn before they
+# leave a job behind.
+#
 # Set the connection in PROXMOX_HOST, PROXMOX_USER, PROXMOX_TOKEN_ID, PROXMOX_TOKEN_SECRET and PROXMOX_CA_PATH, or
 # in the variables pve_api_host, pve_api_user, pve_api_token_id, pve_api_token_secret and pve_ca_path.
 #

@@ -10,6 +10,8 @@
 #
 # The node and the host with the copies must be hosts in the inventory where Ansible is root. The cluster can be a new one.
 #
+# The token needs no more than the feature audit.
+#
 # Set the connection in PROXMOX_HOST, PROXMOX_USER, PROXMOX_TOKEN_ID, PROXMOX_TOKEN_SECRET and PROXMOX_CA_PATH, or
 # in the variables pve_api_host, pve_api_user, pve_api_token_id, pve_api_token_secret and pve_ca_path.
 #

@@ -10,6 +10,9 @@
 #
 # Proxmox VE calls the API for this experimental. The source is kept, stopped and locked, unless you set delete.
 #
+# The token needs the feature remote_source, and that of the target cluster remote_target. In both, add ha for guests
+# under HA, and remote_backup for backup jobs.
+#
 # Set the connection in PROXMOX_HOST, PROXMOX_USER, PROXMOX_TOKEN_ID, PROXMOX_TOKEN_SECRET and PROXMOX_CA_PATH, or
 # in the variables pve_api_host, pve_api_user, pve_api_token_id, pve_api_token_secret and pve_ca_path, for example in
 # an inventory with one host per cluster.
