@@ -8,30 +8,39 @@ sections:
       - install
       - first_audit
       - concepts
-  - title: Guides
+  - title: Move
     toctree:
       - first_migration
+      - disks
+      - preflight
       - between_clusters
       - moving_from_vmware
-      - disks
+  - title: Replicate and recover
+    toctree:
       - replication
       - offsite_copies
       - failover_drills
       - recovery
+      - runbooks
+  - title: Maintain
+    toctree:
       - first_drain
-      - placement
       - rolling_upgrade
       - packages
       - ceph
       - rehearsal
-      - preflight
+      - work_in_progress
+  - title: Keep as code
+    toctree:
+      - placement
       - standards
       - inventory
       - molecule
-      - work_in_progress
-      - awx
+  - title: Automate
+    toctree:
       - scale
-      - runbooks
+      - awx
+      - notifications
   - title: Reference
     toctree:
       - playbooks
@@ -43,6 +52,7 @@ sections:
   - title: More
     toctree:
       - faq
+      - updating
       - by_hand
       - from_community
       - how_it_is_tested
