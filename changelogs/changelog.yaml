@@ -1,11 +1,11 @@
 ancestor: null
 releases:
-  1.0.0:
+  0.3.0:
     changes:
       bugfixes:
       - Errors keep their cause behind a reverse proxy. Playbooks print warnings,
         and long waits say what they wait for.
-      - Plans, journals, upgrade state and lab state of 09182a6 open again, and its
+      - Plans, journals, upgrade state and lab state of 0.1.0 open again, and its
         options and role variables work again.
       - Values of ``-e`` with blanks arrive whole. ``dry_run`` and ambiguous numbers
         such as ``1,000M`` are refused.
@@ -92,14 +92,18 @@ releases:
       - rolling_upgrade - wait for running backups. Plans list stopped guests that
         a restart would start, and ``keep_stopped`` prevents that. Reports list packages,
         kept configuration files, and guests that were shut down or restarted.
+      release_summary: Records work in the cluster, recovers dead nodes, and moves
+        guests between clusters. The lists are for users of 0.1.0 and 0.2.0.
+    release_date: '2026-12-25'
+  1.0.0:
+    changes:
       release_summary: 'Moves guests, disks and replicas in and between Proxmox VE
         clusters, checks first what would go wrong, and waits until everything has
         arrived. Start with the playbooks ``audit``, ``evacuate_node`` and ``rolling_upgrade``.
 
 
-        The lists below are for users of the commits 09182a6 and 01e07090. Their playbooks
-        and stored files keep working. After the update, run ``api_access`` again,
-        so that existing tokens may record work in the cluster.'
+        Playbooks and stored files of 0.1.0 to 0.3.0 keep working. The page "Update
+        the collection" of the documentation has the steps.'
     fragments:
     - 1.0.0.yml
     modules:

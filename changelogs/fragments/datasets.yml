@@ -1,11 +1,13 @@
+---
 minor_changes:
-  - The audit and ``failover_check`` warn of a receiver whose sender has gone (``zfs-waiting-receiver``). ``zfs_info``
+  - The audit and ``failover_check`` warn of a ``zfs receive`` that still waits for a dead node (``zfs-waiting-receiver``). ``zfs_info``
     returns ``receivers``, and ``failover_info`` returns ``ask_nodes``.
   - The lab's ZFS knows holds, clones, reservations, ``refquota``, keys, full pools and waiting receivers.
 bugfixes:
-  - recover_node - ends the receivers that the dead node has left. Proxmox VE rolled their disks back under the running guests.
+  - recover_node - ends each ``zfs receive`` that still waits for the dead node. Otherwise Proxmox VE would later roll the
+    disk back while the guest runs.
   - recover_node - ``discard`` no longer destroys an old disk that only has the name of a disk of the guest.
-  - recover_node - the plan knows of holds, clones and keys that are not loaded. Newer data is also kept on encrypted
+  - recover_node - the plan reports holds, clones and keys that are not loaded. Newer data is also kept on encrypted
     pools, and a second attempt does not copy it again.
   - recover_node - the space for kept data is right for thick volumes and linked clones, and for several guests together.
     Access times in the replica of a container are not kept.

@@ -13,8 +13,9 @@ bugfixes:
   - Moves, drains and restores count what small blocks take on a raidz and what thick volumes reserve, and say when the
     layout of a pool is unknown.
   - preflight, replication_info - report pools with permanent data errors, also those of offsite servers.
-  - zfs_info - a property that keeps a snapshot tool away, such as ``com.sun:auto-snapshot=false``, is no sign of that tool.
-  - failover_drill - no longer claims that replication continues, which a clone of a replica prevents from its second run on.
+  - zfs_info - a property that keeps a snapshot tool away, such as ``com.sun:auto-snapshot=false``, no longer counts as that tool.
+  - failover_drill - no longer claims that replication continues during a drill. Only the first run of a job works while
+    its replica is cloned.
   - failover_drill - clones of containers have ACLs and a size limit.
   - offsite_restore - restores a container that has filled its disk or takes more space on a raidz, and grows that disk.
   - offsite_restore - volumes are thick again on thick storage. One whose reservation does not fit is reported.

@@ -8,7 +8,8 @@ minor_changes:
     ``policy``. So do their playbooks, and the roles in ``drain_node_policy`` and ``rolling_upgrade_policy``.
   - Moves warn when a guest leaves its backup job or its offsite copies behind, and list that in ``lost``. An upgrade brings
     such guests home. ``offsite_copies`` notes its jobs in the cluster for this, with the new module ``offsite_note``.
-  - With ``proof`` or ``proof_by_tag``, a guest that was moved or started again only counts as done when it serves.
+  - With ``proof`` or ``proof_by_tag``, a guest that was moved or started again only counts as done when the
+    port answers or the command succeeds.
   - migrate - spreads guests over several targets.
   - Playbooks take ``to`` for ``targets``, ``guests=all``, and selectors as dictionaries. ``rolling_upgrade`` takes ``reboot``.
 deprecated_features:

@@ -11,12 +11,12 @@ minor_changes:
   - lab - caches ``quorate`` as pvedaemon does, opens the API of a node without quorum after 80 s, and has ``pvecm
     delnode``.
 bugfixes:
-  - The quorum is read from the status of HA, because ``/cluster/status`` keeps an old value. The recovery of one of two
-    nodes failed on it.
-  - recover_node, offsite_restore - ``fence`` only cuts the power if the work can follow, judged by a quorate host other
-    than the node, and the cut is always reported.
+  - recover_node - works in a cluster of two nodes whose ``/cluster/status`` still shows an old quorum. The quorum is read
+    from the status of HA.
+  - recover_node, offsite_restore - ``fence`` only cuts the power if another API host has a quorum and the recovery or
+    restore can start. The result always reports that the power was cut.
   - recover_node - takes the newest copy, also if an older one is on a node with more free memory.
   - recover_node - starts the guests of a node that was shut down in order, and with ``start=all`` those that an earlier
     run has left off. Guests that were not recovered start with ``state=returned``.
-  - recover_node, failover_drill - a missing disk counter is unknown, not a VM without a system.
+  - recover_node, failover_drill - a VM without disk statistics is no longer reported as having no operating system.
   - node_restart, rolling_upgrade - a node is not restarted under a guest that the account may not see.
