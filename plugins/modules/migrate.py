@@ -204,7 +204,8 @@ rate_bytes_s:
   type: int
   sample: 229531766
 lost:
-  description: The protection that the move costs. C(what) is V(backup) or V(offsite).
+  description: The protection that the move costs. C(what) is V(backup) or V(offsite). It is not looked at with
+    O(preflight=skip), or for a move that was in progress already.
   returned: success
   type: list
   elements: dict

@@ -70,3 +70,10 @@ def test_a_tpm_state_only_moves_to_iscsi_where_the_vm_starts_with_it(release, st
     lab.post("/nodes/pve1/qemu/100/status/start")
     lab.advance(30)
     assert bool(running(lab)) is starts
+
+
+def test_a_move_of_several_vms_counts_the_devices_too():
+    lab = with_gpus("pve1", "pve1", "pve2")
+    rows = call(lab, "migrate", {"guests": [100, 101], "to": ["pve2", "pve3"]}).result["guests"]
+    assert sorted("mapping-taken" in row.get("msg", "") for row in rows) == [False, True]
+    assert sorted(node for _vmid, node in running(lab)) == ["pve1", "pve2", "pve3"]

@@ -6,7 +6,7 @@
 inputs:
   fields:
     - id: secrets
-      label: Secrets of the tokens, a JSON object with one a cluster
+      label: Secrets of the tokens, a JSON object with one entry per cluster
       type: string
       secret: true
       multiline: true

@@ -103,8 +103,7 @@ class DrainRun:
         if not check:
             self._wait_for_moves_in_progress()
         prepared = prepare(work, self.request, self.report)
-        restarting = (move.guest for move in prepared.plan.moves_of(prepared.step) if move.mode is Mode.RESTART)
-        self.request.move.proofs.require_possible(filter(None, map(prepared.snapshot.guest, restarting)))
+        self._require_proofs(prepared)
         result = check_mode_result(prepared.plan, prepared.step, self.path)
         result |= {
             "changed": True,
@@ -121,6 +120,12 @@ class DrainRun:
         if check or not result["changed"]:
             return self._unless_hidden(result)
         return self._carry_out(self._begin(prepared), prepared.warnings) | {"findings": prepared.findings}
+
+    def _require_proofs(self, prepared: PreparedDrain) -> None:
+        """:raises Unsupported: the proof of a container that will be started again cannot be checked."""
+        vmids = [move.guest for move in prepared.plan.moves_of(prepared.step) if move.mode is Mode.RESTART]
+        vmids += [stay.guest for stay in prepared.plan.stays if stay.fate is Fate.STOP]
+        self.request.move.proofs.require_possible(filter(None, map(prepared.snapshot.guest, vmids)))
 
     def _is_same_work(self, state: DrainState | None) -> bool:
         """:raises Conflict: the interrupted drain had another plan or other options, and is not taken over."""

@@ -37,6 +37,7 @@ from ...model.cluster import Guest, Resources
 from ...model.condition import Condition, guest_status
 from ...model.ha import MOVING, HaStatus
 from ...model.ha_config import HaRule, group_rules, ha_resource, ha_rule
+from ...model.mapped_devices import wanted
 from ...model.move import Mode, MoveFacts
 from ...model.precondition import Precondition, precondition
 from ...model.quantity import and_more
@@ -120,9 +121,6 @@ def _known(
     if guest.template and before.local_disks:
         # Only their configurations show which guests are its linked clones.
         vmids |= {item.vmid for item in seen.guests if item.node == guest.node}
-    if any(key.startswith("hostpci") for key in before.mapped):
-        # The VMs on a target may hold its mapped devices.
-        vmids |= {item.vmid for item in seen.guests if item.node in targets and item.type == "qemu" and item.running}
     return snapshot_for(session, seen, vmids, targets)
 
 
@@ -138,8 +136,16 @@ def snapshot_for(session: Session, seen: Resources, vmids: Collection[int], targ
         if sum(item.maxmem for item in (*there, *moving)) > node.maxmem:
             chosen += there
     nodes = frozenset({*targets, *(item.node for item in chosen)})
-    selector = Selector(frozenset(item.vmid for item in chosen))
-    return replace(collect(session, SnapshotParts(EVERYTHING, selector, nodes=nodes), seen), guests=seen.guests)
+
+    def read_of(guests: Sequence[Guest]) -> ClusterState:
+        selector = Selector(frozenset(item.vmid for item in guests))
+        return replace(collect(session, SnapshotParts(EVERYTHING, selector, nodes=nodes), seen), guests=seen.guests)
+
+    state = read_of(chosen)
+    if any(wanted(state.config(item.vmid)) for item in moving):
+        # The VMs on a target may hold its mapped devices.
+        return read_of([*chosen, *(item for item in seen.guests if item.running and item.node in targets)])
+    return state
 
 
 def note_untouched(error: MobilityError, guest: Guest) -> None:
