@@ -369,7 +369,7 @@ def test_other_options_are_refused_until_the_work_is_finished(lab: Lab, journal:
 def test_a_drain_resumes_with_another_target_storage(journal: Path) -> None:
     lab = start(storages={**CLUSTER["storages"], "fast": {**CLUSTER["storages"]["tank"], "pool": "fast"}})
     with pytest.raises(Killed):
-        drain(lab, journal, session(lab, after=killed_in_a_move(lab)), parallel=1)
+        drain(lab, journal, session(lab, after=killed_in_a_move(lab)), parallel=1, order=(104,))
     assert where(lab)[102] == "pve1"
     assert drain(lab, journal, target_storage={"tank": "fast"})["resumed"] is True
     assert lab.get(f"/nodes/{where(lab)[102]}/qemu/102/config")["scsi0"].startswith("fast:")

@@ -41,7 +41,7 @@ NONSENSE: list[dict[str, Any]] = [
     {"ask": {"needs": {"pve1": "all"}}, "words": "upgrade and reboot"},
     {"ask": {"needs": {"pve1": {"reboot": "perhaps"}}}, "words": "true or false"},
     {"ask": {"needs": {"pve8": {"reboot": False}}}, "words": "pve8"},
-    {"ask": {"parallel": 0}, "words": "parallel"},
+    {"ask": {"parallel": -1}, "words": "parallel"},
     {"ask": {"accept": ["pased"]}, "words": "pased"},
     {"ask": {"report": "plan.pdf", "pinned": "stop"}, "words": ".html"},
     {"ask": {"dest": "/nowhere/plan.json", "pinned": "stop"}, "words": "Create the folder"},

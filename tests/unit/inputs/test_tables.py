@@ -128,7 +128,9 @@ def test_refusals(read, content, message):
 
 
 def test_every_option_is_a_column_and_others_are_reported(read):
-    (note,) = read(f"{','.join(ONE_IMPORT)},owner,notes,done\nesx:web1\n", notes=True)
+    # Placement rules are about all VMs together.
+    columns = [name for name in ONE_IMPORT if name != "placement"]
+    (note,) = read(f"{','.join(columns)},owner,notes,done\nesx:web1\n", notes=True)
     assert note.endswith("unknown columns are ignored: owner, notes, done.")
 
 

@@ -22,7 +22,7 @@ def node(times_by_disk, available):
     pool = STATE.storage("tank").where
     found = {pool: Dataset(pool, available=available)}
     for number, times in enumerate(times_by_disk):
-        snapshots = tuple(DatasetSnapshot(f"__replicate_104-0_{time}__", time * 10 + number, 5) for time in times)
+        snapshots = tuple(DatasetSnapshot(f"__replicate_104-0_{time}__", time * 10 + number, 5, 100) for time in times)
         found[f"{pool}/vm-104-disk-{number}"] = Dataset(f"{pool}/vm-104-disk-{number}", snapshots, used=100)
     return found
 

@@ -9,7 +9,14 @@ def printed(messages):
     row = {"severity": "warn", "id": "stale", "remedy": "run the job"}
     findings = [row | {"guest": vmid, "message": text} for vmid, text in enumerate(messages, 100)]
     summary = {"block": 0, "warn": len(findings), "accepted": 0}
-    result = {"title": "Cluster", "summary": summary, "estimate": {"seconds": 0}, "node_failures": [], "names": {}}
+    result = {
+        "title": "Cluster",
+        "summary": summary,
+        "estimate": {"seconds": 0},
+        "node_failures": [],
+        "repair": [],
+        "names": {},
+    }
     return [" ".join(text.split()) for text, _colour in lines(result | {"findings": findings}, 140) if text]
 
 
