@@ -139,7 +139,8 @@ def test_shown_stopped_gone_on_with_and_reported(lab: Lab, tmp_path: Path) -> No
     assert (now[101]["node"], now[110]["node"], now[120]["node"]) == ("pve1", "pve2", "pve1")
     assert lab.api("/cluster/ceph/flags/noout", host=1) == 0
     assert [row["poolid"] for row in lab.api("/pools")] == ["pve-mobility"]
-    assert "stopall" not in tasks(lab, "pve1"), "it was not restarted with a guest on it"
+    newest_first = tasks(lab, "pve1")
+    assert "qmshutdown" not in newest_first[: newest_first.index("stopall")], "it was not restarted with a guest on it"
     assert tasks(lab, "pve2").count("qmigrate") == 0, "a node that does not restart keeps its guests"
     told = json.loads((tmp_path / "report.json").read_text())
     assert told["good"] is True

@@ -21,7 +21,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.connection import
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Invalid, MaybeSent, PermissionDenied
 from ansible_collections.pve.mobility.plugins.module_utils.api.session import Session
 
-DATA = {"ticket": "PVE:a@pve:6B013360::ab+/c==", "CSRFPreventionToken": "6B013360:d+/e"}
+DATA = {"ticket": "PVE:a@pve:6B013360::ab+/c==", "CSRFPreventionToken": "6B013360:d+/e", "status": "ok", "version": "9"}
 PASSWORD = "pä ss&=+%"
 
 

@@ -20,6 +20,7 @@ SELECTING = ("guest", "guests", "exclude")
 """The options and variables that take a selector."""
 ALL = "all"
 """Selects every guest, unless one has this name."""
+_VISIBLE = "that the user may see (VM.Audit)"
 _RANGE = re.compile(r"([0-9]{1,9})(?:[-\u2013]([0-9]{1,9}))?")
 
 
@@ -80,22 +81,22 @@ def single_guests(typed: Any, option: str = "guests") -> list[str] | None:
 
 
 def select_guests(
-    typed: Any, guests: Iterable[Guest], option: str = "guests", among: str = "that the user may see (VM.Audit)"
+    typed: Any, guests: Iterable[Guest], option: str = "guests", among: str = _VISIBLE
 ) -> tuple[Guest, ...]:
     """Return the guests that match one value of each key, in the order in which they were typed.
 
     :param guests: all of the cluster. :param among: which guests these are. :return: none if nothing was typed.
     :raises Invalid: a value matches no guest, so that a typing error never leaves a guest out unnoticed.
     """
-    return GuestIndex(guests).select(typed, option)
+    return GuestIndex(guests, among=among).select(typed, option)
 
 
 class GuestIndex:
     """Serves many selectors with one pass over the guests. :param lenient: a value may match no guest."""
 
-    def __init__(self, guests: Iterable[Guest], *, lenient: bool = False) -> None:
+    def __init__(self, guests: Iterable[Guest], *, lenient: bool = False, among: str = _VISIBLE) -> None:
         self._guests = {guest.vmid: guest for guest in sorted(guests, key=lambda guest: guest.vmid)}
-        self._lenient = lenient
+        self._lenient, self._among = lenient, among
         self._words: dict[str, dict[str, list[Guest]]] = {}
 
     def select(self, typed: Any, option: str = "guests") -> tuple[Guest, ...]:
@@ -137,7 +138,7 @@ class GuestIndex:
                 unnamed = key in ("names", "listed") and not numbers and not all(guest.name for guest in guests)
                 hint = " Use the VMID of a guest whose node is offline." if unnamed else meant(value, by_word)
                 what = value if key == "listed" else f"{key}={value}"
-                raise Invalid(f"{option}: {what} selects no guest that the user may see (VM.Audit).{hint}")
+                raise Invalid(f"{option}: {what} selects no guest {self._among}.{hint}")
             found |= {guest.vmid: guest for guest in hits}
         return found
 

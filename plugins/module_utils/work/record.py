@@ -72,6 +72,15 @@ class Records:
         """Return a record without owning it. It may have a ``problem``."""
         return next((record for record in self.all() if (record.kind, record.subject) == (kind, subject)), None)
 
+    def tidy(self) -> None:
+        """Remove the pools that a run has left when it was killed while it removed its record."""
+        comments = self.pools.read()
+        newest = {revision.key: revision for revision in revisions(comments)}
+        left = [revision for revision in newest.values() if not revision.resting and decode(revision).removed]
+        with contextlib.suppress(ApiError, Conflict):
+            for revision in left:
+                put_to_rest(self.pools, revision, comments, self.now())
+
     def were_overwritten(self) -> bool:
         """Return whether somebody has replaced the comment that holds the records."""
         return was_overwritten(self.pools.read(fresh=2.0))

@@ -207,6 +207,8 @@ class DiskMover:
     def _start(self) -> None:
         work = self.work
         if self._starting is None:
+            if not self._running():
+                work.power_since = self.session.clock.monotonic()
             self._starting = Lane(start_guest(ClusterSteps(self.session), work.guest.path, ha=work.guest.managed))
         try:
             self._starting.poll()

@@ -40,7 +40,7 @@ class DiskWork:
     :ivar phase: ``look`` for moves by others, wait for the ``foreign`` task, ``stop`` the guest, ``move`` its disks one
         by one, ``start`` the guest again, ``over``.
     :ivar foreign: UPID of a task that locks the configuration of the guest, and does not say what it moves.
-    :ivar restart: the guest was running and is started at the end. :ivar power_task: UPID of stop or start.
+    :ivar restart: the guest was running and is started at the end. :ivar power_task: UPID of the shutdown.
     :ivar trouble: a failure to report when the guest is running again.
     :ivar calm_since: clock when a task ended well without the expected change.
     """

@@ -62,6 +62,8 @@ def explain_stop(run: UpgradeRun, error: MobilityError) -> None:
 def close(task: UpgradeTask, began: int) -> dict[str, Any]:
     """End this run, however it went, and return the journal for the report."""
     record = task.record()
+    if record is None and not task.check:
+        task.records.tidy()
     if record is None or not task.owns(record):
         return {}
     try:
