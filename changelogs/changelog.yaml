@@ -68,13 +68,13 @@ releases:
         before any guest moves. The installation runs detached on the node, and survives
         a lost connection.
       minor_changes:
-      - The Python package proxmoxer is no longer needed, only requests. An ``api_host``
-        that redirects is refused.
       - All playbooks and modules take guests in one syntax, such as ``100-105``,
         ``web*`` and ``tags=web``, and forgive letter case.
       - Planning, and audits of large clusters, take less processor time.
       - Roles and modules read the ``pve_api_*`` variables. Playbooks publish their
         results for AWX, and warn of unused variables.
+      - The Python package proxmoxer is no longer needed, only requests. An ``api_host``
+        that redirects is refused.
       - cluster_ready, rolling_upgrade - accept single health checks of Ceph by name.
       - drain, drain_storage - add ``exclude``.
       - drain, rolling_upgrade - ``max_down`` limits how many guests with a tag are
@@ -97,6 +97,137 @@ releases:
     release_date: '2026-12-25'
   1.0.0:
     changes:
+      bugfixes:
+      - A task that fails returns ``changed`` as true if it has written anything,
+        or may have. A bug in the collection has the kind ``internal`` and a traceback,
+        and is no longer blamed on a proxy.
+      - A write that a gateway may have passed on, or whose answer is not TLS, is
+        not repeated, and not reported as refused.
+      - An ``api_host`` that redirects works again.
+      - Leases are no longer an hour off when daylight saving time ends.
+      - Moves, drains and restores count what small blocks take on a raidz and what
+        thick volumes reserve, and say when the layout of a pool is unknown.
+      - Moves, the audit and recoveries count the devices of PCI mappings (``mapping-taken``).
+        A running container with a device of its node no longer moves, unless you
+        accept ``container-device``.
+      - Playbooks and roles find the host of a node by its name with any domain, by
+        its address, or by its certificate (new module ``node_hosts``). A playbook
+        that matches no host fails.
+      - Playbooks refuse a variable that should limit their work and would be ignored,
+        such as ``guests`` for ``evacuate_node``.
+      - The record of work no longer keeps nested pools, with which the inventory
+        of community.proxmox lists no host. Update all controllers of a cluster together,
+        because 0.3.0 does not see the new records.
+      - drain - ``empty`` is ``null``, with a warning, if the account can read that
+        ``NoAccess`` hides guests from it.
+      - drain - a guest that a failed move has left off is started by the next run,
+        or by the return.
+      - drain - shuts no guest down after a move has failed, and its error names the
+        first cause.
+      - failover_drill - clones of containers have ACLs and a size limit.
+      - failover_drill - no longer claims that replication continues during a drill.
+        Only the first run of a job works while its replica is cloned.
+      - import_vm, import_wave - an incomplete VM is not destroyed if somebody has
+        given it a disk, or has started it after a failed live import.
+      - move_disk - ``progress`` always has ``number``, ``count``, ``size`` and ``progress``.
+      - move_disk - refuses to move a TPM state to iSCSI where the VM would no longer
+        start.
+      - node_restart, rolling_upgrade - a node is not restarted under a guest that
+        the account may not see.
+      - offsite_jobs - a command that fails half way is reported as a change.
+      - offsite_restore - restores a container that has filled its disk or takes more
+        space on a raidz, and grows that disk.
+      - offsite_restore - volumes are thick again on thick storage. One whose reservation
+        does not fit is reported.
+      - preflight, replication_info - report pools with permanent data errors, also
+        those of offsite servers.
+      - recover_node - ``discard`` no longer destroys an old disk that only has the
+        name of a disk of the guest.
+      - recover_node - ``state=returned`` checks the space before it renames a disk,
+        removes the reservation of kept volumes, and moves the other guests home if
+        one cannot go.
+      - recover_node - ends each ``zfs receive`` that still waits for the dead node.
+        Otherwise Proxmox VE would later roll the disk back while the guest runs.
+      - recover_node - starts the guests of a node that was shut down in order, and
+        with ``start=all`` those that an earlier run has left off. Guests that were
+        not recovered start with ``state=returned``.
+      - recover_node - takes the newest copy, also if an older one is on a node with
+        more free memory.
+      - recover_node - the plan reports holds, clones and keys that are not loaded.
+        Newer data is also kept on encrypted pools, and a second attempt does not
+        copy it again.
+      - recover_node - the space for kept data is right for thick volumes and linked
+        clones, and for several guests together. Access times in the replica of a
+        container are not kept.
+      - recover_node - works in a cluster of two nodes whose ``/cluster/status`` still
+        shows an old quorum. The quorum is read from the status of HA.
+      - recover_node, failover_drill - a VM without disk statistics is no longer reported
+        as having no operating system.
+      - recover_node, offsite_restore - ``fence`` only cuts the power if another API
+        host has a quorum and the recovery or restore can start. The result always
+        reports that the power was cut.
+      - remote_migrate - ``delete`` keeps the source if the target was replaced or
+        restored, or the source was used, since the move.
+      - remote_migrate - moves guests on storage plugins such as LINSTOR, and copies
+        all settings of a backup job.
+      - remote_migrate - never starts the copy in the target cluster unless the migration
+        task has handed it over, even if somebody has unlocked it.
+      - remote_migrate - reports that backup jobs for all guests exclude the kept
+        source, and removes that exclusion with ``delete``.
+      - zfs_info - a property that keeps a snapshot tool away, such as ``com.sun:auto-snapshot=false``,
+        no longer counts as that tool.
+      deprecated_features:
+      - Variables of playbooks without a prefix in the inventory, such as ``node``.
+        Put the name of the playbook or of its role in front, as the warning says.
+        Nothing changes for ``-e``.
+      minor_changes:
+      - Each playbook names the features of ``api_access`` that its token needs. The
+        guides are grouped by job, and have pages on notifications and on updating
+        the collection.
+      - Moves warn when a guest leaves its backup job or its offsite copies behind,
+        and list that in ``lost``. An upgrade brings such guests home. ``offsite_copies``
+        notes its jobs in the cluster for this, with the new module ``offsite_note``.
+      - Placement rules in ``pve_placement`` keep guests apart, together or on certain
+        nodes. The affinity tags of ProxLB and the tags in ``max_down`` count too.
+        The audit reports broken rules, and the moves that repair them.
+      - Playbooks take ``to`` for ``targets``, ``guests=all``, and selectors as dictionaries.
+        ``rolling_upgrade`` takes ``reboot``.
+      - The Python package proxmoxer is required again. Execution environments get
+        it with the collection.
+      - The audit and ``failover_check`` warn of a ``zfs receive`` that still waits
+        for a dead node (``zfs-waiting-receiver``). ``zfs_info`` returns ``receivers``,
+        and ``failover_info`` returns ``ask_nodes``.
+      - The lab's ZFS knows holds, clones, reservations, ``refquota``, keys, full
+        pools and waiting receivers.
+      - The page on security lists each step that cannot be undone, with its proof.
+      - With ``proof`` or ``proof_by_tag``, a guest that was moved or started again
+        only counts as done when the port answers or the command succeeds.
+      - failover_drill - says beforehand how old the copies can get, and runs the
+        jobs after its clean-up. The audits name a forgotten drill (``replica-drill``).
+      - lab - ZFS pools can be a raidz, and have permanent data errors.
+      - lab - caches ``quorate`` as pvedaemon does, opens the API of a node without
+        quorum after 80 s, and has ``pvecm delnode``.
+      - migrate - spreads guests over several targets.
+      - migrate, drain, upgrade_plan and recover_node have the same options for how
+        guests move, and take them together as ``policy``. So do their playbooks,
+        and the roles in ``drain_node_policy`` and ``rolling_upgrade_policy``.
+      - offsite_info - lists the copies of all guests, with names, tags and sizes.
+      - offsite_restore - restores several guests by the usual selectors or ``all``,
+        with one result for all of them. ``start`` starts them in their order and
+        proves that they boot.
+      - preflight - reports ZFS pools of which 80 per cent are used or reserved (``zfs-pool-full``).
+      - recover_node - ``state=retired`` warns if two nodes remain without a QDevice,
+        and can be repeated after ``pvecm delnode``.
+      - recover_node - the option ``accept_old_copy`` names the guests that may start
+        from a copy that is far older than its schedule promises, or than another
+        copy. Without it they are not started.
+      - recover_node - the option ``fencing`` lets a playbook find out whether the
+        recovery can follow before it cuts the power.
+      - replication_job, replication_policy - check the space for new replicas on
+        both sides (``replica-space``, ``space-source``). A job whose data cannot
+        fit is not created.
+      - status, preflight - the finding ``left-behind`` names guests that were not
+        recovered, kept datasets, kept sources, and a failback that is still off.
       release_summary: 'Moves guests, disks and replicas in and between Proxmox VE
         clusters, checks first what would go wrong, and waits until everything has
         arrived. Start with the playbooks ``audit``, ``evacuate_node`` and ``rolling_upgrade``.
@@ -106,6 +237,14 @@ releases:
         the collection" of the documentation has the steps.'
     fragments:
     - 1.0.0.yml
+    - client.yml
+    - datasets.yml
+    - irreversible.yml
+    - manual.yml
+    - openzfs.yml
+    - policy.yml
+    - recovery-proof.yml
+    - remote-proof.yml
     modules:
     - description: Manage an account and API token with the least privileges they
         need
@@ -153,6 +292,9 @@ releases:
     - description: Move disks of a virtual machine or container to another storage
       name: move_disk
       namespace: ''
+    - description: Find the inventory hosts of the nodes
+      name: node_hosts
+      namespace: ''
     - description: Check which node of the cluster a host is
       name: node_identity
       namespace: ''
@@ -170,6 +312,9 @@ releases:
       namespace: ''
     - description: Manage the pve\-zsync jobs of a node
       name: offsite_jobs
+      namespace: ''
+    - description: Note in the cluster which guests a node copies offsite
+      name: offsite_note
       namespace: ''
     - description: Restore a guest from its offsite copy
       name: offsite_restore
