@@ -114,8 +114,8 @@ class ActionModule(Action):
         if not pattern or pattern in LOCALHOST or self._vars.get("inventory_hostname") != "localhost":
             return
         lookup: Any = lookup_loader.get("ansible.builtin.inventory_hostnames", loader=self._loader)
-        if not lookup.run([pattern], self._vars):
-            groups = self._vars["groups"]
+        groups = self._vars.get("groups", {"all": []})
+        if not lookup.run([pattern if isinstance(pattern, list) else str(pattern)], {"groups": groups}):
             names = [*groups["all"], *groups]
             close = spelled(str(pattern), names)
             hint = f" Did you mean {close}?" if close in names else meant(close, names)

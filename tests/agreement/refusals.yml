@@ -283,12 +283,14 @@ refusals:
 
 # Blocking findings for moves that Proxmox VE would start, and the harm that is certain.
 harm:
+  container-device: the container is shut down and moved, and does not start where the device is missing
   cpu-host: the running VM loses instructions that it was told to have
   cpu-vendor: the same, for CPU types of one vendor; generic types only warn
   disk-cloudinit-running: a volume is deleted that the VM has open
   disk-foreign: the volume of another owner is deleted
   disk-has-clones: the source stays, and is in no configuration
   disk-leaves-replication: each later replication run fails; shared storage only warns
+  disk-tpm-iscsi: the VM no longer starts
   guest-stranded: the migration hangs for ever
   ha-partner-stuck: the HA manager takes a partner along whose own move is blocked
   memory: more would be in use than the target has; assigning more only warns
@@ -297,6 +299,8 @@ harm:
   no-target: there is no node to move to
   node-cordoned: the node is about to be restarted or worked on
   node-down: only in an audit, where guests are down
+  placement-strict: the user's own rule forbids it
+  tpm-on-iscsi: the VM does not start on the target
   passthrough-forced: the guest loses its device
   plan-unproven: the plan breaks one of its own rules
   replica-held: the move overwrites data that only the target has

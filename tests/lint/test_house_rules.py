@@ -28,6 +28,8 @@ CLOCK_CALLS = {"sleep", "time", "time_ns", "monotonic", "monotonic_ns", "perf_co
 CLOCK_MODULES = {"time", "datetime", "date", "asyncio"}
 MODULE_CODE_LINES = 160
 BEHAVIOUR = "docs/proxmox-ve.md"
+SANITY_OUTPUT = "tests/output/"
+"""ansible-test writes here, and may run at the same time."""
 POINTER = re.compile(re.escape(BEHAVIOUR) + r"((?:[\s,]+(?:and )?§[\d.]*\d)+)")
 
 
@@ -35,7 +37,7 @@ def files(*folders: str, suffixes: Set[str] = PYTHON) -> Iterator[tuple[str, str
     """Name and text of the project's files under the folders; all of them for none."""
     for path in sorted(TREE.rglob("*")):
         name = path.relative_to(TREE).as_posix()
-        if "__pycache__" in path.parts or not path.is_file() or name.startswith(FOREIGN):
+        if "__pycache__" in path.parts or not path.is_file() or name.startswith((*FOREIGN, SANITY_OUTPUT)):
             continue
         if folders and not name.startswith(tuple(f"{folder}/" for folder in folders)):
             continue
