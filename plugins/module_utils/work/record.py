@@ -34,7 +34,7 @@ from ..model.record import (
     was_overwritten,
 )
 from .owner import ENDED_RUNS, NotOwner, is_dead, require_controller, task_owner
-from .resting import BUSY_S, LOCK_PREFIX, locks, put_to_rest
+from .resting import BUSY_S, LOCK_PREFIX, locks, put_to_rest, remove_dead_locks
 from .stores import FileStore, PoolStore, state_folder
 
 LEASE_S = 300
@@ -78,6 +78,8 @@ class Records:
         newest = {revision.key: revision for revision in revisions(comments)}
         left = [revision for revision in newest.values() if not revision.resting and decode(revision).removed]
         with contextlib.suppress(ApiError, Conflict):
+            if any(pool.startswith(LOCK_PREFIX) for pool in comments):
+                remove_dead_locks(self.pools, comments, self.now())
             for revision in left:
                 put_to_rest(self.pools, revision, comments, self.now())
 

@@ -95,6 +95,10 @@ def _move(store: PoolStore, mine: Revision, comments: Mapping[str, str], now: in
     for revision in found:
         if revision.key in moved and not revision.resting:
             store.delete(revision.pool)
+    remove_dead_locks(store, comments, now)
+
+
+def remove_dead_locks(store: PoolStore, comments: Mapping[str, str], now: int) -> None:
     for pool in comments.keys() - locks(comments, now).keys():
         if pool.startswith(LOCK_PREFIX):
             store.delete(pool)
