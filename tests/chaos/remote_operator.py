@@ -96,7 +96,11 @@ class Copy:
         others = [node for node in self.cluster.nodes if node != self.entry.node]
         live = {"online": 1, "with-local-disks": 1} if self.entry.type == "qemu" else {"restart": 1}
         if others:
+            labels = [volume.notes for volume in self.volumes]
             self._request("migrate", target=others[0], **(live if self.runs else {}))
+            # A mirror brings the data, but not the notes that stand for it here.
+            for volume, label in zip(self.volumes, labels, strict=False):
+                volume.notes = volume.notes or label
 
     def restore(self):
         if self.volumes and self._replace("restore", {k: v for k, v in self.settings.items() if k != "lock"}):

@@ -143,4 +143,5 @@ def running(lab: Lab) -> set[str]:
         for vmid, process in node.running.items()
         if process.qmpstatus == "running" and vmid in cluster.fs.vmlist
     ]
-    return {config.get("name") or config["hostname"] for config in configs}
+    # The configuration that reserves an ID in the target has no name and no disk, but an operator can start it.
+    return {config.get("name") or config.get("hostname") for config in configs} - {None}
