@@ -76,7 +76,7 @@ def losses(state: ClusterState, before: Guest, after: Guest) -> list[Loss]:
 
 def lost_by_move(state: ClusterState, guest: Guest, source: str, target: str) -> list[Loss]:
     """Return what a move that succeeds costs."""
-    if not state.offsite_of(guest.vmid) and not state.backup_jobs:
+    if not state.offsite_of(guest.vmid) and not depends_on_node(state):
         return []
     return losses(state, replace(guest, node=source), replace(guest, node=target))
 
