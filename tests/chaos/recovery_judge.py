@@ -91,7 +91,7 @@ class Judge:
         if node.up and node.member:
             self.found["outage"] = f"{name} is fenced, although it is healthy"
         elif node is self.victim and node.powered and not self.started_from:
-            # A replication that was running has gone on without corosync.
+            # A replication that was running continued without corosync.
             self.node_fails()
 
     def operator_did(self, deed):

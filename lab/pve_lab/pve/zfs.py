@@ -202,7 +202,7 @@ class Dataset:
         self.volume.snapshots.remove(snapshot)
 
     def destroy(self, *, recursive: bool) -> None:
-        """:raises Exit: something depends on it. Snapshots may have gone all the same."""
+        """:raises Exit: something depends on it. Some snapshots may already be destroyed."""
         snapshots = self.volume.snapshots
         if snapshots and not recursive:
             names = [f"{self.name}@{item.name}" for item in snapshots]

@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Recoveries and moves between clusters that a release has begun are finished from its record in the cluster."""
+"""Recoveries and moves between clusters that a release started are finished from its record in the cluster."""
 
 import pytest
 

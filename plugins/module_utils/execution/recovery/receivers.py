@@ -113,7 +113,7 @@ class WaitingReceivers:
         def gone() -> bool:
             run.show(())
             text = self._processes(node)
-            # A parent may have begun its rollback at the last moment.
+            # A parent may have started its rollback at the last moment.
             return process_ids(text).isdisjoint(pids) and rolled_back(text).isdisjoint(item.disk for item in alive)
 
         clock = run.session.clock

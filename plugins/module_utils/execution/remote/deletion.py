@@ -15,7 +15,7 @@ _USING = ("start", "resume", "restore", "create", "rollback")
 
 
 def objection(source: Side, target: Side, transfer: Transfer, attempt: Attempt | None) -> str:
-    """Read both copies again, and return why the source must not be deleted; empty if nothing speaks against it."""
+    """Read both copies again, and return why the source must not be deleted; empty if it may be."""
     old, new = source.find(transfer.origin), target.find(transfer.arrival)
     if old is None or not old.identity.matches(transfer.identity):
         return "its ID now belongs to another guest"

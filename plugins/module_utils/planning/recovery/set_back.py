@@ -16,7 +16,7 @@ class SetBack:
     """What happens to one disk.
 
     :ivar to: the snapshot that all disks share, or a later one with the same data that ZFS would not destroy.
-    :ivar keep: newer data is copied first. :ivar copy: a copy that an earlier run has begun or finished.
+    :ivar keep: newer data is copied first. :ivar copy: a copy that an earlier run started or finished.
     """
 
     disk: Dataset
