@@ -19,8 +19,10 @@
 #   accept: IDs of findings to accept
 #   accept_note: why you accept them
 #   rules, thresholds, isolated: as in the module preflight
+#   min_speed (migration_network_min_speed): Mbit/s that each link of the migration network must have
+#   min_mtu (migration_network_min_mtu): MTU that each of these links must have
 #   zfs_nodes (the group pve_nodes, if it exists): inventory hosts to check for snapshots and tools that interfere with
-#     replication, over SSH as root. Hosts of other clusters are skipped.
+#     replication, and for the speed of links, over SSH as root. Hosts of other clusters are skipped.
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Audit a cluster
   hosts: "{{ pve_hosts | default('localhost') if query('ansible.builtin.inventory_hostnames', pve_hosts | default('localhost')) else 'localhost' }}"
@@ -36,12 +38,15 @@
           rules: []
           thresholds: {}
           isolated: false
+          min_speed: "{{ migration_network_min_speed | default(0) }}"
+          min_mtu: "{{ migration_network_min_mtu | default(0) }}"
           zfs_nodes: "{{ groups['pve_nodes'] | default([]) }}"
       register: variables
 
-    - name: Check ZFS on the nodes
+    - name: Read ZFS and the speed of links on the nodes
       pve.mobility.node_identity:
         zfs: true
+        links: true
       delegate_to: "{{ item }}"
       loop: "{{ variables.given.zfs_nodes }}"
       register: audit_hosts
@@ -50,20 +55,19 @@
     - name: Check the cluster
       pve.mobility.preflight:
         scope: cluster
-        node_facts: >-
-          {{ audit_hosts.results | selectattr('zfs', 'defined') | items2dict('node', 'zfs')
-             | combine(dict(audit_unread | map(attribute='item') | zip(audit_unread))) }}
+        host_facts: "{{ audit_hosts.results }}"
         accept: "{{ variables.given.accept }}"
         accept_note: "{{ variables.given.accept_note }}"
         rules: "{{ variables.given.rules }}"
-        thresholds: "{{ variables.given.thresholds }}"
+        thresholds: "{{ audit_links | combine(variables.given.thresholds) }}"
         isolated: "{{ variables.given.isolated }}"
         fail_on: "{{ variables.given.fail_on }}"
         report: "{{ variables.given.report or omit }}"
       register: audit
       vars:
-        audit_unread: >-
-          {{ audit_hosts.results | selectattr('failure', 'defined') | rejectattr('failure.kind', 'eq', 'conflict') }}
+        audit_links:
+          min_link_mbit: "{{ variables.given.min_speed }}"
+          min_link_mtu: "{{ variables.given.min_mtu }}"
 
     - name: Show the path of the report
       ansible.builtin.debug:

@@ -12,7 +12,15 @@ import yaml
 
 from tools.area import CHECKOUT
 
-HELPERS = {"node_hosts", "node_identity", "upgrade_report", "upgrade_state", "upgrade_step", "variables"}
+HELPERS = {
+    "node_hosts",
+    "node_identity",
+    "ssh_speed_info",
+    "upgrade_report",
+    "upgrade_state",
+    "upgrade_step",
+    "variables",
+}
 """Modules that only the playbooks and roles need."""
 _SECTION = re.compile(r"(?<=<!-- Written by python -m tools\.contents -->\n).*?(?=<!-- end -->)", re.DOTALL)
 

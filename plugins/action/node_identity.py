@@ -9,6 +9,7 @@ from typing import Any
 
 from ..module_utils.api.connection import from_options
 from ..module_utils.api.session import Session
+from ..module_utils.execution.node.links import read_port_speeds
 from ..module_utils.execution.zfs.over_shell import read_over_shell
 from ..plugin_utils.action import Action
 from ..plugin_utils.node_host import host_of
@@ -23,5 +24,11 @@ class ActionModule(Action):
         with self._environment():
             options = self.options()
             host = host_of(self)
-            result = {"changed": False, "node": host.prove(Session(from_options(options)), options["node"])}
-            return result | {"zfs": read_over_shell(host)} if options["zfs"] else result
+            session = Session(from_options(options))
+            node = host.prove(session, options["node"])
+            result: dict[str, Any] = {"changed": False, "node": node}
+            if options["zfs"]:
+                result["zfs"] = read_over_shell(host)
+            if options["links"]:
+                result["links"] = read_port_speeds(session, host, node)
+            return result

@@ -14,10 +14,11 @@ from typing import Any
 from ansible.utils.display import Display
 
 from ..module_utils.api.errors import Blocked, Invalid
-from ..module_utils.checks.finding import Severity
+from ..module_utils.checks.finding import FAILS_ON
 from ..module_utils.checks.judge import kinds
 from ..module_utils.compat.preflight import scope_of
 from ..module_utils.execution.accepting import judging, unread_zfs
+from ..module_utils.inputs.host_facts import port_speeds, zfs_by_node
 from ..module_utils.inputs.placement import parse_placement, placement_of
 from ..module_utils.model.quantity import and_more
 from ..module_utils.model.snapshot import to_plain
@@ -31,11 +32,6 @@ from ..plugin_utils.reports import page
 from ..plugin_utils.reports import preflight as report
 from ..plugin_utils.terminal import findings as table
 
-_FAILS: dict[str, frozenset[Severity]] = {
-    "block": frozenset({Severity.BLOCK}),
-    "warn": frozenset({Severity.BLOCK, Severity.WARN}),
-    "never": frozenset(),
-}
 _NEEDS = {"move": ("guest", "target"), "drain": ("node",), "cluster": ()}
 
 
@@ -43,11 +39,13 @@ class ActionModule(JudgingAction):
     """Judges, and shows what it found."""
 
     def judged(self, options: dict[str, Any], state: ClusterState) -> dict[str, Any]:
+        options["node_facts"] = zfs_by_node(options["host_facts"]) | (options["node_facts"] or {})
         state = replace(state, unknown=state.unknown + unread_zfs(options))
         own = rules.parse(options["rules"], kinds())
         nodes = [node.name for node in state.nodes]
         placement = placement_of(parse_placement(options["placement"]), {}, state.guests, nodes)
-        judge = replace(judging(options, {*kinds(), *(rule.id for rule in own)}), placement=placement)
+        judge = judging(options, {*kinds(), *(rule.id for rule in own)})
+        judge = replace(judge, placement=placement, port_speeds=port_speeds(options["host_facts"]))
         verdict = _verdict(options, state, judge)
         if own:
             plain = to_plain(state)
@@ -59,7 +57,7 @@ class ActionModule(JudgingAction):
         if options["report"]:
             page.write(options["report"], "preflight", report.values(result, state), result)
             result["report"] = options["report"]
-        blocking = [item for item in verdict.findings if verdict.counts(item, _FAILS[options["fail_on"]])]
+        blocking = [item for item in verdict.findings if verdict.counts(item, FAILS_ON[options["fail_on"]])]
         if blocking:
             first = blocking[0]
             about = result["names"].get(str(first.guest), "")

@@ -206,6 +206,13 @@ options:
           - Speed of the migration network in Mbit/s, which the API does not know. Used for estimates without observed
             moves, and to check whether encryption is slower than the link. Defaults to V(10000).
         type: float
+      min_link_mbit:
+        description: Minimum speed in Mbit/s of the links that migrations use. Only
+          O(pve.mobility.preflight#module:host_facts) know it; otherwise it is reported as C(not-judged).
+        type: float
+      min_link_mtu:
+        description: Minimum MTU of the links that migrations use.
+        type: float
   isolated:
     description: Whether the migration network is isolated, so that V(insecure) migration is acceptable.
     type: bool

@@ -15,7 +15,7 @@ description:
   - Shows the settings for migrations and replication. Checks that every node has exactly one active address in the
     network, that it is not the corosync link, and that all nodes use the same MTU.
   - Real rates come from the logs of recent migrations.
-  - The role C(pve.mobility.migration_network) also checks the speed of links and of SSH, which the API does not know.
+  - The API does not know the speed of links. Read it with M(pve.mobility.node_identity), and pass it as O(host_facts).
 notes:
   - "Privileges: C(Sys.Audit) on C(/), C(SDN.Audit) on C(/sdn/zones/localnetwork) to see the bridges of nodes, and with
     O(recent) C(Sys.Audit) on C(/nodes) to see other users' migrations."
@@ -33,6 +33,21 @@ options:
     description: Number of recent migrations per node to take rates from. V(0) means none.
     type: int
     default: 10
+  min_speed:
+    description:
+      - Minimum speed of every link in Mbit/s. For a bond, the slowest port counts.
+      - An unknown speed is reported too, with the evidence C(unknown).
+    type: int
+    default: 0
+  min_mtu:
+    description: Minimum MTU of every link.
+    type: int
+    default: 0
+  host_facts:
+    description: The C(results) of a loop over M(pve.mobility.node_identity) with C(links).
+    type: list
+    elements: dict
+    default: []
 seealso:
   - module: pve.mobility.cluster_options
 """
@@ -79,11 +94,29 @@ networks:
     - network: 10.10.0.0/24
       ok: true
       nodes: [{node: pve1, interface: bond1, address: 10.10.0.1, mtu: 9000, ports: [eno2, eno3]}]
+links:
+  description: How the nodes are connected. C(mbit) is null if it is unknown; C(asked) means that O(host_facts) has the
+    node.
+  returned: success
+  type: list
+  elements: dict
+  sample: [{node: pve1, interface: bond1, mtu: 9000, mbit: 10000, asked: true}]
+link_mbit:
+  description: Speed of the slowest link in Mbit/s; null if no speed is known.
+  returned: success
+  type: int
+  sample: 10000
+risks:
+  description: IDs of those RV(findings) despite which migrations would work.
+  returned: success
+  type: list
+  elements: str
+  sample: [network-corosync]
 findings:
   description:
     - Problems with the networks, the worst first, in the same form as those of M(pve.mobility.preflight).
     - The IDs are V(network-no-address), V(network-many-addresses), V(network-unproven), V(network-corosync),
-      V(network-mtu), V(network-prefix) and V(network-overlap).
+      V(network-mtu), V(network-prefix), V(network-overlap), V(link-speed) and V(link-mtu).
   returned: success
   type: list
   elements: dict
@@ -108,18 +141,28 @@ failure:
 
 from typing import Any
 
+from ..module_utils.execution.accepting import check_minimum
 from ..module_utils.execution.datacenter.network_info import run as look
+from ..module_utils.inputs.host_facts import port_speeds
+from ..module_utils.model.thresholds import Thresholds
 from ..module_utils.surface import Call, main, observes, spec
 
 SPEC = spec(
     networks={"type": "list", "elements": "str", "default": []},
     recent={"type": "int", "default": 10},
+    min_speed={"type": "int", "default": 0},
+    min_mtu={"type": "int", "default": 0},
+    host_facts={"type": "list", "elements": "dict", "default": []},
 )
 
 
 @observes
 def work(call: Call) -> dict[str, Any]:
-    return look(call.session, call.params["networks"], call.params["recent"])
+    params = call.params
+    check_minimum(params, min_speed=0, min_mtu=0)
+    required = Thresholds(min_link_mbit=params["min_speed"], min_link_mtu=params["min_mtu"])
+    speeds = port_speeds(params["host_facts"])
+    return look(call.session, params["networks"], params["recent"], required=required, speeds=speeds)
 
 
 if __name__ == "__main__":

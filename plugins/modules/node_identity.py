@@ -30,6 +30,10 @@ options:
     description: Whether to read ZFS on the node too. For many nodes, this is faster than M(pve.mobility.zfs_info).
     type: bool
     default: false
+  links:
+    description: Whether to read the speed of the node's network ports too, with C(ethtool).
+    type: bool
+    default: false
 seealso:
   - module: pve.mobility.cluster_info
 """
@@ -52,6 +56,11 @@ zfs:
   returned: success, with O(zfs)
   type: dict
   sample: {available: true, pools: [], datasets: [], snapshots: [], tools: []}
+links:
+  description: Speed in Mbit/s by physical port; null if the port does not report it.
+  returned: success, with O(links)
+  type: dict
+  sample: {eno1: 1000, eno2: 10000, eno3: null}
 failure:
   description: Details of the failure, for use in conditions.
   returned: failure

@@ -61,6 +61,13 @@ options:
     description: With O(scope=drain), the only nodes that guests may go to. As O(pve.mobility.drain#module:to).
     type: list
     elements: str
+  host_facts:
+    description:
+      - The C(results) of a loop over M(pve.mobility.node_identity), for checks of ZFS and of the speed of links.
+      - A host that failed is reported as C(not-judged). Hosts of other clusters are skipped.
+    type: list
+    elements: dict
+    default: []
   accept_note:
     description: Why you accept them. Returned in RV(accepted) with the user who ran the play.
     type: str

@@ -40,6 +40,15 @@ options:
         is really used. Datasets that only they contain count as created.
     type: dict
     default: {}
+  assume_created:
+    description: Whether missing datasets on the nodes of O(node_facts) count as created, because you will run
+      RV(commands).
+    type: bool
+    default: false
+  dataset_properties:
+    description: "Properties of the datasets that RV(commands) create, such as V({compression: zstd})."
+    type: dict
+    default: {}
   capacity_warn:
     description: Usage in per cent from which a pool is reported as full.
     type: int
@@ -115,6 +124,12 @@ create:
   type: list
   elements: dict
   sample: [{"node": "pve3", "dataset": "tank/vm", "storage": "tank"}]
+commands:
+  description: With O(assume_created), the commands that create the missing datasets, each for its node.
+  returned: success
+  type: list
+  elements: dict
+  sample: [{"node": "pve3", "dataset": "tank/vm", "storage": "tank", "argv": ["zfs", "create", "-p", "tank/vm"]}]
 unread:
   description: Parts that may be incomplete, with the missing privilege.
   returned: success
@@ -149,6 +164,8 @@ from ..module_utils.surface import Call, main, observes, spec
 SPEC = spec(
     storages={"type": "dict", "required": True},
     node_facts={"type": "dict", "default": {}},
+    assume_created={"type": "bool", "default": False},
+    dataset_properties={"type": "dict", "default": {}},
     capacity_warn={"type": "int", "default": 80},
     recent={"type": "int", "default": 0},
 )
@@ -158,7 +175,9 @@ SPEC = spec(
 def work(call: Call) -> dict[str, Any]:
     params = call.params
     wishes = standards(params["storages"])
-    return hold(call.session, wishes, params["node_facts"], params["capacity_warn"], params["recent"])
+    creating = params["dataset_properties"] if params["assume_created"] else None
+    facts = params["node_facts"]
+    return hold(call.session, wishes, facts, params["capacity_warn"], params["recent"], creating=creating)
 
 
 if __name__ == "__main__":

@@ -293,6 +293,8 @@ harm:
   disk-tpm-iscsi: the VM no longer starts
   guest-stranded: the migration hangs for ever
   ha-partner-stuck: the HA manager takes a partner along whose own move is blocked
+  link-mtu: the user's own minimum; for moves it warns
+  link-speed: the user's own minimum; for moves it warns
   memory: more would be in use than the target has; assigning more only warns
   network-corosync: only when that network is being chosen; for moves it warns
   network-unproven: only when that network is being chosen

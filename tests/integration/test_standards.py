@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
@@ -286,14 +287,23 @@ def test_check_mode_judges_as_the_run_does(tmp_path: Path) -> None:
         assert [text.partition("localhost   ")[2].partition("changed=")[2][0] for text in said] == ["3", "3", "0"]
 
 
-def test_an_address_runs_no_command(lab: Lab, tmp_path: Path) -> None:
-    """The API may say anything of an address, and the command that measures runs as root on nodes."""
-    address = f"::1%$(touch {tmp_path}/pwned)"
-    places = [{"node": node, "address": address} for node in ("pve1", "pve2")]
-    proof = {"networks": [{"network": "10.10.0.0/24", "nodes": places}]}
-    outcome = play(HERE / "playbooks/measure.yml", lab, variables={"said_by_the_api": proof})
-    assert "SSH over 10.10.0.0/24 does not work from pve1 to pve2" in outcome, outcome.text
-    assert list(tmp_path.iterdir()) == []
+def test_the_audit_judges_links(lab: Lab, tmp_path: Path) -> None:
+    """Migrations go through vmbr2, which has no port; replication through vmbr1."""
+    options(lab, migration={"network": "10.20.0.0/24"}, replication={"network": "10.10.0.0/24"})
+    wanted = {"migration_network_min_speed": 100_000, "migration_network_min_mtu": 9000, "report": "audit.json"}
+    inventory = write(tmp_path, lab.info["control"], ["pve1"])
+    outcome = play("pve.mobility.audit", lab, variables=wanted, inventory=inventory, folder=tmp_path)
+    assert outcome.code == 0, outcome.text
+    found = json.loads((tmp_path / "audit.json").read_bytes())["findings"]
+    about_links = [(item["id"], item["message"]) for item in found if "vmbr" in item["message"]]
+    assert about_links[:4] == [
+        ("link-mtu", "vmbr2 of pve1 has an MTU of 1500, but 9000 is required"),
+        ("link-speed", "vmbr1 of pve1 has 10000 Mbit/s, but 100000 are required"),
+        ("link-mtu", "vmbr2 of pve2 has an MTU of 1500, but 9000 is required"),
+        ("link-mtu", "vmbr2 of pve3 has an MTU of 1500, but 9000 is required"),
+    ]
+    assert about_links[4][0] == "not-judged"
+    assert about_links[4][1].startswith("the speed of vmbr2 of pve1, vmbr2 of pve2, vmbr1 of pve2")
 
 
 MIXED: dict[str, Any] = {

@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The page of findings describes each finding that code and roles report, and no other."""
+"""The page of findings describes each finding that the code reports, and no other."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def kinds() -> dict[str, Any]:
 
 
 def ids() -> Iterator[str]:
-    """Every id that code and roles give a finding outside of the kinds of the checks."""
+    """Every id that the code gives a finding outside of the kinds of the checks."""
     for path in CODE.rglob("*.py"):
         tree = ast.parse(path.read_text(encoding="utf-8"))
         constants = {
@@ -52,8 +52,6 @@ def ids() -> Iterator[str]:
                     value = constants.get(node.id) if isinstance(node, ast.Name) else getattr(node, "value", None)
                     if isinstance(value, str) and ID.fullmatch(value):
                         yield value
-    for path in (CHECKOUT / "roles").rglob("tasks/*.yml"):
-        yield from re.findall(r"'id': '([a-z-]+)'", path.read_text(encoding="utf-8"))
 
 
 def test_the_page_describes_each_finding_and_no_other() -> None:

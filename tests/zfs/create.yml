@@ -18,8 +18,7 @@
         tasks_from: create.yml
       vars:
         zfs_storage_hosts: {localhost: localhost}
-        zfs_storage_missing: {node: localhost, dataset: tank/deep/vm, storage: tank}
-        zfs_storage_dataset_properties: {compression: "on", atime: false}
+        zfs_storage_missing: {node: localhost, dataset: tank/deep/vm, argv: "{{ create_command }}"}
 
     - name: Ask again
       pve.mobility.zfs_info:

@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import shlex
 import subprocess
@@ -13,6 +14,7 @@ from pathlib import Path
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Invalid
+from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.zfs_standard import create_command
 from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.read import read_zfs
 from tests.zfs.pools import Vdev, create_pool
 
@@ -71,8 +73,9 @@ def test_the_module_and_the_role_as_a_user_runs_them(machine, tmp_path):
         script = f'#!/bin/bash\nexec {shlex.join(machine.ssh)} "/usr/sbin/{program} ${{*@Q}}" </dev/null\n'
         (tmp_path / program).write_text(script, encoding="utf-8")
         (tmp_path / program).chmod(0o755)
+    given = json.dumps({"create_command": create_command("tank/deep/vm", {"compression": "on", "atime": False})})
     done = subprocess.run(
-        ["ansible-playbook", "-i", "localhost,", "-c", "local", Path(__file__).with_name("create.yml")],
+        ["ansible-playbook", "-i", "localhost,", "-c", "local", "-e", given, Path(__file__).with_name("create.yml")],
         env=os.environ | {"PATH": f"{tmp_path}:{os.environ['PATH']}", "ANSIBLE_PYTHON_INTERPRETER": sys.executable},
         stdin=subprocess.DEVNULL,
         capture_output=True,

@@ -26,6 +26,14 @@ class Severity(enum.Enum):
         return ("block", "warn", "info").index(self.value)
 
 
+FAILS_ON: dict[str, frozenset[Severity]] = {
+    "block": frozenset({Severity.BLOCK}),
+    "warn": frozenset({Severity.BLOCK, Severity.WARN}),
+    "never": frozenset(),
+}
+"""The severities that fail a run, by the value of ``fail_on``."""
+
+
 @dataclass(frozen=True, slots=True)
 class Finding:
     """One result of a check. ``id`` is stable: playbooks use it to accept findings.

@@ -108,7 +108,7 @@ def prove(network: str, nodes: Iterable[NodeNetwork]) -> CheckedNetwork:
                 interface=interface.name,
                 address=address.partition("/")[0],
                 mtu=interface.mtu or DEFAULT_MTU,
-                ports=_physical(interface, node.interfaces),
+                ports=physical_ports(interface, node.interfaces),
             )
             places.append(place)
             findings += _beside(wanted, interface, address, node)
@@ -217,7 +217,7 @@ def _mtus(network: str, places: list[NetworkPlace]) -> Iterable[Finding]:
         )
 
 
-def _physical(interface: Interface, everything: tuple[Interface, ...]) -> tuple[str, ...]:
+def physical_ports(interface: Interface, everything: tuple[Interface, ...]) -> tuple[str, ...]:
     """Return the physical ports of an interface, which determine its speed."""
     known = {item.name: item for item in everything}
     below = interface.ports or ((interface.raw_device,) if interface.raw_device else ())
@@ -227,7 +227,7 @@ def _physical(interface: Interface, everything: tuple[Interface, ...]) -> tuple[
     for name in below:
         # A VLAN on a port of a bridge is named after it.
         item = known.get(name) or known.get(name.partition(".")[0])
-        found |= set(_physical(item, everything)) if item is not None and item is not interface else {name}
+        found |= set(physical_ports(item, everything)) if item is not None and item is not interface else {name}
     return tuple(sorted(found)) if below else (interface.name,)
 
 
@@ -243,7 +243,7 @@ def address_of_target(move: MoveFacts) -> Iterator[Finding]:
     facts = move.state.facts(move.target.name)
     if facts is None or not move.target.online or not move.state.knows("node_facts.interfaces", facts.name):
         return
-    yield from (item for item in prove(network, [_node(facts)]).findings if item.id in _NEEDED)
+    yield from (item for item in prove(network, [node_network(facts)]).findings if item.id in _NEEDED)
 
 
 _NEEDED = frozenset({NO_ADDRESS.id, MANY.id})
@@ -280,7 +280,9 @@ def _types(scope: Scope, options: ClusterOptions) -> Iterator[Finding]:
 def _in_use(scope: Scope, name: str) -> Iterator[Finding]:
     state = scope.state
     nodes = [
-        _node(facts) for facts in scope.facts() if state.knows("node_facts.interfaces", facts.name) or not facts.online
+        node_network(facts)
+        for facts in scope.facts()
+        if state.knows("node_facts.interfaces", facts.name) or not facts.online
     ]
     for finding in prove(name, nodes).findings:
         severity = finding.severity
@@ -307,7 +309,7 @@ def _unset(scope: Scope) -> Iterator[Finding]:
         )
 
 
-def _node(facts: NodeFacts) -> NodeNetwork:
+def node_network(facts: NodeFacts) -> NodeNetwork:
     return NodeNetwork(
         facts.name,
         interfaces=facts.interfaces if facts.online else None,

@@ -21,6 +21,7 @@ class Scope:
 
     :ivar now: Unix time of the snapshot by the cluster's clock; 0 if it is unknown.
     :ivar zfs: results of ``zfs_info`` by node; empty if there are none.
+    :ivar port_speeds: Mbit/s by node and port, of the nodes whose shell was asked.
     :ivar isolated: the administrator declares that nobody else can listen to the migration network.
     """
 
@@ -31,6 +32,7 @@ class Scope:
     zfs: Mapping[str, ZfsFacts] = field(default_factory=dict)
     isolated: bool = False
     placement: Placement = field(default_factory=Placement)
+    port_speeds: Mapping[str, Mapping[str, int | None]] = field(default_factory=dict)
 
     @property
     def now(self) -> int:

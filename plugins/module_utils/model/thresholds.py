@@ -18,6 +18,7 @@ class Thresholds:
     :ivar replica_gaps: how many of its intervals a replica may be old before it counts as stale.
     :ivar replica_interval: seconds; a schedule that asks for runs as often or more often is called too aggressive.
     :ivar link_mbit: speed of the migration network in Mbit/s, for estimates when no move was observed.
+    :ivar min_link_mbit: Mbit/s that each link of the migration network must have; ``min_link_mtu`` likewise.
     """
 
     memory_headroom: float = 10.0
@@ -27,3 +28,5 @@ class Thresholds:
     replica_gaps: float = 2.0
     replica_interval: float = 60.0
     link_mbit: float = 10_000.0
+    min_link_mbit: float = 0.0
+    min_link_mtu: float = 0.0

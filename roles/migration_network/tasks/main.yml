@@ -3,8 +3,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
 # Prove, measure, decide, set, prove again.
-- name: Identify the nodes of the hosts
+- name: Identify the nodes of the hosts, and read the speed of their ports
   pve.mobility.node_identity:
+    links: true
   delegate_to: "{{ item }}"
   loop: "{{ migration_network_nodes }}"
   register: migration_network_identities
@@ -22,10 +23,16 @@
   pve.mobility.migration_network_info:
     networks: "{{ [migration_network_network, migration_network_replication.network | default(none)] | select | unique | list }}"
     recent: "{{ migration_network_recent }}"
+    min_speed: "{{ migration_network_min_speed }}"
+    min_mtu: "{{ migration_network_min_mtu }}"
+    host_facts: "{{ migration_network_identities.results }}"
   register: migration_network_proof
 
-- name: Check the links of the nodes
-  ansible.builtin.include_tasks: links.yml
+- name: Set the hosts and links of the nodes
+  ansible.builtin.set_fact:
+    migration_network_hosts: "{{ migration_network_identities.results | items2dict('node', 'item') }}"
+    migration_network_links: "{{ migration_network_proof.links }}"
+    migration_network_measured: []
 
 - name: Measure the speed of SSH
   ansible.builtin.include_tasks: measure.yml
@@ -45,11 +52,7 @@
       remedies are shown above. Nothing was changed.
     quiet: true
   vars:
-    migration_network_severities: "{{ {'block': ['block'], 'warn': ['block', 'warn'], 'never': []}[migration_network_fail_on] }}"
-    migration_network_bad: >-
-      {{ (migration_network_proof.findings + migration_network_slow)
-         | selectattr('severity', 'in', migration_network_severities)
-         | rejectattr('id', 'in', migration_network_accept) }}
+    migration_network_bad: "{{ migration_network_proof.findings | pve.mobility.failing(migration_network_fail_on, migration_network_accept) }}"
 
 - name: Make sure that unencrypted migrations are safe
   ansible.builtin.assert:
@@ -68,14 +71,8 @@
       network: "{{ migration_network_network }}"
     replication: "{{ migration_network_replication | default(omit, true) }}"
     bwlimit: "{{ migration_network_bwlimit | default(omit, true) }}"
-    accept: "{{ migration_network_known + (migration_network_passed if migration_network_fail_on == 'never' else []) }}"
-  vars:
-    # The module does not look at links, and knows no findings about them.
-    migration_network_known: "{{ migration_network_accept | difference(['link-speed', 'link-mtu']) }}"
     # What would break every migration is never set without being accepted by its name.
-    migration_network_passed: >-
-      {{ migration_network_proof.findings | map(attribute='id') | unique
-         | difference(['network-no-address', 'network-many-addresses', 'network-unproven']) }}
+    accept: "{{ migration_network_accept + (migration_network_proof.risks if migration_network_fail_on == 'never' else []) }}"
   register: migration_network_set
 
 - name: Show the changes

@@ -2,7 +2,7 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
-# Look, create what is missing, look again, repair, look again, report. Each look is the same module.
+# Look, create what is missing, repair, look again, report.
 - name: Make sure that the plan can be written
   ansible.builtin.assert:
     that: zfs_storage_plan | expanduser | realpath | dirname is directory
@@ -32,41 +32,23 @@
   register: zfs_storage_shell
 
 - name: Compare the cluster with the standard
-  pve.mobility.zfs_storage_info: &look
+  pve.mobility.zfs_storage_info:
     storages: "{{ zfs_storage_standard }}"
-    node_facts: "{{ zfs_storage_facts }}"
+    node_facts: &facts "{{ dict(zfs_storage_identities.results | map(attribute='node') | zip(zfs_storage_shell.results)) }}"
+    assume_created: "{{ zfs_storage_create_datasets }}"
+    dataset_properties: "{{ zfs_storage_dataset_properties }}"
     capacity_warn: "{{ zfs_storage_capacity_warn }}"
     recent: "{{ zfs_storage_recent }}"
-  vars: &facts
-    zfs_storage_facts: >-
-      {{ dict(zfs_storage_identities.results | map(attribute='node') | zip(zfs_storage_shell.results)) }}
   register: zfs_storage_found
 
 - name: Create missing datasets
   ansible.builtin.include_tasks: create.yml
-  loop: "{{ zfs_storage_found.create }}"
+  loop: "{{ zfs_storage_found.commands }}"
   loop_control:
     loop_var: zfs_storage_missing
     label: "{{ zfs_storage_missing.dataset }} on {{ zfs_storage_missing.node }}"
   vars:
-    zfs_storage_hosts: "{{ dict(zfs_storage_identities.results | map(attribute='node') | zip(zfs_storage_nodes)) }}"
-  when: zfs_storage_create_datasets
-
-- name: Compare again
-  pve.mobility.zfs_storage_info: *look
-  vars:
-    # With --check, the cluster does not have the datasets yet.
-    zfs_storage_facts: >-
-      {%- set facts = dict(zfs_storage_identities.results | map(attribute='node') | zip(zfs_storage_shell.results)) -%}
-      {%- for item in zfs_storage_found.create if item.node in facts -%}
-      {%- set datasets = facts[item.node].datasets + [{'name': item.dataset, 'used': 0}] -%}
-      {%- set _ = facts.update({item.node: facts[item.node] | combine({'datasets': datasets})}) -%}
-      {%- endfor -%}
-      {{ facts }}
-  register: zfs_storage_created
-  when:
-    - zfs_storage_create_datasets
-    - zfs_storage_found.create | length > 0
+    zfs_storage_hosts: "{{ zfs_storage_identities.results | items2dict('node', 'item') }}"
 
 - name: Create or repair the definitions of storages
   pve.mobility.zfs_storage:
@@ -80,27 +62,27 @@
     bwlimit: "{{ item.bwlimit | default(omit) }}"
     disable: "{{ item.disable | default(omit) }}"
     # With --check, datasets that would have been created are still missing.
-    accept: "{{ zfs_storage_accept + (['dataset-missing'] if ansible_check_mode and zfs_storage_created is not skipped else []) }}"
-  loop: "{{ (zfs_storage_created if zfs_storage_created is not skipped else zfs_storage_found).repairs }}"
+    accept: "{{ zfs_storage_accept + (['dataset-missing'] if ansible_check_mode and zfs_storage_found.commands else []) }}"
+  loop: "{{ zfs_storage_found.repairs }}"
   loop_control:
     label: "{{ item.storage }}"
   register: zfs_storage_repaired
   when: zfs_storage_repair
 
 - name: Check what is left
-  pve.mobility.zfs_storage_info: *look
-  vars: *facts
+  pve.mobility.zfs_storage_info:
+    storages: "{{ zfs_storage_standard }}"
+    node_facts: *facts
+    capacity_warn: "{{ zfs_storage_capacity_warn }}"
+    recent: "{{ zfs_storage_recent }}"
   register: zfs_storage_left
   when:
-    - zfs_storage_repaired is changed
+    - zfs_storage_repaired is changed or zfs_storage_found.commands | length > 0
     - not ansible_check_mode
 
 - name: Set the result
   ansible.builtin.set_fact:
-    zfs_storage_result: >-
-      {{ zfs_storage_left if zfs_storage_left is not skipped
-         else zfs_storage_created if zfs_storage_created is not skipped
-         else zfs_storage_found }}
+    zfs_storage_result: "{{ zfs_storage_found if zfs_storage_left is skipped else zfs_storage_left }}"
 
 - name: Write the plan of what has to be moved
   ansible.builtin.copy:
@@ -122,9 +104,6 @@
       All findings and their remedies are shown above.
     quiet: true
   vars:
-    zfs_storage_severities: "{{ {'block': ['block'], 'warn': ['block', 'warn'], 'never': []}[zfs_storage_fail_on] }}"
-    zfs_storage_bad: >-
-      {{ zfs_storage_result.findings | selectattr('severity', 'in', zfs_storage_severities)
-         | rejectattr('id', 'in', zfs_storage_accept + zfs_storage_repairable) }}
+    zfs_storage_bad: "{{ zfs_storage_result.findings | pve.mobility.failing(zfs_storage_fail_on, zfs_storage_accept + zfs_storage_repairable) }}"
     # With --check, what the role repairs is still there.
     zfs_storage_repairable: "{{ ['storage-drift', 'storage-undefined'] if ansible_check_mode and zfs_storage_repair else [] }}"

@@ -16,24 +16,36 @@ from typing import Any
 from ...api.read import datacenter_options
 from ...api.session import Session
 from ...checks.finding import Severity
-from ...checks.migration_network import NodeNetwork, prove
+from ...checks.links import PortSpeeds, below_minimum, link_of
+from ...checks.migration_network import MANY, NO_ADDRESS, UNPROVEN, NodeNetwork, prove
 from ...model.codec import plain
 from ...model.datacenter import check_network
 from ...model.history import ObservedMove, summary
 from ...model.network import corosync_links, interfaces
 from ...model.options import ClusterOptions, cluster_options
 from ...model.propstring import natural
+from ...model.thresholds import Thresholds
 from ..locate import read_resources
 from ..rights import hidden, read_rights
 from ..snapshot.history import HistoryReading
 from ..snapshot.reader import Reader
 from .newest_node import newest_host
 
+_BREAK_MIGRATIONS = frozenset({NO_ADDRESS.id, MANY.id, UNPROVEN.id})
 
-def run(session: Session, networks: Sequence[str], recent: int = 10) -> dict[str, Any]:
+
+def run(
+    session: Session,
+    networks: Sequence[str],
+    recent: int = 10,
+    *,
+    required: Thresholds | None = None,
+    speeds: PortSpeeds | None = None,
+) -> dict[str, Any]:
     """Return the module's result.
 
     :param networks: to prove; those that are set when empty.
+    :param required: the minimum speed and MTU of links. :param speeds: of the nodes whose shell was asked.
     :raises MobilityError: a network makes no sense, or the cluster cannot be read.
     """
     for network in networks:
@@ -45,7 +57,9 @@ def run(session: Session, networks: Sequence[str], recent: int = 10) -> dict[str
     nodes = node_networks(session) if wanted else ()
     proofs = [prove(network, nodes) for network in wanted]
     moves = _observed(session, recent) if recent else ()
+    links = list(dict.fromkeys(link_of(place, speeds or {}) for proof in proofs for place in proof.places))
     findings = [item for proof in proofs for item in proof.findings]
+    findings += below_minimum(links, required or Thresholds())
     findings.sort(key=lambda item: (item.severity.rank, item.id, natural(item.node or "")))
     return {
         "changed": False,
@@ -59,6 +73,9 @@ def run(session: Session, networks: Sequence[str], recent: int = 10) -> dict[str
             }
             for proof in proofs
         ],
+        "links": plain(links),
+        "link_mbit": min((link.mbit for link in links if link.mbit), default=None),
+        "risks": sorted({item.id for item in findings} - _BREAK_MIGRATIONS),
         "findings": [item.as_dict() for item in findings],
         "observed": _rates(moves),
         "unread": hidden(read_rights(session), *_uses(wanted, recent)),

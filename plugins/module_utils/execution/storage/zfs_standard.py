@@ -77,10 +77,14 @@ def run(
     facts: Mapping[str, Mapping[str, Any]] | None = None,
     capacity: int = 80,
     recent: int = 0,
+    *,
+    creating: Mapping[str, Any] | None = None,
 ) -> dict[str, Any]:
     """Return the module's result.
 
     :param facts: results of ``zfs_info`` by node, which know how much of a volume is really used.
+    :param creating: properties of datasets, if the caller will create the missing ones on the nodes of ``facts``.
+        They then count as created, and the result has the ``commands`` for them.
     """
     facts = facts or {}
     session = newest_host(session).session
@@ -97,7 +101,14 @@ def run(
         answers = read_nodes(reader, resources)
         _add_errors(answers, facts)
         _add_created(answers, facts, wishes)
-        held = [Standard(item, rows.get(item.id), on_nodes(answers, item.id, item.pool or "")) for item in wishes]
+        held = _held(wishes, rows, answers)
+        missing = audit(held, (), (), capacity).create
+        commands = []
+        for item in missing:
+            if creating is not None and item["node"] in facts:
+                commands.append({**item, "argv": create_command(item["dataset"], creating)})
+                _count_as_created(answers[item["node"]], item["storage"], item["dataset"])
+        held = _held(wishes, rows, answers)
         others = sorted(rows.keys() - {item.id for item in wishes})
         strays = [
             Stray(item, on_nodes(answers, item.id, str(item.where)))
@@ -108,7 +119,22 @@ def run(
         found.findings += _unread(reader, hidden=bool(strays) and not sees_disks)
         found.findings += _remapped(reader, resources, recent) if recent else []
     uses = ["zfs_storage_info.datasets", *(["zfs_storage_info.recent"] if recent else [])]
-    return _result(found, held, strays) | {"unread": hidden(rights, *uses)}
+    return _result(found, held, strays) | {"commands": commands, "unread": hidden(rights, *uses)}
+
+
+def create_command(dataset: str, properties: Mapping[str, Any]) -> list[str]:
+    """Return the command that creates a dataset and its parents. YAML has read ``on`` and ``off`` as booleans."""
+    command = ["zfs", "create", "-p"]
+    for name, value in properties.items():
+        text = ("on" if value else "off") if isinstance(value, bool) else value
+        command += ["-o", f"{name}={text}"]
+    return [*command, dataset]
+
+
+def _held(
+    wishes: Sequence[ZfsDefinition], rows: Mapping[str, Mapping[str, Any]], answers: Mapping[str, NodeZfs]
+) -> list[Standard]:
+    return [Standard(item, rows.get(item.id), on_nodes(answers, item.id, item.pool or "")) for item in wishes]
 
 
 def _unread(reader: Reader, hidden: bool) -> list[Finding]:
@@ -194,16 +220,21 @@ def _add_errors(answers: Mapping[str, NodeZfs], facts: Mapping[str, Mapping[str,
 def _add_created(
     answers: Mapping[str, NodeZfs], facts: Mapping[str, Mapping[str, Any]], wishes: Sequence[ZfsDefinition]
 ) -> None:
-    """Add datasets that only the facts have: with ``--check``, the role adds those that it would create."""
+    """Add datasets that only the facts have."""
     for node, known in facts.items():
-        rows = answers[node].rows
         names = {row["name"] for row in known.get("datasets") or ()}
-        for name, dataset in ((item.id, item.pool or "") for item in wishes):
-            if dataset in names and dataset not in rows.get("datasets", names):
-                rows["datasets"][dataset] = {}
-                row, pool = answers[node].row("storages", name), answers[node].row("pools", dataset.partition("/")[0])
-                if row.get("enabled"):
-                    rows["storages"][name] = {**row, "active": 1, "avail": pool.get("free", 0)}
+        for item in wishes:
+            if item.pool in names and item.pool not in answers[node].rows.get("datasets", names):
+                _count_as_created(answers[node], item.id, str(item.pool))
+
+
+def _count_as_created(node: NodeZfs, storage_id: str, dataset: str) -> None:
+    """Change the answers of a node to those that it will give when it has the dataset."""
+    node.rows.setdefault("datasets", {})[dataset] = {}
+    row = node.row("storages", storage_id)
+    if row.get("enabled"):
+        pool = node.row("pools", dataset.partition("/")[0])
+        node.rows["storages"][storage_id] = {**row, "active": 1, "avail": pool.get("free", 0)}
 
 
 def _remapped(reader: Reader, resources: Resources, recent: int) -> list[Finding]:

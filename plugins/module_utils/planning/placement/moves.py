@@ -115,6 +115,7 @@ def judge_around(
         zfs=options.zfs,
         isolated=options.isolated,
         placement=options.placement,
+        port_speeds=options.port_speeds,
     )
     return list(judge_scope(scope))
 

@@ -33,6 +33,7 @@ class Options:
     isolated: bool = False
     bwlimit: float = 0.0
     placement: Placement = field(default_factory=Placement)
+    port_speeds: Mapping[str, Mapping[str, int | None]] = field(default_factory=dict)
 
     def blocking(self, findings: Iterable[Finding]) -> tuple[Finding, ...]:
         """Return the findings that block and were not accepted."""

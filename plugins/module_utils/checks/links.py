@@ -1,0 +1,105 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Speed and MTU of the links that migrations use, against what the administrator requires."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, replace
+
+from ..model.quantity import few
+from ..model.thresholds import Thresholds
+from .finding import Finding, Kind, Severity
+from .migration_network import NetworkPlace, node_network, prove
+from .scope import Scope
+from .unjudged import NOT_JUDGED
+
+SPEED = Kind("link-speed", Severity.BLOCK, "use a faster port, or lower migration_network_min_speed")
+MTU = Kind("link-mtu", Severity.BLOCK, "set the MTU on the interface and on the switch")
+
+PortSpeeds = Mapping[str, Mapping[str, "int | None"]]
+"""Mbit/s by node and port, None if a port does not report it. Nodes without a shell are missing."""
+
+
+@dataclass(frozen=True, slots=True)
+class Link:
+    """How a node is connected to a network. ``mbit`` is None if it is unknown; ``asked``: the node has a shell."""
+
+    node: str
+    interface: str
+    mtu: int
+    mbit: int | None
+    asked: bool
+
+
+def link_of(place: NetworkPlace, speeds: PortSpeeds) -> Link:
+    """A migration is one connection, and goes through one port of a bond: the slowest port counts."""
+    ports = speeds.get(place.node, {})
+    known = [mbit for port in place.ports if (mbit := ports.get(port))]
+    return Link(
+        place.node, interface=place.interface, mtu=place.mtu, mbit=min(known, default=None), asked=place.node in speeds
+    )
+
+
+def below_minimum(links: Iterable[Link], required: Thresholds) -> Iterator[Finding]:
+    """Report links that are too slow or have too small an MTU. An unknown speed has the evidence ``unknown``."""
+    for link in links:
+        name = f"{link.interface} of {link.node}"
+        if link.mbit is None and required.min_link_mbit:
+            yield SPEED.found(
+                f"unknown speed of {name}, but {required.min_link_mbit:.0f} Mbit/s are required",
+                "accept link-speed, because ethtool does not report it either"
+                if link.asked
+                else "add the node to migration_network_nodes to ask ethtool, or accept link-speed",
+                node=link.node,
+                interface=link.interface,
+                wanted=int(required.min_link_mbit),
+                unknown=True,
+            )
+        elif link.mbit is not None and link.mbit < required.min_link_mbit:
+            yield SPEED.found(
+                f"{name} has {link.mbit} Mbit/s, but {required.min_link_mbit:.0f} are required",
+                node=link.node,
+                interface=link.interface,
+                wanted=int(required.min_link_mbit),
+                found=link.mbit,
+            )
+        if link.mtu < required.min_link_mtu:
+            yield MTU.found(
+                f"{name} has an MTU of {link.mtu}, but {required.min_link_mtu:.0f} is required",
+                node=link.node,
+                interface=link.interface,
+                wanted=int(required.min_link_mtu),
+                found=link.mtu,
+            )
+
+
+def links(scope: Scope) -> Iterator[Finding]:
+    """Check the links that migrations and replication use now. Moves work all the same, so they are only warned."""
+    if not scope.thresholds.min_link_mbit and not scope.thresholds.min_link_mtu:
+        return
+    used = dict.fromkeys(link_of(place, scope.port_speeds) for place in _places(scope))
+    unknown = []
+    for finding in below_minimum(used, scope.thresholds):
+        if finding.evidence.get("unknown"):
+            unknown.append(f"{finding.evidence['interface']} of {finding.node}")
+        else:
+            yield finding if scope.only_nodes is None else replace(finding, severity=Severity.WARN)
+    if unknown:
+        yield NOT_JUDGED.found(
+            f"the speed of {few(unknown)} could not be read: only ethtool on the node knows it",
+            "add the nodes to the group pve_nodes, with SSH as root, and check that ethtool reports a speed there",
+            parts=["links"],
+            privileges=[],
+        )
+
+
+def _places(scope: Scope) -> Iterator[NetworkPlace]:
+    options = scope.state.options
+    if options is None:
+        return
+    for facts in scope.facts():
+        # Without a network of its own, traffic goes to the address that the cluster has for the node.
+        for network in (options.migration_network or facts.address, options.replication_network or facts.address):
+            if network:
+                yield from prove(network, [node_network(facts)]).places

@@ -1,0 +1,43 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The option ``host_facts``: what a loop over ``node_identity`` has read on the nodes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from ..model.errors import Invalid
+
+Results = Iterable[Mapping[str, Any]]
+
+
+def zfs_by_node(results: Results) -> dict[str, Any]:
+    """Return the option ``node_facts``. A host that failed has its message, unless it is of another cluster."""
+    found = {}
+    for result in results:
+        failure = result.get("failure")
+        if isinstance(failure, Mapping) and failure.get("kind") != "conflict":
+            found[str(result.get("item", "a host"))] = result
+        elif "zfs" in result:
+            found[_node(result)] = result["zfs"]
+    return found
+
+
+def port_speeds(results: Results) -> dict[str, dict[str, int | None]]:
+    """Return Mbit/s by node and port. :raises Invalid: these are no results of ``node_identity``."""
+    found = {}
+    for result in results:
+        if "links" not in result:
+            continue
+        ports = result["links"]
+        if not isinstance(ports, Mapping) or not all(isinstance(mbit, int | None) for mbit in ports.values()):
+            raise Invalid(f"host_facts: the links of {_node(result)} are not a result of node_identity.")
+        found[_node(result)] = dict(ports)
+    return found
+
+
+def _node(result: Mapping[str, Any]) -> str:
+    if "node" not in result:
+        raise Invalid("host_facts: an entry is not a result of node_identity: it has no node.")
+    return str(result["node"])
