@@ -90,6 +90,8 @@ class Placing:
     open_nodes: tuple[Node, ...] = field(init=False)
     staying: frozenset[str] = field(init=False)
     """Nodes that HA may use while the source is in maintenance mode."""
+    waiting: list[tuple[Guest, ...]] = field(init=False)
+    """The units that are still to be placed; the next one is last."""
     freed: dict[str, tuple[int, ...]] = field(default_factory=dict)
     """Node → guests that leave it to make room; whoever is placed there afterwards waits for them."""
 
@@ -106,6 +108,7 @@ class Placing:
         self.open_nodes = tuple(
             node for node in self.state.nodes if node.name in self.staying and (to is None or node.name in to)
         )
+        self.waiting = self._units()
 
     @property
     def sources(self) -> tuple[str, ...]:
@@ -141,17 +144,29 @@ class Placing:
     def place(self, give_up: bool = False) -> None:
         """Place the guests that have to leave; what HA takes along comes by itself.
 
-        :param give_up: stop as soon as it is clear that the node is :attr:`better_later`.
+        :param give_up: stop as soon as it is clear that the node is :attr:`better_later`. Another call goes on.
         """
+        while self.waiting and not (give_up and self.better_later):
+            self._place(self.waiting.pop())
+        self.held = dict(sorted(self.held.items()))
+
+    def place_restricted(self) -> None:
+        """Place only the first guests: those that replicas or rules keep from some nodes."""
+        while self.waiting and self._urgency(self.waiting[-1])[:2] < (len(self.open_nodes), True):
+            self._place(self.waiting.pop())
+
+    def hindrance(self, vmid: int) -> Why | None:
+        """Return why a guest cannot leave, if it cannot. Only the guests up to its turn are placed."""
+        while self.waiting and vmid not in self.held and vmid not in self.placed:
+            self._place(self.waiting.pop())
+        return self.held[vmid].why if vmid in self.held else None
+
+    def _units(self) -> list[tuple[Guest, ...]]:
         units: dict[int, tuple[Guest, ...]] = {}
         for guest in filter(self.has_to_leave, chain.from_iterable(map(self.state.guests_on, self.sources))):
             unit = self._unit(guest.vmid)
             units.setdefault(unit[0].vmid, unit)
-        for unit in sorted(units.values(), key=self._urgency):
-            self._place(unit)
-            if give_up and self.better_later:
-                break
-        self.held = dict(sorted(self.held.items()))
+        return sorted(units.values(), key=self._urgency, reverse=True)
 
     def _unit(self, vmid: int) -> tuple[Guest, ...]:
         """Return the guests that get one target: partners by HA rules, and by placement rules if they are here too."""
@@ -282,7 +297,8 @@ class Placing:
                 need = ResourceNeed(need.memory + self.reserved[name])
             load = self.ledger.load(name, need)
             breaches = sum(rule.breach(others, name) for rule, others in counts.items()) if counts else 0
-            breaches += sum(len(lost_by_move(self.state, guest, guest.node, name)) for guest in backed_up)
+            if backed_up:
+                breaches += sum(len(lost_by_move(self.state, guest, guest.node, name)) for guest in backed_up)
             avoided = name in self.worse or (load > 1 and name in self.reserved)
             return missing, breaches, avoided, -priority, load, len(self.arriving.get(name, ()))
 

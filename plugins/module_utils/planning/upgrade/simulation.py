@@ -5,8 +5,9 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from functools import cache
 
 from ...model.grouped import grouped
 from ...model.move import Mode
@@ -102,28 +103,41 @@ class UpgradeSimulation:
     def _next_round(self, pending: dict[str, int]) -> tuple[Placing, str]:
         """Return the targets for the guests of the next nodes, and why the nodes are not more."""
         refused: dict[str, str] = {}
+        alone = cache(self._placing)
         while True:
             nodes, why = self._choose(list(pending), StepKind.UPGRADE, refused)
             if len(nodes) < 2:
                 # The reason is about the chosen node, so that one is tried first.
-                placing = self._next(pending, nodes)
+                placing = self._next(pending, nodes, alone)
                 return placing, why if [placing.source] == nodes else NO_ROOM
-            placing = self._emptied(*sorted(nodes, key=natural))
-            if not (misfit := self._misfit(placing, nodes)):
+            placing = self._placing(*sorted(nodes, key=natural))
+            # A single node that does not fit shows early. Among several, the whole result decides which one leaves.
+            placing.place_restricted()
+            if len(misfits := self._misfits(placing, alone)) != 1:
+                placing.place()
+                misfits = self._misfits(placing, alone) or self._over_budget(placing, nodes)
+            if not misfits:
                 return placing, why
-            refused |= misfit
+            node = next(iter(misfits))
+            refused[node] = misfits[node]
 
-    def _misfit(self, placing: Placing, nodes: list[str]) -> dict[str, str]:
-        """Return a node that has to leave the round, and why. No guest is shut down only to save time."""
-        held = [stay_of(item, 0, self.policy.pinned) for item in placing.held.values()]
-        for node, stays in grouped((stay.node, stay) for stay in held).items():
-            alone = self._emptied(node).held
+    def _held(self, placing: Placing) -> list[Stay]:
+        return [stay_of(item, 0, self.policy.pinned) for _vmid, item in sorted(placing.held.items())]
+
+    def _misfits(self, placing: Placing, alone: Callable[[str], Placing]) -> dict[str, str]:
+        """Return the nodes that do not fit into the round, and why. No guest is shut down only to save time."""
+        found: dict[str, str] = {}
+        for node, stays in grouped((stay.node, stay) for stay in self._held(placing)).items():
             for stay in stays:
-                if stay.guest not in alone:
-                    return {node: NO_ROOM}
-                if stay.fate is Fate.HOLDS or alone[stay.guest].why.later:
-                    return {node: f"{stay.label} could not leave"}
-        down = [stay.guest for stay in held if stay.fate is Fate.STOP]
+                if (hindrance := alone(node).hindrance(stay.guest)) is None:
+                    found.setdefault(node, NO_ROOM)
+                elif stay.fate is Fate.HOLDS or hindrance.later:
+                    found.setdefault(node, f"{stay.label} could not leave")
+        return found
+
+    def _over_budget(self, placing: Placing, nodes: list[str]) -> dict[str, str]:
+        """Return a node that has to leave the round because of ``max_down``, and why."""
+        down = [stay.guest for stay in self._held(placing) if stay.fate is Fate.STOP]
         for vmid, item in placing.placed.items():
             if item.how is How.MAINTENANCE and item.judged.facts.mode is Mode.RESTART:
                 down.append(vmid)
@@ -133,21 +147,24 @@ class UpgradeSimulation:
                 return {max(homes.intersection(nodes) or nodes, key=nodes.index): why}
         return {}
 
-    def _next(self, pending: dict[str, int], first: Iterable[str]) -> Placing:
+    def _next(self, pending: dict[str, int], first: Iterable[str], alone: Callable[[str], Placing]) -> Placing:
         """Return the first node that can be emptied; otherwise the first node, with what is possible."""
         nodes = list(dict.fromkeys([*first, *pending]))
         for node in nodes:
             if node != nodes[0] and pending[node] > RETRIES:
                 continue
-            placing = self._emptied(node, give_up=True)
+            placing = alone(node)
+            placing.place(give_up=True)
             pending[node] += 1
             if not placing.better_later:
                 return placing
-        return self._emptied(nodes[0])
+        placing = alone(nodes[0])
+        placing.place()
+        return placing
 
-    def _emptied(self, node: str, *beside: str, give_up: bool = False) -> Placing:
+    def _placing(self, node: str, *beside: str) -> Placing:
         worse = {item.name for item in self.state.nodes} - self.safe
-        placing = Placing(
+        return Placing(
             self.state,
             node,
             self.affinity,
@@ -157,8 +174,6 @@ class UpgradeSimulation:
             beside=beside,
             reserved=self._reserved(worse - {node, *beside}),
         )
-        placing.place(give_up)
-        return placing
 
     def _reserved(self, later: Collection[str]) -> dict[str, int]:
         """Return the memory that guests of later nodes need where their replicas or HA rules send them.
