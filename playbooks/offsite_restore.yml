@@ -29,6 +29,8 @@
 #   proof: port or command that proves that a guest has booted (by default as in failover_drill)
 #   proof_by_tag: the same for guests with a tag (dictionary)
 #   boot_timeout (5m): how long to wait for the proof of each guest
+#   placement (pve_placement): placement rules (list)
+#   accept: placement, to restore guests against strict placement rules too (list)
 #   powered_off: for guests of dead nodes, your statement that these nodes have no power (list)
 #   fence: instead, a file with your tasks that cut the power of fence_node, as for recover_node
 - name: Restore guests from their offsite copies
@@ -55,6 +57,8 @@
           proof: ""
           proof_by_tag: {}
           boot_timeout: 5m
+          placement: null
+          accept: []
           powered_off: []
           fence: ""
       register: variables
@@ -83,6 +87,8 @@
         proof: "{{ variables.given.proof }}"
         proof_by_tag: "{{ variables.given.proof_by_tag }}"
         boot_timeout: "{{ variables.given.boot_timeout }}"
+        placement: "{{ variables.given.placement or pve_placement | default([]) }}"
+        accept: "{{ variables.given.accept }}"
         server_facts: "{{ restore_server }}"
         powered_off: "{{ variables.given.powered_off + restore_fenced }}"
       check_mode: true

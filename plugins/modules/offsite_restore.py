@@ -66,7 +66,9 @@ options:
     elements: str
     default: []
   proof:
-    description: A port or a command that proves that a guest has booted, as in M(pve.mobility.failover_drill).
+    description:
+      - A port or a command that proves that a guest has booted, as in M(pve.mobility.failover_drill).
+      - V(HOST:PORT), such as V({name}.example.org:53), has to accept connections from the node.
     type: str
     default: ""
   proof_by_tag:
@@ -83,6 +85,17 @@ options:
         of life. Its old configuration and disks are kept. See M(pve.mobility.recover_node).
     type: list
     elements: str
+    default: []
+  placement:
+    description:
+      - R(Placement rules, ansible_collections.pve.mobility.docsite.placement). The playbook passes C(pve_placement).
+      - A guest that would break a strict rule on this node is not restored. Other rules yield, with a warning.
+    type: raw
+  accept:
+    description: V(placement) lets strict rules yield too.
+    type: list
+    elements: str
+    choices: [placement]
     default: []
   server_facts:
     description:
@@ -212,6 +225,8 @@ def main() -> None:
             "proof_by_tag": {"type": "dict", "default": {}},
             "boot_timeout": {"type": "str", "default": "5m"},
             "powered_off": {"type": "list", "elements": "str", "default": []},
+            "placement": {"type": "raw"},
+            "accept": {"type": "list", "elements": "str", "choices": ["placement"], "default": []},
             "server_facts": {"type": "dict"},
         },
         supports_check_mode=True,

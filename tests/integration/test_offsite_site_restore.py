@@ -155,3 +155,24 @@ def test_blocks_of_8k_do_not_fit_on_a_raidz():
     with pytest.raises(Blocked, match=r"has 1\.5 GiB free, 2 GiB needed for 100 web .small blocks take more space"):
         restore(site, 100)
     assert site.volumes("pve3") == {}
+
+
+def test_a_strict_placement_rule_keeps_a_guest_off_the_node_and_a_preferred_one_yields():
+    site = lost_site()
+    rules = [
+        {"name": "shop", "guests": {"tags": ["shop"]}, "keep": "apart", "strict": True},
+        {"name": "edge", "guests": "proxy", "nodes": ["pve2"]},
+    ]
+    result = restore(site, "all", placement=rules)
+    assert states(result) == {100: "restored", 101: "failed", 102: "restored", 200: "restored"}
+    assert result["warnings"] == ["200 proxy is on pve3, against the placement rule 'edge'."]
+    with pytest.raises(Blocked, match="On pve3, 101 db would break the strict placement rule 'shop'"):
+        restore(site, 101, placement=rules)
+    assert not any("vm-101-" in name for name in site.volumes("pve3"))
+    accepted = restore(site, 101, placement=rules, accept=["placement"])
+    assert accepted["warnings"] == ["101 db is on pve3, against the placement rule 'shop'."]
+
+
+def test_the_first_proof_whose_tag_a_guest_has_applies():
+    result = restore(lost_site(), 101, start="all", proof_by_tag={"shop": 443, "db": 5432})
+    assert result["proof"] == "port 443 is open"

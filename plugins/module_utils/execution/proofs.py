@@ -5,7 +5,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
@@ -40,9 +40,13 @@ class Proofs:
         usual, by_tag = options.get("proof") or "", options.get("proof_by_tag") or {}
         return cls(usual, by_tag, timeout=NO_PROOFS.timeout if timeout is None else timeout)
 
+    def for_tags(self, tags: Collection[str]) -> str:
+        """Return the first proof of ``by_tag`` whose tag is among these, otherwise the usual one."""
+        return str(next((proof for tag, proof in self.by_tag.items() if str(tag) in tags), self.usual))
+
     def of(self, guest: Guest) -> str:
         """Return the proof for a guest; empty if there is none."""
-        proof = str(next((self.by_tag[tag] for tag in guest.tags if tag in self.by_tag), self.usual))
+        proof = self.for_tags(guest.tags)
         return proof.replace("{name}", guest.name) if is_address(proof) else proof
 
     def is_possible(self, guest: Guest) -> bool:

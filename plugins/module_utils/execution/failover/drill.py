@@ -24,6 +24,7 @@ from ...work.report import Report, Row, label_of
 from ...work.steps import Lane, Steps
 from ..locate import find_guest, read_resources
 from ..node.shell import Shell
+from ..proofs import Proofs
 from ..rights import read_rights, require
 from ..selector import Selector
 from .boot import POLL
@@ -50,7 +51,7 @@ class DrillRequest:
     first_vmid: int = 9_000_000
 
     def proof_of(self, guest: Guest) -> str:
-        return next((str(self.proof_by_tag[tag]) for tag in self.proof_by_tag if tag in guest.tags), self.proof)
+        return Proofs(self.proof, self.proof_by_tag).for_tags(guest.tags)
 
     def turn_of(self, item: StandIn) -> int:
         """By the tags of the guest, otherwise as its node would start it."""

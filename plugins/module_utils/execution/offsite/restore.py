@@ -13,12 +13,15 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
+from functools import cached_property
 from typing import Any
 
 from ...api.clock import Clock
 from ...api.errors import Blocked, Conflict, Invalid, Lost, MobilityError, NotFound, TaskFailed
 from ...inputs.guests import select_guests, single_guests
+from ...inputs.placement import parse_placement, placement_of
 from ...model.cluster import Guest
+from ...model.placement import Placement, WantedRule
 from ...model.propstring import words
 from ...model.quantity import are, count, few, gib, joined, seconds
 from ...model.zfs_space import SpaceNeed, ZfsPlace
@@ -26,6 +29,7 @@ from ...planning.offsite.jobs import split_destination
 from ...planning.offsite.restore import SavedCopy, as_time, down_to_complete, plan_restore, space_of
 from ..changes import file_diff
 from ..failover.boot import BootResult
+from ..proofs import Proofs
 from .hosts import Command, JobCopies, LoginRefused, ZfsHost, checked, config_path
 from .info import ListedCopies, from_result, one_id
 from .restore_guest import Restore, Target
@@ -36,7 +40,10 @@ _TIME = re.compile(r"\d{4}-\d\d-\d\d(?:_\d\d(?::\d\d){0,2})?")
 
 @dataclass(slots=True)
 class Outcome:
-    """What became of one guest. :ivar state: as in the module's result. :ivar skipped: newer but incomplete copies."""
+    """What became of one guest. :ivar state: as in the module's result. :ivar skipped: newer but incomplete copies.
+
+    :ivar against: names of the placement rules that yield.
+    """
 
     vmid: int
     name: str = ""
@@ -46,6 +53,7 @@ class Outcome:
     error: MobilityError | None = None
     boot: BootResult | None = None
     changed: bool = False
+    against: tuple[str, ...] = ()
 
     @property
     def label(self) -> str:
@@ -62,7 +70,7 @@ class Outcome:
 class SiteRestore:
     """:ivar listed: where the copies are looked up. :ivar alone: one guest was named, so its error is the task's.
 
-    :ivar need: of the guests that are planned so far.
+    :ivar need: of the guests that are planned so far. :ivar strict: strict placement rules are kept.
     """
 
     target: Target
@@ -70,10 +78,13 @@ class SiteRestore:
     listed: JobCopies | ListedCopies
     time: str
     alone: bool
+    rules: tuple[WantedRule, ...] = ()
+    strict: bool = True
     outcomes: list[Outcome] = field(default_factory=list)
     need: SpaceNeed = field(default_factory=SpaceNeed)
     free: int = 0
     _found: dict[int, list[SavedCopy]] = field(default_factory=dict)
+    _arriving: set[int] = field(default_factory=set)
 
     def choose(self, typed: Any) -> None:
         """Select guests by what their copies say. Nodes and pools are only known of guests that the cluster has."""
@@ -126,6 +137,7 @@ class SiteRestore:
         restore.lost = lost
         target.require_storage(restore.copy.type)
         restore.require_free_names()
+        outcome.against = self._broken_rules(outcome)
         if self.need == SpaceNeed():
             self.free = target.host.number(target.pool, "available")
         need = space_of(restore.copy, restore.to_copy, ZfsPlace(self.listed.layout), target.place)
@@ -139,6 +151,34 @@ class SiteRestore:
         # Last, because this refusal makes the playbook cut the power of a node.
         target.require_free_id(vmid)
         self.need += need
+        self._arriving.add(vmid)
+
+    @cached_property
+    def _placement(self) -> Placement:
+        """The copy of a single guest is only read when that is planned, so this is not needed before."""
+        guests = {vmid: self._guest(vmid) for vmid in {*self.target.guests, *self._found}}
+        for item, restore in self.in_state("planned"):
+            guests[item.vmid] = replace(self._guest(item.vmid), name=restore.copy.name, tags=restore.copy.tags)
+        nodes = [row["name"] for row in self.target.status if row["type"] == "node"]
+        return placement_of(self.rules, {}, guests.values(), nodes, lenient=True)
+
+    def _where(self, vmid: int) -> str | None:
+        """Guests of offline nodes are nowhere until they are planned."""
+        if vmid in self._arriving:
+            return self.target.node
+        row = self.target.guests.get(vmid)
+        return None if row is None or self.target.is_offline(row["node"]) else row["node"]
+
+    def _broken_rules(self, outcome: Outcome) -> tuple[str, ...]:
+        """Return the placement rules that yield. :raises Blocked: one of them is strict."""
+        target, vmid = self.target, outcome.vmid
+        broken = [rule for rule in self._placement.of(vmid) if rule.breach(rule.count(self._where, vmid), target.node)]
+        if self.strict and (strict := [f"'{rule.name}'" for rule in broken if rule.strict]):
+            raise Blocked(
+                f"On {target.node}, {outcome.label} would break the strict placement rule {joined(strict)}. Restore it"
+                " on another node, or set accept=placement."
+            )
+        return tuple(rule.name for rule in broken)
 
     def _note_existing(self, outcome: Outcome, row: Mapping[str, Any]) -> None:
         """It is left alone, unless an interrupted run has restored it. :raises Conflict: it is another guest."""
@@ -234,6 +274,8 @@ def run(command: Command, options: Mapping[str, Any], *, check: bool, clock: Clo
             listed=from_result(options["server_facts"]) if check and options["server_facts"] else server,
             time=as_time(options["time"]),
             alone=_is_one(options["guest"]),
+            rules=parse_placement(options.get("placement")),
+            strict="placement" not in (options.get("accept") or ()),
         )
         site.choose(options["guest"])
         if not site.alone:
@@ -268,9 +310,7 @@ def _start_request(options: Mapping[str, Any]) -> StartRequest:
     return StartRequest(
         which=options.get("start") or "none",
         boot_order=tuple(options.get("boot_order") or ()),
-        proof=options.get("proof") or "",
-        proof_by_tag=options.get("proof_by_tag") or {},
-        timeout=timeout,
+        proofs=Proofs.from_options({**options, "boot_timeout": timeout}),
     )
 
 
@@ -319,6 +359,12 @@ def _warnings(site: SiteRestore) -> list[str]:
     """Report space that may not suffice, while that is still to come, and what differs from the originals."""
     planned, target = [outcome.label for outcome, _restore in site.in_state("planned")], site.target
     found = [f"{item.label}: {note}" for item in site.outcomes if item.restore for note in item.restore.notes]
+    for item in site.outcomes:
+        if item.state != "failed":
+            verb = "would be" if item.state == "planned" else "is"
+            found += [
+                f"{item.label} {verb} on {target.node}, against the placement rule '{name}'." for name in item.against
+            ]
     if planned and (short := site.need.shortage(site.free)):
         found.append(f"{target.storage} on {target.node} has {gib(site.free)} free, {short.words(few(planned))}.")
     return found

@@ -14,6 +14,7 @@ from ...api.clock import Clock
 from ...api.connection import Connection
 from ...api.errors import ApiError, Blocked, MobilityError, TaskFailed
 from ...api.session import Session
+from ...model.cluster import Guest
 from ...model.grouped import grouped
 from ...model.guest_config import GuestConfig, guest_config
 from ...model.propstring import properties, whole
@@ -24,6 +25,7 @@ from ...work.engine import Group, drive
 from ...work.report import SILENT, Row
 from ...work.steps import ClusterSteps, Lane, Steps
 from ..failover.boot import POLL, Boot, BootResult
+from ..proofs import NO_PROOFS, Proofs, is_address
 from .restore_guest import Target
 
 
@@ -54,16 +56,11 @@ class NodeSession(Session):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StartRequest:
-    """:ivar which: ``none``, ``all``, or ``auto`` for the guests that start at boot. :ivar timeout: seconds."""
+    """:ivar which: ``none``, ``all``, or ``auto`` for the guests that start at boot."""
 
     which: str = "none"
     boot_order: tuple[str, ...] = ()
-    proof: str = ""
-    proof_by_tag: Mapping[str, Any] = field(default_factory=dict)
-    timeout: float = 300.0
-
-    def proof_of(self, copy: SavedCopy) -> str:
-        return next((str(proof) for tag, proof in self.proof_by_tag.items() if tag in copy.tags), self.proof)
+    proofs: Proofs = NO_PROOFS
 
     def turn_of(self, copy: SavedCopy, config: GuestConfig) -> tuple[int, int]:
         """By the tags of the guest, and within those as its node would start it."""
@@ -132,11 +129,13 @@ class RestoredStarts:
             if code:
                 raise TaskFailed(output + errors)
 
+        proof = self.request.proofs.of(Guest(config.vmid, copy.type, config.node, name=copy.name, tags=copy.tags))
         boot = Boot(
             cluster=ClusterSteps(self.session),
             path=f"/nodes/{config.node}/{config.type}/{config.vmid}",
-            proof=self.request.proof_of(copy),
-            timeout=self.request.timeout,
+            proof=proof,
+            timeout=self.request.proofs.timeout,
+            outside=is_address(proof),
             agent=config.agent,
             windows=(config.ostype or "").startswith("w"),
             inside=inside if config.type == "lxc" else None,

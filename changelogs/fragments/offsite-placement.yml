@@ -1,0 +1,3 @@
+---
+minor_changes:
+  - offsite_restore - obeys placement rules, and takes ``HOST:PORT`` as a proof.
