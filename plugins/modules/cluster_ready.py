@@ -56,7 +56,7 @@ options:
     choices: [quorum, fencing, nodes, replication, backups, ceph, groups]
   accept:
     description:
-      - Checks whose problems are ignored, by their names in O(checks).
+      - Checks whose problems are ignored, by their names in O(checks), and V(storages) and V(services) of O(node).
       - Health checks of Ceph can be accepted one by one, such as V(POOL_NEARFULL). Ceph must still have recovered, and
         allow the stop.
     type: list

@@ -24,6 +24,7 @@ from tests.integration.lab_host import LabHost
 from tests.integration.upgrade_job import Job, operator_state, outdated, records
 from tests.releases.stored import RELEASES, WITH_RECORD, unpack
 
+UPGRADE = "ansible_collections.pve.mobility.plugins.module_utils.execution.upgrade"
 VM = {"node": "pve1", "memory": "1G", "disk": "shared:8G"}
 CLUSTER = {
     "name": "steps",

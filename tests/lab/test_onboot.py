@@ -24,3 +24,17 @@ def test_a_boot_starts_guests_with_onboot_and_not_those_that_ran():
     lab.post("/nodes/pve2/status", {"command": "reboot"})
     lab.advance(400)
     assert [list(node.running) for node in lab.cluster.nodes.values()] == [[], [200, 100], []]
+
+
+def test_a_boot_resumes_hibernated_vms_and_removes_only_the_locks_of_backups():
+    off = {"node": "pve2", "running": False, "onboot": 1}
+    guests = {vmid: off | {"lock": lock} for vmid, lock in enumerate(("suspended", "backup", "snapshot"), 100)}
+    lab = Lab.from_dict({"nodes": ["pve1", "pve2", "pve3"], "guests": guests})
+    lab.post("/nodes/pve2/status", {"command": "reboot"})
+    lab.advance(400)
+    rows = lab.get("/nodes/pve2/qemu")
+    assert sorted((row["vmid"], row["status"], row.get("lock")) for row in rows) == [
+        (100, "running", None),
+        (101, "running", None),
+        (102, "stopped", "snapshot"),
+    ]

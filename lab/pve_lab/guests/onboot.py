@@ -27,7 +27,7 @@ def watch_boots(cluster: Cluster) -> None:
     def changed(node: Node) -> None:
         if node.up and node.proxy_up and boots.setdefault(node.name, node.boot_time) != node.boot_time:
             boots[node.name] = node.boot_time
-            if _to_start(cluster, node):
+            if _to_start(cluster, node) or _left_by_backups(cluster, node):
                 cluster.tasks.fork_worker(node, "startall", "", "root@pam", partial(_start, cluster, node))
 
     cluster.on_change.append(changed)
@@ -44,12 +44,20 @@ def _to_start(cluster: Cluster, node: Node) -> list[VmEntry]:
     return [found[key] for key in sorted(found)]
 
 
+def _left_by_backups(cluster: Cluster, node: Node) -> list[VmEntry]:
+    here = (entry for entry in cluster.fs.vmlist.values() if entry.node == node.name)
+    return [entry for entry in here if cluster.config(entry).current.get("lock") == "backup"]
+
+
 def _start(cluster: Cluster, node: Node, task: Task) -> Sim:
     if not cluster.quorate(node):
         task.log("waiting for quorum ...")
         while not cluster.quorate(node):
             yield cluster.engine.sleep(1.0)
         task.log("got quorum")
+    for entry in _left_by_backups(cluster, node):
+        cluster.set_lock(entry, None)
+        task.log(f"removed left over backup lock from '{entry.vmid}'!")
     for entry in _to_start(cluster, node):
         if entry.vmid in node.running:
             continue

@@ -41,7 +41,8 @@ def start_vm(
         yield cluster.engine.sleep(0.2)
         entry = cluster.entry_on(node, "qemu", vmid)
         config = cluster.config(entry)
-        if not skiplock:
+        hibernated = config.current.get("lock") == "suspended"
+        if not (skiplock or hibernated):
             check_lock(config, "qemu")
         if vmid in node.running:
             raise Die(f"VM {vmid} already running")
@@ -51,8 +52,20 @@ def start_vm(
         yield from _await_zvols(cluster, node, config)
         yield from checked_start(cluster, node, vmid, config, wanted, task)
         launch(cluster, node, entry, config, wanted)
+        if hibernated:
+            _drop_saved_state(cluster, node, entry)
 
     yield from locked(cluster, node.name, config_lock("qemu", vmid), task, work(), task=task)
+
+
+def _drop_saved_state(cluster: Cluster, node: Node, entry: VmEntry) -> None:
+    config = cluster.config(entry).copy()
+    state = config.current.get("vmstate")
+    if state and cluster.storages.find(state, node.name) is not None:
+        cluster.storages.free(state, node.name)
+    for key in ("lock", "vmstate", "runningmachine", "runningcpu"):
+        config.current.pop(key, None)
+    cluster.write_config(node, entry, config)
 
 
 def _await_zvols(cluster: Cluster, node: Node, config: GuestConfig) -> Sim:

@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from ...api.errors import MobilityError, NodeUnreachable
 from ...api.session import Session
 from .identity import WHO_ARE_YOU, node_of
+from .shell import between_nodes
 
 Argv = Sequence[str]
 
@@ -55,6 +56,12 @@ class Host(ABC):
         if output.rc:
             raise MobilityError(f"A command failed on {self.name}: {output.reason}.")
         return output.text
+
+    def run_on(self, session: Session, node: str, *commands: Argv) -> list[Output]:
+        """Run commands on any node of the cluster that this host is a node of. Nodes know each other's keys."""
+        if self.prove(session, None) != node:
+            commands = tuple(between_nodes(session, node, shlex.join(command)) for command in commands)
+        return self.run(*commands)
 
     def query(self, command: Argv) -> Output:
         """Run a command whose output is parsed: standard error is included only if it fails."""

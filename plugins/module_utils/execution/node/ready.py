@@ -16,6 +16,7 @@ from typing import Any
 from ...api.errors import ApiError, Blocked, Invalid, MobilityError, TimedOut, TransientError
 from ...api.read import cluster_time, replication_on
 from ...api.session import Session
+from ...model.grouped import grouped
 from ...model.maintenance import maintenance
 from ...model.meant import meant
 from ...model.propstring import natural, truth
@@ -31,6 +32,8 @@ from .quorum import has_quorum, quorum_losses
 
 POLL = 5.0
 CHECKS = ("quorum", "fencing", "nodes", "replication", "backups", "ceph", "groups")
+NODE_CHECKS = ("storages", "services")
+"""They always run for the node that has to be back, and can be accepted too."""
 SERVICES = frozenset(
     ("corosync", "pve-cluster", "pve-ha-crm", "pve-ha-lrm", "pvedaemon", "pveproxy", "pvescheduler", "pvestatd")
 )
@@ -44,6 +47,7 @@ class ReadyRequest:
     """:ivar node: that has to be back; None to look at the cluster alone. :ivar version: that pve-manager must have at
     least. :ivar kernel: that must run. :ivar booted_after: Unix time by the cluster.
     :ivar without: nodes that may be off or in maintenance. :ivar accept_ceph: health checks of Ceph to ignore.
+    :ivar ignored: names of ``NODE_CHECKS``, and results of :func:`faults_of`.
     """
 
     node: str | None = None
@@ -54,6 +58,7 @@ class ReadyRequest:
     checks: tuple[str, ...] = CHECKS
     timeout: float = 0.0
     accept_ceph: tuple[str, ...] = ()
+    ignored: frozenset[str] = frozenset()
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,11 +90,12 @@ def from_options(options: Mapping[str, Any]) -> ReadyRequest:
         raise Invalid("timeout must be at least 0 seconds (0 checks once).")
     checks, accept = options.get("checks"), names(options.get("accept"))
     accept_ceph = tuple(name.upper() for name in accept if re.fullmatch(r"[A-Za-z]+_\w+", name))
+    known = (*CHECKS, *NODE_CHECKS)
     for name in accept:
-        if name not in CHECKS and name.upper() not in accept_ceph:
+        if name not in known and name.upper() not in accept_ceph:
             raise Invalid(
-                f"accept: unknown check {name}. Use {', '.join(CHECKS)}, or a health check of Ceph such as"
-                f" POOL_NEARFULL.{meant(name, CHECKS)}"
+                f"accept: unknown check {name}. Use {', '.join(known)}, or a health check of Ceph such as"
+                f" POOL_NEARFULL.{meant(name, known)}"
             )
     if checks and "quorum" in checks:
         # Accepting the loss of the quorum does not accept that HA resets the other nodes.
@@ -99,6 +105,7 @@ def from_options(options: Mapping[str, Any]) -> ReadyRequest:
         options,
         node=options.get("node") or None,
         accept_ceph=accept_ceph,
+        ignored=frozenset(accept).intersection(NODE_CHECKS).union(options.get("ignored") or ()),
         without=frozenset(options.get("without") or ()),
         checks=tuple(name for name in (CHECKS if checks is None else checks) if name not in accept),
     )
@@ -126,6 +133,32 @@ def run(session: Session, wanted: ReadyRequest, host: Host | None = None) -> dic
     if not ready:
         raise _not_ready(wanted, seen, passed)
     return _result(seen, passed)
+
+
+def faults_of(session: Session, node: str) -> list[str]:
+    """Return the services and storages that do not work on a node, such as ``storages:pbs``."""
+    services = session.get(f"/nodes/{node}/services") or ()
+    storages = session.get(f"/nodes/{node}/storage", {"enabled": True}) or ()
+    found = [
+        f"services:{row['service']}"
+        for row in services
+        if row.get("service") in SERVICES and row.get("state") != "running" and row.get("unit-state") == "enabled"
+    ]
+    # Storages for other nodes are listed too, but are not enabled.
+    enabled = (row for row in storages if truth(row.get("enabled"), default=True))
+    found += [f"storages:{row['storage']}" for row in enabled if not truth(row.get("active"))]
+    return sorted(found)
+
+
+def fault_problems(node: str, faults: Iterable[str]) -> Iterator[Problem]:
+    """Describe a result of :func:`faults_of`."""
+    subjects = grouped((check, name) for check, _colon, name in (fault.partition(":") for fault in faults))
+    if down := subjects.get("services"):
+        text = f"{', '.join(down)} {are(down)} not running on {node}"
+        yield Problem("services", text, f"see systemctl status {down[0]}, or accept the check services", node=node)
+    if dead := subjects.get("storages"):
+        text = f"{', '.join(dead)} {are(dead)} not active on {node}"
+        yield Problem("storages", text, "see pvesm status, or accept the check storages", node=node)
 
 
 def _require_privileges(session: Session, wanted: ReadyRequest) -> None:
@@ -326,8 +359,7 @@ def _look_at_node(session: Session, wanted: ReadyRequest, node: str, seen: Clust
     try:
         seen.version = str(session.get(f"/nodes/{node}/version").get("version", ""))
         status = session.get(f"/nodes/{node}/status")
-        services = session.get(f"/nodes/{node}/services") or ()
-        storages = session.get(f"/nodes/{node}/storage", {"enabled": True}) or ()
+        faults = faults_of(session, node)
     except TransientError as silence:
         yield Problem("nodes", silence.message.rstrip("."), "wait until its API responds", node=node)
         return
@@ -342,17 +374,5 @@ def _look_at_node(session: Session, wanted: ReadyRequest, node: str, seen: Clust
     if wanted.booted_after and seen.time and seen.time - seen.uptime <= wanted.booted_after:
         text = f"{node} has not restarted yet"
         yield Problem("boot", text, "wait, or check its console", node=node)
-    down = sorted(
-        str(row["service"])
-        for row in services
-        if row.get("service") in SERVICES and row.get("state") != "running" and row.get("unit-state") == "enabled"
-    )
-    if down:
-        text = f"{', '.join(down)} {are(down)} not running on {node}"
-        yield Problem("services", text, f"see systemctl status {down[0]}", node=node)
-    # Storages for other nodes are listed too, but are not enabled.
-    on = (row for row in storages if truth(row.get("enabled"), default=True))
-    dead = sorted(str(row["storage"]) for row in on if not truth(row.get("active")))
-    if dead:
-        text = f"{', '.join(dead)} {are(dead)} not active on {node}"
-        yield Problem("storages", text, "see pvesm status", node=node)
+    faults = [fault for fault in faults if wanted.ignored.isdisjoint((fault, fault.partition(":")[0]))]
+    yield from fault_problems(node, faults)

@@ -4,15 +4,15 @@
 
 from __future__ import annotations
 
-import shlex
 from contextlib import suppress
 
 from ...api.errors import Blocked, MaybeSent, PermissionDenied
 from ...api.session import Session
+from ..locate import read_resources
 from ..rights import hidden_guests_path, read_rights, require
-from .host import Argv, Host, usable
+from .host import Host, usable
 from .processes import LIST_GUESTS, running_guests
-from .shell import between_nodes, instead
+from .shell import instead
 
 COMMAND = """trap '' HUP; program=$(command -v systemctl) && { (sleep 2; "$program" reboot) >/dev/null 2>&1 & }"""
 """It returns before the connection ends. nohup could start too late for the hangup.
@@ -33,14 +33,29 @@ def require_no_guests(session: Session, node: str) -> None:
 
 def require_no_processes(session: Session, node: str, host: Host) -> None:
     """Ask the node itself. :param host: any node. :raises Blocked: a guest is running there, whoever may see it."""
-    command: Argv = LIST_GUESTS
-    if host.prove(session, None) != node:
-        command = between_nodes(session, node, shlex.join(command))
-    if running := sorted(running_guests(node, host.run(command)[0])):
-        raise Blocked(
-            f"{node} cannot be restarted, because guests are running on it: {', '.join(map(str, running))}. Move them"
-            " first. If they are not listed for this account, it lacks VM.Audit on them (NoAccess)."
-        )
+    if running := sorted(running_guests(node, host.run_on(session, node, LIST_GUESTS)[0])):
+        raise _still_running(node, running)
+
+
+def require_no_unlisted_guests(session: Session, node: str, host: Host) -> None:
+    """Predict :func:`require_no_processes` for a node that is yet to be emptied.
+
+    :param host: any node. :raises Blocked: a guest runs there that no drain would move.
+    """
+    output = host.run_on(session, node, LIST_GUESTS)[0]
+    if output.rc:
+        # No guest runs there, or the node has to be asked itself before its restart.
+        return
+    listed = {guest.vmid for guest in read_resources(session).guests}
+    if unlisted := sorted(running_guests(node, output) - listed):
+        raise _still_running(node, unlisted)
+
+
+def _still_running(node: str, vmids: list[int]) -> Blocked:
+    return Blocked(
+        f"{node} cannot be restarted, because guests are running on it: {', '.join(map(str, vmids))}. Move them"
+        " first. If they are not listed for this account, it lacks VM.Audit on them (NoAccess)."
+    )
 
 
 def _require_nothing_hidden(session: Session, node: str) -> None:

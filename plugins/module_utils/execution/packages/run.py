@@ -9,7 +9,7 @@ from contextlib import suppress
 from dataclasses import asdict, dataclass, replace
 from typing import Any
 
-from ...api.errors import Blocked, Invalid, MobilityError, TaskFailed
+from ...api.errors import ApiError, Blocked, Invalid, MobilityError, PermissionDenied, TaskFailed
 from ...api.session import Session
 from ...model.apt_sources import NEW, OLD, has_proxmox, uses
 from ...model.kernel import kernel_to_boot, kernels_in, pinned_kernel
@@ -315,8 +315,16 @@ class NodePackages:
         version = next((before.versions[name] for name in _CEPH_PACKAGES if name in before.versions), None)
         if version is None:
             return False
+        updated = any(change.name in _CEPH_PACKAGES for change in changes)
         # The API of the node restarts during an installation.
-        ceph = (wait(lambda: [read_ceph_of(self.session, [node])], clock, None, POLL, f"Ceph on {node}") or [None])[0]
+        wait(lambda: self.session.get(f"/nodes/{node}/version"), clock, None, POLL, f"the API of {node}")
+        try:
+            ceph = read_ceph_of(self.session, [node])
+        except PermissionDenied:
+            raise
+        except ApiError as error:
+            self.notes.append(f"It is unknown which version Ceph's daemons run: {error.message}")
+            return updated
         if ceph is None or node not in ceph.nodes:
             return False
-        return any(change.name in _CEPH_PACKAGES for change in changes) or bool(ceph.outdated(node, version))
+        return updated or bool(ceph.outdated(node, version))

@@ -16,8 +16,9 @@ from ...planning.upgrade.progress import NodeStep, UpgradeProgress
 from ...work.owner import NotOwner
 from ...work.record import Lease
 from . import guests, lock_pool, moves, service
+from .baseline import require_back
 from .journal import read_journal, writable, write_journal
-from .readiness import look_at, require_ready, window_of
+from .readiness import look_at, window_of
 from .round import give_back
 from .run import KIND, UpgradeRun, UpgradeTask, progress_of
 from .unfinished import ABANDON, acquire, find_unfinished
@@ -142,7 +143,7 @@ def _settle_node(run: UpgradeRun, name: str) -> list[str]:
     try:
         if _only_checks_are_left(run.progress, name):
             expected = {"booted_after": node.restarted_at or None, "kernel": node.kernel or None}
-            require_ready(run.task, ["quorum", "ceph"], node=name, timeout=_BOOT_S, **expected)
+            require_back(run, name, ["quorum", "ceph"], timeout=_BOOT_S, **expected)
             node.step = NodeStep.RELEASE
         give_back(run, name)
     except NotOwner:

@@ -14,7 +14,8 @@ from ...work.engine import wait
 from ..node.restart import require_no_guests, require_no_processes, restart
 from ..packages.run import PackageRequest
 from ..packages.run import run as run_packages
-from .readiness import look_at, require_dispensable, require_ready
+from .baseline import require_back
+from .readiness import look_at, require_dispensable
 from .run import UpgradeRun
 
 HOOK_LEASE_S = 1800
@@ -115,10 +116,10 @@ def wait_until_back(run: UpgradeRun, name: str) -> None:
     node = progress.nodes[name]
     if node.step not in (NodeStep.RESTART, NodeStep.VERIFY):
         return
-    back = require_ready(
-        run.task,
+    back = require_back(
+        run,
+        name,
         ["quorum"],
-        node=name,
         booted_after=node.restarted_at or None,
         version=progress.choices.goal or ("9.0" if progress.is_major(name) else None),
         without=progress.open,

@@ -5,17 +5,21 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
+from contextlib import suppress
+from dataclasses import replace
 from datetime import datetime, timedelta, timezone, tzinfo
 from typing import Any
 from zoneinfo import ZoneInfo
 
 from ...api.errors import ApiError, Blocked, Conflict, TimedOut
+from ...api.read import replication_on
 from ...model.propstring import natural
 from ...model.quantity import duration, few
 from ...planning.upgrade.next_step import NodeSeen
 from ...planning.upgrade.window import Window, read_window
 from ...work.engine import wait
 from ..node import ready
+from ..replication.writes import run_soon
 from .request import GUESTS_CHECK
 from .run import KIND, UpgradeTask
 
@@ -27,6 +31,7 @@ ALL_BUT_CEPH = tuple(name for name in ready.CHECKS if name != "ceph")
 def require_ready(task: UpgradeTask, checks: Sequence[str] = ready.CHECKS, **options: Any) -> dict[str, Any]:
     """Return the result of ``cluster_ready`` with these options, without backups and what the user accepts."""
     accept = [*(name for name in task.request.accept_checks if name != GUESTS_CHECK), "backups"]
+    accept += options.get("accept", ())
     wanted = ready.from_options({**options, "checks": list(checks), "accept": accept})
     return ready.run(task.session, wanted, host=task.host)
 
@@ -40,6 +45,17 @@ def require_dispensable(task: UpgradeTask, nodes: Collection[str], checks: Seque
         if any(row["check"] not in ("ceph", "replication") for row in refusal.details["problems"]):
             raise
         require_ready(task, checks, without=nodes, timeout=task.request.settle_timeout)
+
+
+def retry_replication(task: UpgradeTask, nodes: Collection[str]) -> None:
+    """Let the jobs run now that have failed while the nodes were away. By themselves, they wait for 5 min or more."""
+    for node in task.resources().nodes:
+        with suppress(ApiError):
+            for job in replication_on(task.session, node.name) if node.online else ():
+                if job.fail_count and not (job.running or job.disabled) and {node.name, job.target} & set(nodes):
+                    # Without VM.Replicate, the job is waited for.
+                    with suppress(ApiError):
+                        run_soon(task.session, replace(job, source=node.name))
 
 
 def refuse_other_work(task: UpgradeTask, nodes: Collection[str] = ()) -> None:

@@ -18,7 +18,7 @@ from ...planning.placement.policy import Policy
 from ...planning.upgrade.progress import Reboot, UpgradeChoices
 from ...work.stores import state_folder
 from ..accepting import check_minimum, requested
-from ..node.ready import CHECKS
+from ..node.ready import CHECKS, NODE_CHECKS
 from .policy import upgrade_policy
 
 GUESTS_CHECK = "guests"
@@ -87,7 +87,7 @@ def from_variables(variables: Mapping[str, Any], explicit: Collection[str] = ())
             raise Invalid(f"{name}: {problem}") from None
         check_minimum(options, **{name: 0})
     check_minimum(options, max_nodes=0, stop_timeout=1)
-    known = (*CHECKS, GUESTS_CHECK)
+    known = (*CHECKS, *NODE_CHECKS, GUESTS_CHECK)
     for name in options["accept_checks"]:
         if name not in known and not name.isupper():
             raise Invalid(

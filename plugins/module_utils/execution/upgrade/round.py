@@ -22,7 +22,16 @@ from ..node.ready import CHECKS
 from ..node.restart import require_no_guests
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
 from . import guests, moves, service
-from .readiness import ALL_BUT_CEPH, look_at, require_dispensable, require_ready, wait_for_backups, window_of
+from .baseline import remember_faults, require_back
+from .readiness import (
+    ALL_BUT_CEPH,
+    look_at,
+    require_dispensable,
+    require_ready,
+    retry_replication,
+    wait_for_backups,
+    window_of,
+)
 from .run import UpgradeRun
 
 _RESTART_CHECKS = ("quorum", "nodes", "ceph")
@@ -98,6 +107,8 @@ def _start(run: UpgradeRun, steps: list[Step]) -> None:
     run.progress.affected = ()
     guests.remember_running(run, names)
     _announce(run, "Upgrading", names)
+    for name in names:
+        remember_faults(run, name)
     run.advance(names, NodeStep.DRAIN)
 
 
@@ -112,7 +123,7 @@ def _resume(run: UpgradeRun) -> None:
     if names := progress.at(NodeStep.DRAIN):
         with run.failing(*names):
             for name in names:
-                require_ready(task, [], node=name, timeout=run.request.back_timeout)
+                require_back(run, name, [], timeout=run.request.back_timeout)
             wait_for_backups(task, names)
             if any(progress.nodes[name].empties for name in names):
                 require_dispensable(task, progress.open, _RESTART_CHECKS)
@@ -163,6 +174,8 @@ def end(run: UpgradeRun) -> None:
     _prove_healthy(run)
     if names := progress.at(NodeStep.RELEASE):
         with run.failing(*names):
+            run.guard()
+            retry_replication(run.task, names)
             service.put_back(run, names)
             run.advance(names, NodeStep.SETTLE, "checks")
     for name in progress.failed:
@@ -195,7 +208,7 @@ def _prove_healthy(run: UpgradeRun) -> None:
     for name in progress.at(NodeStep.VERIFY):
         with run.failing(name):
             timeout = max(0, round(until - clock.monotonic()))
-            require_ready(run.task, ["quorum", "ceph"], node=name, without=progress.failed, timeout=timeout)
+            require_back(run, name, ["quorum", "ceph"], without=progress.failed, timeout=timeout)
     run.advance(progress.at(NodeStep.VERIFY), NodeStep.RELEASE, "checks")
 
 
@@ -204,7 +217,7 @@ def _settle(run: UpgradeRun, names: list[str]) -> None:
     guests.require_running(run)
     if not progress.failed:
         # Replication to a node that has failed cannot catch up. It is checked when that node is finished.
-        require_ready(run.task, node=names[-1], timeout=run.request.settle_timeout)
+        require_back(run, names[-1], CHECKS, timeout=run.request.settle_timeout)
         progress.running, progress.affected, progress.round_began = (), (), 0
     run.advance(names, NodeStep.DONE, "checks")
     for name in names:
@@ -217,7 +230,7 @@ def give_back(run: UpgradeRun, name: str) -> None:
     node = run.progress.nodes[name]
     if not may_be_released(node):
         raise Blocked(f"Its upgrade was stopped at the step {node.step.value}, so it is not proven healthy.")
-    require_ready(run.task, [], node=name, timeout=_ANSWER_S)
+    require_back(run, name, [], timeout=_ANSWER_S)
     if node.maintenance:
         # The HA manager may not have read the request to turn it on yet.
         run.session.clock.sleep(guests.LAG_S)

@@ -149,6 +149,11 @@ class UpgradeRun:
     def say(self, name: str, text: str, colour: str | None = None) -> None:
         self.task.report.say(f"  {name}  {text}", colour)
 
+    def warn(self, name: str, text: str) -> None:
+        """Print a sentence about a node, and keep it for the report."""
+        self.note(name, notes=[text])
+        self.say(name, text, "yellow")
+
     def fail(self, names: Iterable[str], why: str, kind: str = "task_failed") -> None:
         """Record that the current step of nodes has failed. The other nodes of the round continue."""
         for name in names:

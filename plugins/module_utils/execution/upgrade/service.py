@@ -5,9 +5,11 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
 
-from ...api.errors import PermissionDenied, TaskFailed
+from ...api.errors import Locked, MobilityError, PermissionDenied, TaskFailed
 from ...model.cluster import Guest
+from ...model.condition import Condition
 from ...model.quantity import are, few, joined
 from ...planning.upgrade.onboot import started_by_boot
 from ..drain.stop import guest_row, start_stopped
@@ -15,6 +17,7 @@ from ..node import maintenance, noout
 from ..proofs import Proofs
 from ..selector import Selector
 from ..snapshot.collect import SnapshotParts, collect
+from .readiness import wait_for_backups
 from .request import GUESTS_CHECK
 from .run import UpgradeRun
 
@@ -25,8 +28,7 @@ def set_maintenance(run: UpgradeRun, name: str, active: bool, *, wait: bool = Tr
     request = maintenance.MaintenanceRequest(name, active, wait=wait, timeout=run.request.maintenance_timeout)
     result = run.session.insist(lambda: maintenance.run(run.session, request, run.host.shell, check))
     for text in result["warnings"]:
-        run.note(name, notes=[text])
-        run.say(name, text, "yellow")
+        run.warn(name, text)
     return bool(result["changed"])
 
 
@@ -35,10 +37,20 @@ def take_out(run: UpgradeRun, names: Sequence[str]) -> None:
     nodes = {name: run.progress.nodes[name] for name in names}
     for name, node in nodes.items():
         node.maintenance |= set_maintenance(run, name, True, check=True)
-        node.noout = tuple(dict.fromkeys((*node.noout, *noout.missing(run.session, [name], run.host))))
+        node.noout = tuple(dict.fromkeys((*node.noout, *_missing_noout(run, name))))
     run.save()
     noout.set_noout(run.session, [flag for node in nodes.values() for flag in node.noout], run.host)
     _switch_together(run, names, True)
+
+
+def _missing_noout(run: UpgradeRun, name: str) -> list[str]:
+    try:
+        return noout.missing(run.session, [name], run.host)
+    except MobilityError as error:
+        if "ceph" not in run.request.accept_checks:
+            raise
+        run.warn(name, f"noout is not set, because Ceph does not answer (accept_checks=ceph): {error.message}")
+        return []
 
 
 def put_back(run: UpgradeRun, names: Sequence[str]) -> None:
@@ -92,7 +104,13 @@ def clear_noout(run: UpgradeRun, name: str) -> None:
     needed = {flag for other in run.progress.nodes.values() if other is not node for flag in other.noout}
     if flags := [flag for flag in node.noout if flag not in needed]:
         run.guard()
-        noout.clear_noout(run.session, flags, run.host)
+        try:
+            noout.clear_noout(run.session, flags, run.host)
+        except MobilityError:
+            if "ceph" not in run.request.accept_checks:
+                raise
+            commands = "; ".join(_noout_held(flags).values())
+            run.warn(name, f"noout stays set, because Ceph does not answer (accept_checks=ceph). Run later: {commands}")
     node.noout = ()
 
 
@@ -102,14 +120,23 @@ def handle_onboot(run: UpgradeRun, name: str) -> None:
     parts = SnapshotParts(frozenset({"nodes", "guests", "guest_configs"}), Selector(nodes=only), nodes=only)
     guests = started_by_boot(collect(run.session, parts))
     if run.progress.choices.keep_stopped:
-        run.progress.nodes[name].onboot |= {guest.vmid for guest in guests}
-        run.save()
-        for guest in guests:
-            _set_onboot(run, guest, False)
+        _turn_onboot_off(run, name, guests)
     else:
         ours = {guest.vmid for guest in run.lease.record.stopped}
         others = [guest.label for guest in guests if guest.vmid not in ours]
         run.note(name, notes=[f"{label} was stopped and has onboot, so the restart starts it." for label in others])
+
+
+def _turn_onboot_off(run: UpgradeRun, name: str, guests: list[Guest]) -> None:
+    node = run.progress.nodes[name]
+    node.onboot |= {guest.vmid for guest in guests}
+    run.save()
+    for number, guest in enumerate(guests):
+        try:
+            _set_onboot(run, guest, False)
+        except Locked:
+            node.onboot -= {untouched.vmid for untouched in guests[number:]}
+            raise
 
 
 def restore_onboot(run: UpgradeRun, name: str) -> None:
@@ -121,12 +148,18 @@ def restore_onboot(run: UpgradeRun, name: str) -> None:
 
 
 def _set_onboot(run: UpgradeRun, guest: Guest, value: bool) -> None:
+    if guest.lock == "backup":
+        wait_for_backups(run.task, [guest.node])
     run.guard()
-    try:
-        run.session.insist(lambda: run.session.put(f"{guest.path}/config", {"onboot": value}))
-    except PermissionDenied:
-        run.host.prove(run.session, None)
-        run.host.read("pvesh", "set", f"{guest.path}/config", "--onboot", str(int(value)))
+    # The lock of a hibernated VM protects its hardware and disks, and only root may skip it.
+    hibernated = guest.condition is Condition.HIBERNATED
+    if not hibernated:
+        with suppress(PermissionDenied):
+            run.session.insist(lambda: run.session.put(f"{guest.path}/config", {"onboot": value}))
+            return
+    run.host.prove(run.session, None)
+    skip_lock = ("--skiplock", "1") if hibernated else ()
+    run.host.read("pvesh", "set", f"{guest.path}/config", "--onboot", str(int(value)), *skip_lock)
 
 
 def still_held(run: UpgradeRun, name: str) -> dict[str, str]:
@@ -135,18 +168,29 @@ def still_held(run: UpgradeRun, name: str) -> dict[str, str]:
     held = {}
     if node.maintenance:
         held["HA maintenance mode stays on"] = f"ha-manager crm-command node-maintenance disable {name}"
-    if osds := [flag for flag in node.noout if flag != noout.CLUSTER]:
-        held[f"noout is set for {few(osds)}"] = f"ceph osd unset-group noout {' '.join(osds)}"
-    if noout.CLUSTER in node.noout:
-        held["noout is set for all of Ceph"] = "ceph osd unset noout"
+    held |= _noout_held(node.noout)
     stopped = filter(None, (seen.guest(item.vmid) for item in run.lease.record.stopped if item.node == name))
     if off := [guest for guest in stopped if guest.status != "running"]:
         text = f"{joined([guest.label for guest in off])} {are(off)} shut down"
         held[text] = "; ".join(f"{_tool(guest)} start {guest.vmid}" for guest in off)
     if guests := list(filter(None, map(seen.guest, sorted(node.onboot)))):
         text = f"onboot is turned off for {few([guest.label for guest in guests])}"
-        held[text] = "; ".join(f"{_tool(guest)} set {guest.vmid} --onboot 1" for guest in guests)
+        held[text] = "; ".join(map(_onboot_command, guests))
     return held
+
+
+def _noout_held(flags: Sequence[str]) -> dict[str, str]:
+    held = {}
+    if osds := [flag for flag in flags if flag != noout.CLUSTER]:
+        held[f"noout is set for {few(osds)}"] = f"ceph osd unset-group noout {' '.join(osds)}"
+    if noout.CLUSTER in flags:
+        held["noout is set for all of Ceph"] = "ceph osd unset noout"
+    return held
+
+
+def _onboot_command(guest: Guest) -> str:
+    skip_lock = " --skiplock 1" if guest.condition is Condition.HIBERNATED else ""
+    return f"{_tool(guest)} set {guest.vmid} --onboot 1{skip_lock}"
 
 
 def _tool(guest: Guest) -> str:

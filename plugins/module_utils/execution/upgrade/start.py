@@ -27,10 +27,12 @@ from ...planning.upgrade.progress import NodeProgress, NodeStep, UpgradeProgress
 from ...work.stores import FileStore
 from ..controller import controller_warnings
 from ..locate import find_node
+from ..node.ready import NODE_CHECKS
 from ..packages import major
 from ..packages.apt import Apt
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
 from . import lock_pool
+from .baseline import refuse_late_failures
 from .policy import refuse_blind
 from .readiness import ALL_BUT_CEPH, backing_up, refuse_other_work, require_ready, window_of
 from .run import UpgradeTask, describe
@@ -125,7 +127,7 @@ def _ask_ceph(task: UpgradeTask, made: Plan) -> None:
         # That was one question about all nodes, and may concern one that keeps running.
         for step in made.steps:
             if step.kind is StepKind.INSTALL:
-                require_ready(task, ["ceph"], node=step.node)
+                require_ready(task, ["ceph"], node=step.node, accept=[*NODE_CHECKS, "DAEMON_OLD_VERSION"])
             elif step.node and not step.skipped:
                 require_ready(task, ["ceph"], without=[step.node])
 
@@ -199,6 +201,7 @@ def _make_plan(
         task.report.say(text, "yellow")
     if made.problems:
         raise Blocked(f"The plan cannot be carried out: {made.refusal}", problems=list(made.problems))
+    refuse_late_failures(task, made, state)
     return made
 
 

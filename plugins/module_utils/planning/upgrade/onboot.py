@@ -12,6 +12,8 @@ from ..placement.plan import Plan, Stay, StepKind
 
 ONBOOT = "onboot"
 """In ``findings`` of such a guest's entry in the plan."""
+_LOCKS_THAT_START = (None, "suspended", "backup")
+"""A boot resumes hibernated VMs, and removes the locks that backups have left. Other locks prevent the start."""
 
 
 def started_by_boot(state: ClusterState) -> list[Guest]:
@@ -20,22 +22,31 @@ def started_by_boot(state: ClusterState) -> list[Guest]:
     return [
         guest
         for guest in state.guests
-        if guest.vmid in onboot and not (guest.running or guest.template or guest.managed)
+        if guest.vmid in onboot and guest.lock in _LOCKS_THAT_START
+        if not (guest.running or guest.template or guest.managed)
     ]
 
 
 def with_onboot(plan: Plan, state: ClusterState, keep_stopped: bool = False) -> Plan:
     """Return the plan with what happens to each such guest that stays on a node that restarts."""
-    guests = {guest.vmid for guest in started_by_boot(state)}
+    guests = {guest.vmid: guest for guest in started_by_boot(state)}
     restarts = {step.number for step in plan.steps if step.kind is StepKind.UPGRADE and not step.skipped}
+
+    problems = []
 
     def explained(stay: Stay) -> Stay:
         if stay.guest not in guests or stay.step not in restarts:
             return stay
-        why = f"it is stopped and has onboot, so the restart of {stay.node} will start it"
+        lock = guests[stay.guest].lock
+        now, then = ("hibernated", "resume") if lock == "suspended" else ("stopped", "start")
+        why = f"it is {now} and has onboot, so the restart of {stay.node} will {then} it"
         remedy = "to prevent that, run rolling_upgrade with keep_stopped=true"
-        if keep_stopped:
-            why, remedy = f"it stays stopped: its onboot is turned off while {stay.node} restarts", ""
+        if keep_stopped and lock == "backup":
+            remedy = f"remove the lock ({'qm' if guests[stay.guest].type == 'qemu' else 'pct'} unlock {stay.guest})"
+            problems.append(f"keep_stopped cannot keep {stay.label} off, because it has a backup lock: {remedy}.")
+        elif keep_stopped:
+            why, remedy = f"it stays {now}: its onboot is turned off while {stay.node} restarts", ""
         return replace(stay, why=why, remedy=remedy, findings=tuple(dict.fromkeys((*stay.findings, ONBOOT))))
 
-    return replace(plan, stays=tuple(map(explained, plan.stays)))
+    stays = tuple(map(explained, plan.stays))
+    return replace(plan, stays=stays, problems=(*plan.problems, *problems))

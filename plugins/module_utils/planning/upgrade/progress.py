@@ -15,6 +15,7 @@ from ...model.codec import Malformed, built, plain
 from ..placement.policy import Homing, Pinned
 
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.+~-]{0,127}")
+_FAULT = re.compile(r"[a-z]+:[\w.-]{1,128}")
 _FLAG = re.compile(r"cluster|osd\.[0-9]+")
 
 
@@ -50,6 +51,7 @@ class NodeProgress:
     :ivar restarted_at: Unix time in the cluster just before its restart was requested. :ivar kernel: that must boot.
     :ivar maintenance, noout, onboot: what has to be undone: HA maintenance mode, flags of Ceph, and guests whose
         ``onboot`` was turned off. Each is recorded before it is done.
+    :ivar faults: what did not work there before its round, such as ``storages:pbs``. None if that was not read.
     """
 
     step: NodeStep = NodeStep.WAITING
@@ -64,6 +66,7 @@ class NodeProgress:
     maintenance: bool = False
     noout: tuple[str, ...] = ()
     onboot: frozenset[int] = frozenset()
+    faults: tuple[str, ...] | None = None
 
     @property
     def open(self) -> bool:
@@ -157,6 +160,7 @@ def from_record(data: Any) -> UpgradeProgress:
     names += [progress.target] if progress.target else []
     wrong = [name for name in names if not _NAME.fullmatch(name)]
     wrong += [flag for node in nodes for flag in node.noout if not _FLAG.fullmatch(flag)]
+    wrong += [fault for node in nodes for fault in node.faults or () if not _FAULT.fullmatch(fault)]
     wrong += [node.failure for node in nodes if not node.failure.isprintable()]
     wrong += [f"{tag}={limit}" for tag, limit in choices.max_down.items() if limit < 0 or not tag.isprintable()]
     if wrong:

@@ -1,0 +1,70 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What was wrong before an upgrade must not stop it halfway.
+
+Each check that follows the installation either compares with the state before, or is also made before a guest moves.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from functools import partial
+from typing import Any
+
+from ...api.errors import ApiError, Blocked
+from ...model.quantity import joined, several
+from ...model.state import ClusterState
+from ...planning.placement.plan import Fate, Plan, StepKind
+from ..node.ready import NODE_CHECKS, fault_problems, faults_of
+from ..node.restart import require_no_unlisted_guests
+from .readiness import require_ready
+from .run import UpgradeRun, UpgradeTask
+
+
+def refuse_late_failures(task: UpgradeTask, plan: Plan, state: ClusterState) -> None:
+    """:raises Blocked: a check would fail after an installation, for something that is so now."""
+    if problems := list(_cannot_start_again(plan, state)):
+        raise Blocked(f"{several(problems, 5)}. Bring the storage back, or stop the guest yourself.")
+    for step in plan.steps:
+        if step.kind is StepKind.UPGRADE and not step.skipped:
+            require_no_unlisted_guests(task.session, step.node, task.host)
+    if plan.nodes:
+        require_ready(task, ["groups"], node=plan.nodes[0], accept=NODE_CHECKS)
+
+
+def _cannot_start_again(plan: Plan, state: ClusterState) -> Iterator[str]:
+    inactive = {(item.node, item.storage) for item in state.storage_status if not item.active}
+    for stay in plan.stays:
+        config = state.config(stay.guest)
+        if stay.fate is not Fate.STOP or config is None:
+            continue
+        if names := sorted(name for name in config.storages if (stay.node, name) in inactive):
+            yield f"{stay.label} would be shut down, and could not start again without {joined(names)}"
+
+
+def remember_faults(run: UpgradeRun, name: str) -> None:
+    """Read what does not work on a node whose round begins. The caller saves the record."""
+    faults = run.session.insist(partial(faults_of, run.session, name))
+    run.progress.nodes[name].faults = tuple(faults)
+    for problem in fault_problems(name, faults):
+        run.warn(name, f"Already before the upgrade, {problem.message}. The upgrade does not wait for that.")
+
+
+def require_back(run: UpgradeRun, name: str, checks: Sequence[str], **options: Any) -> dict[str, Any]:
+    """Return the result of ``cluster_ready`` for a node that has to be as healthy as before its round."""
+    node = run.progress.nodes[name]
+    faults = node.faults if node.faults is not None else _faults_of_all_others(run, name)
+    # Only a restart renews the daemons of Ceph. The report says that it is outstanding.
+    accept = [] if node.restarted_at else ["DAEMON_OLD_VERSION"]
+    return require_ready(run.task, checks, node=name, ignored=faults, accept=accept, **options)
+
+
+def _faults_of_all_others(run: UpgradeRun, name: str) -> set[str]:
+    """Stand in for what an earlier release has not recorded. What fails everywhere is not the fault of this node."""
+    found = []
+    for node in run.task.resources().nodes:
+        if node.online and node.name != name:
+            with suppress(ApiError):
+                found.append(set(faults_of(run.session, node.name)))
+    return set.intersection(*found) if found else set()
