@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import runpy
 import shlex
 from collections.abc import Sequence
 from functools import partial
@@ -17,7 +18,9 @@ from pve_lab.control import execute
 from tests.conformance.client import Lab
 from tests.integration.as_user import call
 from tests.integration.inprocess import LabClock
+from tools.area import CHECKOUT
 
+GATE = runpy.run_path(str(CHECKOUT / "roles/offsite_copies/files/gate.py"))
 OPTIONS: dict[str, Any] = {
     "name": "offsite",
     "destination": "backup1:vault/offsite",
@@ -31,6 +34,8 @@ DISK = {"storage": "tank", "size": "8G", "used": "2G"}
 
 class Site:
     """Three nodes and a host for copies, with programs but without jobs."""
+
+    allowed = ("vault/offsite",)
 
     def __init__(self, **more: Any) -> None:
         self.lab = Lab.from_dict(
@@ -65,6 +70,9 @@ class Site:
             send, receive = map(shlex.split, words[-1].split(" | "))
             sent = self.do(node, send)
             return sent if sent[0] else self.do(node, receive, sent[1])
+        if words[0] == "ssh" and "root@backup1" in words:
+            # The lab runs whatever arrives, so this asks the forced command that a real server has.
+            assert any(GATE["is_allowed"](words[-1], dataset) for dataset in self.allowed), words[-1]
         words += [] if data is None else [data]
         done = execute(cluster, {**cluster.nodes, **cluster.others}[node], words)
         return done["exit"], done["output"], ""

@@ -2,7 +2,7 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
-# Lets a node log in to the other host as root. Both keys are read over the connections of Ansible, which are trusted.
+# Lets a node log in to the other host. Both keys are read over the connections of Ansible, which are trusted.
 - name: Install pve-zsync
   ansible.builtin.apt:
     name: pve-zsync
@@ -15,7 +15,7 @@
   changed_when: false
   check_mode: false
 
-- name: Trust the SSH host key of {{ offsite_copies_host }}
+- name: Trust the SSH host key of the offsite server
   ansible.builtin.lineinfile:
     path: ~/.ssh/known_hosts
     regexp: "^{{ offsite_copies_address | regex_escape }} ssh-ed25519 "
@@ -28,17 +28,12 @@
     src: ~/.ssh/id_rsa.pub
   register: offsite_copies_node_key
 
-- name: Authorize the SSH keys of the nodes for root
-  ansible.builtin.lineinfile:
-    path: ~/.ssh/authorized_keys
-    line: "{{ hostvars[item].offsite_copies_node_key.content | b64decode | trim }}"
-    create: true
-    # A node of another cluster has a link here, which matches this mode but not 0600.
-    mode: u+rw
-  delegate_to: "{{ offsite_copies_host }}"
-  run_once: true
-  loop: "{{ ansible_play_batch }}"
-  when: hostvars[item].offsite_copies_node_key.content is defined
+- name: Authorize the SSH keys of the nodes
+  ansible.builtin.import_tasks: authorize.yml
+  vars:
+    offsite_copies_keys: >-
+      {{ ansible_play_batch | map('extract', hostvars) | selectattr('offsite_copies_node_key.content', 'defined')
+         | map(attribute='offsite_copies_node_key.content') | map('b64decode') | map('trim') }}
 
 - name: Look for the dataset
   ansible.builtin.command:
@@ -50,7 +45,7 @@
   failed_when: false
   check_mode: false
 
-- name: Create dataset {{ offsite_copies_dataset }}
+- name: Create the dataset on the offsite server
   ansible.builtin.command:
     argv: [zfs, create, -p, "{{ offsite_copies_dataset }}"]
   delegate_to: "{{ offsite_copies_host }}"

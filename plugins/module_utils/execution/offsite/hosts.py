@@ -23,7 +23,7 @@ Command = Callable[..., tuple[int, str, str]]
 """Runs a list of words, with the keyword ``data`` as their input: exit code, output, errors."""
 
 UNREACHABLE = r"ssh: .*|Connection (?:closed|reset|timed out) .*|Timeout, server .*"
-REFUSED = r"Host key verification failed|Permission denied \(.*"
+REFUSED = r"Host key verification failed|Permission denied \(.*|The key of this node is restricted .*(?=\.)"
 FULL = r".*(?:out of space|[Nn]o space left|quota exceeded).*"
 
 _DATASET = r"[A-Za-z][\w-]*(?:/[\w.:-]+)*"
