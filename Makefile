@@ -10,6 +10,7 @@ PYTHON  ?=
 CLUSTER ?= three-nodes
 PORT    ?= 8006
 SPEED   ?= 1
+PAIRS   ?= 3.11 core 3.12 core-2.20 3.12 core 3.13 core 3.13 core-2.22
 
 ENTER = @PYTHON='$(PYTHON)' sh tools/enter.sh
 
@@ -21,7 +22,7 @@ help:  ## list the targets
 	@echo "make test      run linters, types, unit tests and the main path of each feature"
 	@echo "make test-all  run make test, and then all other tests (make test-rest)"
 	@echo "make oldest    test the modules with Python 3.11 and ansible-core 2.19"
-	@echo "make matrix    test the modules with each supported ansible-core, for the Python versions found"
+	@echo "make matrix    run module and sanity tests with each supported ansible-core   PAIRS='3.12 core-2.20'"
 	@echo "make bench     run the benchmarks and write build/bench.json   SECTIONS='drain upgrade'"
 	@echo "make docs      build the documentation as HTML in build/docs"
 	@echo "make lint | unit   run a part of make test"
@@ -56,7 +57,7 @@ oldest:
 	@sh tools/matrix.sh 3.11 core
 
 matrix:
-	@SANITY=yes sh tools/matrix.sh 3.11 core 3.12 core-2.20 3.12 core 3.13 core 3.13 core-2.22
+	@SANITY=yes sh tools/matrix.sh $(PAIRS)
 
 lint unit integration real zfs sanity molecule package:
 	$(ENTER) dev python -m tools.check $@

@@ -21,10 +21,12 @@ action_groups:
     - migrate
     - migration_network_info
     - move_disk
-    - node_hosts
+    - node_hosts_info
     - node_identity
+    - node_identity_info
     - node_maintenance
     - node_packages
+    - node_packages_info
     - node_restart
     - offsite_note
     - preflight
@@ -34,36 +36,30 @@ action_groups:
     - replication_job
     - replication_policy
     - status
+    - status_info
     - upgrade_plan
     - upgrade_step
     - zfs_storage
     - zfs_storage_info
 
-# One action plugin runs them all, inside the Ansible worker where that is possible.
 plugin_routing:
   modules:
-    api_access: &api {action_plugin: pve.mobility.migrate}
-    cluster_info: *api
-    cluster_options: *api
-    cluster_ready: *api
-    drain: *api
-    drain_storage: *api
-    failover_drill: {action_plugin: pve.mobility.node_maintenance}
-    failover_info: *api
-    follow: *api
-    import_vm: *api
-    import_wave: *api
-    migration_network_info: *api
-    move_disk: *api
-    node_restart: {action_plugin: pve.mobility.node_packages}
-    offsite_note: *api
-    recover_node: {action_plugin: pve.mobility.node_packages}
-    replication_info: *api
-    replication_job: *api
-    replication_policy: *api
+    node_identity:
+      redirect: pve.mobility.node_identity_info
+      deprecation:
+        removal_version: 2.0.0
+        warning_text: Use pve.mobility.node_identity_info.
+    status:
+      redirect: pve.mobility.status_info
+      deprecation:
+        removal_version: 2.0.0
+        warning_text: Use pve.mobility.status_info. The playbook pve.mobility.status keeps its name.
     upgrade_state:
       deprecation:
         removal_version: 2.0.0
         warning_text: Use the playbook pve.mobility.status, or pve.mobility.upgrade_report with its option journal.
-    zfs_storage: *api
-    zfs_storage_info: *api
+  action:
+    node_identity:
+      redirect: pve.mobility.node_identity_info
+    status:
+      redirect: pve.mobility.status_info

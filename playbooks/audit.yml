@@ -44,7 +44,7 @@
       register: variables
 
     - name: Read ZFS and the speed of links on the nodes
-      pve.mobility.node_identity:
+      pve.mobility.node_identity_info:
         zfs: true
         links: true
       delegate_to: "{{ item }}"

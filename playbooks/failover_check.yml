@@ -71,7 +71,7 @@
       register: failover_first
 
     - name: Find the nodes that can be reached
-      pve.mobility.node_identity:
+      pve.mobility.node_identity_info:
       delegate_to: "{{ item }}"
       loop: "{{ variables.given.zfs_nodes | select('match', '^(' ~ failover_targets ~ ')(\\.|$)') | list }}"
       register: failover_hosts

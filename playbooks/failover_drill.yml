@@ -52,7 +52,7 @@
       register: variables
 
     - name: Find a node
-      pve.mobility.node_hosts:
+      pve.mobility.node_hosts_info:
         any_except: []
       register: failover_node
       when: variables.given.node_host == ''

@@ -64,7 +64,7 @@
       register: variables
 
     - name: Make sure that the host is a node of the cluster
-      pve.mobility.node_identity:
+      pve.mobility.node_identity_info:
 
     - name: Read the copies
       pve.mobility.offsite_info:

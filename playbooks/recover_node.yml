@@ -92,7 +92,7 @@
       register: variables
 
     - name: Find a surviving node
-      pve.mobility.node_hosts:
+      pve.mobility.node_hosts_info:
         any_except: ["{{ variables.given.node }}"]
       register: recovery_survivor
       when: variables.given.node_host == ''

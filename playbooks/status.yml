@@ -23,7 +23,7 @@
         takes: {}
 
     - name: Read the records of work
-      pve.mobility.status:
+      pve.mobility.status_info:
       register: recorded
 
     - name: Show the work

@@ -12,23 +12,17 @@ import yaml
 
 from tools.area import CHECKOUT
 
-HELPERS = {
-    "node_hosts",
-    "node_identity",
-    "ssh_speed_info",
-    "upgrade_report",
-    "upgrade_state",
-    "upgrade_step",
-    "variables",
-}
-"""Modules that only the playbooks and roles need."""
+INTERNAL = "Internal - "
+"""Begins the short description of a module that only the playbooks and roles call."""
 _SECTION = re.compile(r"(?<=<!-- Written by python -m tools\.contents -->\n).*?(?=<!-- end -->)", re.DOTALL)
 
 
 def pages() -> dict[Path, str]:
     """Return the text that each file must have."""
-    modules = [row for row in _modules() if row[0] not in HELPERS]
+    modules = [row for row in _modules() if not row[2].startswith(INTERNAL)]
+    internal = [(name, file, what.removeprefix(INTERNAL)) for name, file, what in _modules() if INTERNAL in what]
     lines = ["", *_table("Playbook", _playbooks()), *_table("Role", _roles()), *_table("Module", modules)]
+    lines += ["Only the playbooks and roles call these modules.", "", *_table("Internal module", internal)]
     return {
         file: _SECTION.sub("\n".join(rows).replace("\\", r"\\") + "\n", file.read_text(encoding="utf-8"))
         for file, rows in {CHECKOUT / "docs/contents.md": lines, CHECKOUT / "README.md": list(_manual())}.items()

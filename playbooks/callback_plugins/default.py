@@ -12,15 +12,23 @@ from typing import Any
 # Ansible loads this file by the name of its own plugin, which is needed now.
 sys.modules.pop("ansible.plugins.callback.default", None)
 
-from ansible_collections.pve.mobility.plugins.callback import changes  # noqa: E402
+try:
+    from ansible_collections.pve.mobility.plugins.callback.changes import DOCUMENTATION
+    from ansible_collections.pve.mobility.plugins.callback.changes import CallbackModule as Base
+except (ImportError, AttributeError, TypeError):
+    # A later ansible-core may lack what the short output needs. Its own output is better than none.
+    from ansible.plugins.callback.default import DOCUMENTATION
+    from ansible.plugins.callback.default import CallbackModule as Base
 
-DOCUMENTATION = changes.DOCUMENTATION
+__all__ = ["DOCUMENTATION", "CallbackModule"]
 
 
-class CallbackModule(changes.CallbackModule):
+class CallbackModule(Base):
     """Prints what changes. With ``-v``, and for somebody's own playbook that imports one of these, Ansible's output."""
+
+    brief = False
 
     def v2_playbook_on_start(self, playbook: Any) -> None:
         super().v2_playbook_on_start(playbook)
-        ours = Path(playbook._file_name).resolve().parent == Path(__file__).resolve().parents[1]
+        ours = Path(getattr(playbook, "_file_name", "")).resolve().parent == Path(__file__).resolve().parents[1]
         self.brief = ours and not self._display.verbosity

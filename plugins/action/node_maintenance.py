@@ -1,30 +1,23 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
 # GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
-"""``node_maintenance``, ``failover_drill``: use the shell of the host for what the API cannot do."""
+"""``node_maintenance``: uses the shell of the host for what the API cannot do."""
 
 from __future__ import annotations
 
 from dataclasses import astuple
-from functools import partial
 from importlib import import_module
-from types import ModuleType
 from typing import Any
 
 from ..module_utils.compat.pvesh import PveshSession
-from ..module_utils.surface import Call, Work
-from ..plugin_utils.action import MODULES, Action
+from ..module_utils.surface import Call
+from ..plugin_utils.action import MODULES
+from ..plugin_utils.actions import ShellAction
 from ..plugin_utils.node_host import host_of
 
 
-class ActionModule(Action):
-    """Their ``work`` gets the shell of the host."""
-
-    _supports_async = False
-
-    def work_of(self, module: ModuleType) -> Work:
-        """Reports also need ``cluster_info``, which has no use for a shell."""
-        return partial(module.work, shell=host_of(self).shell) if module.__name__.endswith(self.name) else module.work
+class ActionModule(ShellAction):
+    """It also works without an API host."""
 
     def ordinary(self, name: str, arguments: dict[str, Any]) -> dict[str, Any]:
         """Without an API host, a module would run on the node, where it has no shell for ``ha-manager``."""
@@ -34,6 +27,3 @@ class ActionModule(Action):
         session = PveshSession(host.name, lambda command: astuple(host.query(command)))
         call = Call(params=self.options(), check=self._task.check_mode, session=session, report=self._report())
         return self.work_of(import_module(f"{MODULES}.{self.name}"))(call)
-
-    def _is_here(self) -> bool:
-        return True

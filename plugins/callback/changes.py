@@ -22,8 +22,8 @@ description:
     or set E(ANSIBLE_STDOUT_CALLBACK) to V(ansible.builtin.default).
   - To use it for your own playbooks, set E(ANSIBLE_STDOUT_CALLBACK) to V(pve.mobility.changes).
 extends_documentation_fragment:
-  - default_callback
-  - result_format_callback
+  - ansible.builtin.default_callback
+  - ansible.builtin.result_format_callback
 requirements:
   - set as stdout in the configuration
 """
@@ -46,11 +46,21 @@ TELLING = {
 
 
 def _if_brief(method: Callable[..., Any]) -> Callable[..., Any]:
-    """Use the method for the short output, and otherwise that of Ansible's default output."""
+    """Use the method for the short output, and otherwise that of Ansible's default output.
+
+    The short output uses internals of ansible-core. If those have changed, the default output takes over.
+    """
 
     @wraps(method)
     def choose(self: CallbackModule, *arguments: Any, **named: Any) -> Any:
-        return (method if self.brief else getattr(Default, method.__name__))(self, *arguments, **named)
+        if self.brief:
+            try:
+                return method(self, *arguments, **named)
+            except (AttributeError, LookupError, TypeError, ValueError) as problem:
+                self.brief = False
+                self._slow.cancel()
+                self._display.warning(f"The short output does not work with this ansible-core ({problem}).")
+        return getattr(Default, method.__name__)(self, *arguments, **named)
 
     return choose
 

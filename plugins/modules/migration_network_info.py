@@ -15,7 +15,8 @@ description:
   - Shows the settings for migrations and replication. Checks that every node has exactly one active address in the
     network, that it is not the corosync link, and that all nodes use the same MTU.
   - Real rates come from the logs of recent migrations.
-  - The API does not know the speed of links. Read it with M(pve.mobility.node_identity), and pass it as O(host_facts).
+  - The API does not know the speed of links. Read it with M(pve.mobility.node_identity_info), and pass it as
+    O(host_facts).
 notes:
   - "Privileges: C(Sys.Audit) on C(/), C(SDN.Audit) on C(/sdn/zones/localnetwork) to see the bridges of nodes, and with
     O(recent) C(Sys.Audit) on C(/nodes) to see other users' migrations."
@@ -44,7 +45,7 @@ options:
     type: int
     default: 0
   host_facts:
-    description: The C(results) of a loop over M(pve.mobility.node_identity) with C(links).
+    description: The C(results) of a loop over M(pve.mobility.node_identity_info) with C(links).
     type: list
     elements: dict
     default: []

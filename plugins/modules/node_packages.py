@@ -35,8 +35,9 @@ options:
       - V(started) starts the installation and returns, so that several nodes can install at once.
       - V(installed) starts the installation or attaches to it, and waits until it has finished. Within a day of
         V(checked), the first attempt does not refresh the package lists again.
-      - V(switched) runs C(pve8to9) and changes the package sources to those of Proxmox VE 9, and V(inspected) only
-        reports the versions and the need for a restart. Use them around your own installation tasks.
+      - V(switched) runs C(pve8to9) and changes the package sources to those of Proxmox VE 9. Use it before your own
+        installation tasks.
+      - V(inspected) is the old way to write M(pve.mobility.node_packages_info).
     type: str
     choices: [checked, started, installed, switched, inspected]
     default: checked

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: ssh_speed_info
-short_description: Measure SSH between two nodes, for the role migration_network
+short_description: Internal - measure SSH between two nodes, for the role migration_network
 version_added: 1.0.0
 author: pve.mobility contributors (@pve-mobility)
 description:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: upgrade_state
-short_description: Keep in a file how far a rolling upgrade is
+short_description: Internal - store the progress of a rolling upgrade in a file
 version_added: 1.0.0
 author: pve.mobility contributors (@pve-mobility)
 description:

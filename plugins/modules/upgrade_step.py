@@ -8,12 +8,12 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: upgrade_step
-short_description: Carry out a step of the role rolling_upgrade
+short_description: Internal - carry out a step of the role rolling_upgrade
 version_added: 1.0.0
 author: pve.mobility contributors (@pve-mobility)
 description:
-  - A helper of P(pve.mobility.rolling_upgrade#role), whose variables it reads. Use the role, or the playbook of the
-    same name.
+  - Only P(pve.mobility.rolling_upgrade#role) calls this module, which reads its variables. Use the role, or the
+    playbook of the same name.
   - Each step decides from the record of the upgrade in the cluster what is left to do, and can be repeated.
 notes:
   - It works on the controller, and runs commands as root on the node to which the task is delegated.

@@ -8,10 +8,11 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: variables
-short_description: Read the variables of a playbook in a forgiving way
+short_description: Internal - read the variables of a playbook
 version_added: 1.0.0
 author: pve.mobility contributors (@pve-mobility)
 description:
+  - Only the playbooks of the collection call this module.
   - Returns the variables of a playbook, with their defaults. Singular and plural names are the same variable, and so
     are C(to) and C(targets). Lists may be separated by commas, and C(-e auto=no) means false.
   - A misspelt variable on the command line is refused with a suggestion. So is C(dry_run) outside check mode, and one

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from typing import Any
 
 STATS = "pve_mobility"
-_HELPERS = frozenset({"cluster_info", "cluster_ready", "node_identity", "node_packages", "variables"})
+_HELPERS = frozenset({"cluster_info", "cluster_ready", "node_identity_info", "node_packages", "variables"})
 # Text is taken only by name, because a result may hold the secret of a new token.
 _TEXTS = frozenset({"answer", "counts", "node", "report", "source", "state", "storage", "summary", "target", "title"})
 
@@ -23,6 +23,9 @@ def published(host: str, module: str, result: Mapping[str, Any], *, check: bool)
             short[f"{name}_count"] = len(value)
         elif name in _TEXTS or (isinstance(value, int | float) and not name.startswith("_")):
             short[name] = value
+    if module == "status_info":
+        # Workflows know it by the name of the playbook.
+        module = "status"
     if module == "upgrade_step":
         # It would tell only of the last step.
         del short["changed"]

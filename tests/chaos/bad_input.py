@@ -62,8 +62,16 @@ GOOD: dict[str, dict[str, Any]] = {
 }
 """Options that work."""
 ON_NODES = frozenset(
-    {"node_hosts", "node_identity", "node_packages", "offsite_info", "offsite_jobs", "offsite_restore", "zfs_info"}
-    | {"ssh_speed_info"}
+    {
+        "node_hosts_info",
+        "node_identity_info",
+        "node_packages",
+        "offsite_info",
+        "offsite_jobs",
+        "offsite_restore",
+        "zfs_info",
+    }
+    | {"node_packages_info", "ssh_speed_info"}
 )
 """Modules that do not run on the controller."""
 CLUSTER: dict[str, Any] = {

@@ -28,6 +28,7 @@ ACCOUNT = "mover@pve"
 TOKEN = f"{ACCOUNT}!t"
 EVERYWHERE = "Permissions.Modify"
 MODULES = "ansible_collections.pve.mobility.plugins.modules"
+RENAMED = {"status": "status_info"}
 Grant = tuple[str, str]
 """Path and privilege."""
 
@@ -65,7 +66,7 @@ class Writing(LabSession):
 
 def call(lab: Lab, module: str, options: Mapping[str, Any], auth: str = "root-token", check: bool = False) -> Outcome:
     """Run a module; ``auth`` as in ``tests.conformance.client``."""
-    session = Writing(lab, auth)
+    session, module = Writing(lab, auth), RENAMED.get(module, module)
 
     def connect(_connection: Connection) -> Session:
         return session
@@ -80,7 +81,7 @@ def call(lab: Lab, module: str, options: Mapping[str, Any], auth: str = "root-to
     # Its action plugin always gives it a shell.
     work = partial(program.work, shell=lab_shell(lab)) if module == "failover_drill" else program.work
     work = partial(work, host=LabHost(lab.cluster, "pve1")) if module == "recover_node" else work
-    if module == "node_packages":
+    if module.startswith("node_packages"):
         work = partial(work, host=LabHost(lab.cluster, options["node"]))
     with (
         patch_module_args({**given, "_ansible_check_mode": check}),

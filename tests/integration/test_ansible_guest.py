@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import sys
 import urllib.request
@@ -17,7 +18,7 @@ from ansible_collections.pve.mobility.plugins.plugin_utils.action import avoid_s
 from pve_lab.handout import variables
 from pve_lab.node_hosts import write
 from tests.integration.clusters import STORAGES
-from tests.integration.harness import running_lab
+from tests.integration.harness import play, running_lab
 from tests.integration.worker import run_task
 
 
@@ -130,3 +131,34 @@ def test_on_macos_the_environment_answers_for_the_system(own, seen):
     with mock.patch.dict(os.environ, own, clear=True), mock.patch.object(sys, "platform", "darwin"):
         avoid_system_proxies()
         assert urllib.request.getproxies_environment() == seen
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        "sys.modules['ansible_collections.pve.mobility.plugins.callback.changes'] = None",
+        "import threading; threading.Timer.start = None",
+    ],
+    ids=["cannot be imported", "fails at a task"],
+)
+def test_the_default_output_takes_over_if_the_short_one_is_broken(lab, tmp_path, change):
+    (tmp_path / "sitecustomize.py").write_text(f"import sys; {change}")
+    outcome = play("pve.mobility.status", lab, environment={"PYTHONPATH": str(tmp_path)})
+    assert outcome.code == 0, outcome.text
+    assert "TASK [" in outcome.text and "No work is in progress." in outcome.text
+
+
+def test_the_old_names_of_modules_work_with_the_defaults_of_their_group(lab, tmp_path):
+    inventory = write(tmp_path, lab.info["control"], lab.info["nodes"])
+    tasks = [
+        {"pve.mobility.status": None, "register": "work"},
+        {"pve.mobility.node_identity": None, "register": "host"},
+        {"pve.mobility.node_packages": {"node": "pve1", "state": "inspected"}, "register": "old"},
+        {"pve.mobility.node_packages_info": {"node": "pve1"}, "register": "new"},
+        {"ansible.builtin.assert": {"that": ["work.complete", "host.node == 'pve1'", "old.version == new.version"]}},
+    ]
+    defaults = {"group/pve.mobility.api": {"api_token_secret": lab.info["token_secret"]}}
+    site = [{"hosts": "pve1", "gather_facts": False, "module_defaults": defaults, "tasks": tasks}]
+    (tmp_path / "site.yml").write_text(json.dumps(site))
+    outcome = play(tmp_path / "site.yml", lab, inventory=inventory, environment={"PROXMOX_TOKEN_SECRET": "wrong"})
+    assert outcome.code == 0, outcome.text

@@ -180,7 +180,8 @@ def test_every_module_that_speaks_to_the_api_is_in_the_table() -> None:
     # A host is compared with what everybody may see.
     # upgrade_step needs the feature upgrade, with which test_upgrade_steps.py runs it.
     assert {use.module for use in USES} == set(runtime["action_groups"]["api"]) - {
-        "node_hosts",
-        "node_identity",
+        "node_hosts_info",
+        "node_identity_info",
+        *runtime["plugin_routing"]["action"],
         "upgrade_step",
     }

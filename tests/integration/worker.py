@@ -52,13 +52,6 @@ def _place() -> dict[str, Any]:
     }
 
 
-@functools.cache
-def _plugin(name: str) -> str:
-    """The action plugin of a module, by ``meta/runtime.yml``."""
-    found = module_loader.find_plugin_with_context(f"pve.mobility.{name}")
-    return found.action_plugin or f"pve.mobility.{name}"
-
-
 def run_task(
     name: str, arguments: Mapping[str, Any], *, check: bool = False, variables: Mapping[str, Any] | None = None
 ) -> dict[str, Any]:
@@ -67,8 +60,8 @@ def run_task(
     task = Task.load({f"pve.mobility.{name}": {}, "no_log": True, "check_mode": check})
     task.args = dict(arguments)
     # Ansible finds it out while it evaluates templates.
-    task._resolved_action = task.action
-    action = action_loader.get(_plugin(name), task=task, **place)
+    task._resolved_action = module_loader.find_plugin_with_context(task.action).resolved_fqcn
+    action = action_loader.get(task.action, task=task, **place)
     try:
         return dict(action.run(task_vars={**_VARIABLES, **(variables or {})}))
     except AnsibleActionFail as failure:

@@ -225,7 +225,15 @@ def test_the_action_group_holds_every_module_that_speaks_to_the_api() -> None:
         for name, text in files("plugins/modules", suffixes=PYTHON | {".yml"})
         if re.search(r"^\s*- pve\.mobility\.api\b", text, re.M)
     }
-    assert set(runtime["action_groups"]["api"]) == speaking
+    assert set(runtime["action_groups"]["api"]) == speaking | set(runtime["plugin_routing"]["action"])
+    nothing([f"plugins/action/{name}.py" for name in speaking if not (TREE / f"plugins/action/{name}.py").exists()])
+    assert not any("action_plugin" in row for row in runtime["plugin_routing"]["modules"].values())
+
+
+def test_a_module_that_only_reads_ends_in_info() -> None:
+    """Those that are there to fail or to wait are named as assert and wait_for are."""
+    reading = {Path(name).stem for name, text in files("plugins/modules") if "mobility.attributes.info" in text}
+    assert {name for name in reading if not name.endswith("_info")} == {"cluster_ready", "follow", "preflight"}
 
 
 def test_sanity_ignores_nothing() -> None:

@@ -107,7 +107,7 @@ def test_a_user_with_sudo_upgrades_the_node(lab, root, upgrade):
 def test_sudo_logs_no_token_and_a_restart_outlasts_its_session(tmp_path, lab, root):
     inventory, playbook = tmp_path / "hosts.json", tmp_path / "play.yml"
     inventory.write_text(json.dumps({"all": {"hosts": {"pve2": root.serve_ssh(tmp_path) | root.allow_sudo()}}}))
-    task = {"pve.mobility.node_identity": {"node": "pve2"}, "environment": {**lab.environment, "SITE": "office"}}
+    task = {"pve.mobility.node_identity_info": {"node": "pve2"}, "environment": {**lab.environment, "SITE": "office"}}
     restart = {"ansible.builtin.raw": f"[ -e /throw-away ] || exit 99; {COMMAND}"}
     root.write("/usr/local/bin/systemctl", "#!/bin/sh\ntouch /run/$1\n")
     playbook.write_text(json.dumps([{"hosts": "pve2", "gather_facts": False, "tasks": [task, restart]}]))

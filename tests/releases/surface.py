@@ -26,7 +26,13 @@ for route in {0}.http.router.registered():
 
 def surface(checkout: Path) -> set[str]:
     parts = (_plugins, _identifiers, _roles, _playbooks, _lab)
-    return {item for part in parts for item in part(checkout)}
+    found = {item for part in parts for item in part(checkout)}
+    for old, row in _yaml(_text(checkout / "meta/runtime.yml")).get("plugin_routing", {}).get("modules", {}).items():
+        if "redirect" in row:
+            new = ["module", row["redirect"].rpartition(".")[2]]
+            same = (words for words in map(str.split, found) if words[:2] == new and words[2:3] != ["group"])
+            found |= {" ".join(["module", old, *words[2:]]) for words in same}
+    return found
 
 
 def lab_package(checkout: Path) -> Path:

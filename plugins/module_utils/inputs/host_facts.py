@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The option ``host_facts``: what a loop over ``node_identity`` has read on the nodes."""
+"""The option ``host_facts``: what a loop over ``node_identity_info`` has read on the nodes."""
 
 from __future__ import annotations
 
@@ -25,19 +25,19 @@ def zfs_by_node(results: Results) -> dict[str, Any]:
 
 
 def port_speeds(results: Results) -> dict[str, dict[str, int | None]]:
-    """Return Mbit/s by node and port. :raises Invalid: these are no results of ``node_identity``."""
+    """Return Mbit/s by node and port. :raises Invalid: these are no results of ``node_identity_info``."""
     found = {}
     for result in results:
         if "links" not in result:
             continue
         ports = result["links"]
         if not isinstance(ports, Mapping) or not all(isinstance(mbit, int | None) for mbit in ports.values()):
-            raise Invalid(f"host_facts: the links of {_node(result)} are not a result of node_identity.")
+            raise Invalid(f"host_facts: the links of {_node(result)} are not a result of node_identity_info.")
         found[_node(result)] = dict(ports)
     return found
 
 
 def _node(result: Mapping[str, Any]) -> str:
     if "node" not in result:
-        raise Invalid("host_facts: an entry is not a result of node_identity: it has no node.")
+        raise Invalid("host_facts: an entry is not a result of node_identity_info: it has no node.")
     return str(result["node"])

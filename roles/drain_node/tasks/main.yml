@@ -5,7 +5,7 @@
 # Guests first, maintenance mode second: what the HA manager has been asked to move stays where it was sent, and what it
 # moves on its own comes back.
 - name: Find the host of the node
-  pve.mobility.node_hosts:
+  pve.mobility.node_hosts_info:
     nodes: ["{{ drain_node_name }}"]
   register: drain_node_found
   when:

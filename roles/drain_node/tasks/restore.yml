@@ -2,11 +2,11 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
 - name: Find out what the drain has set
-  pve.mobility.status:
+  pve.mobility.status_info:
   register: drain_node_status
 
 - name: Find the host of the node
-  pve.mobility.node_hosts:
+  pve.mobility.node_hosts_info:
     nodes: ["{{ drain_node_name }}"]
   register: drain_node_found
   when:

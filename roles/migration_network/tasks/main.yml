@@ -4,7 +4,7 @@
 #
 # Prove, measure, decide, set, prove again.
 - name: Identify the nodes of the hosts, and read the speed of their ports
-  pve.mobility.node_identity:
+  pve.mobility.node_identity_info:
     links: true
   delegate_to: "{{ item }}"
   loop: "{{ migration_network_nodes }}"

@@ -21,12 +21,12 @@
   when: offsite_copies_state == 'present'
 
 - name: Identify the node
-  pve.mobility.node_identity:
+  pve.mobility.node_identity_info:
   register: offsite_copies_identity
   failed_when: false
 
 - name: Check whether the other host is a node of this cluster
-  pve.mobility.node_identity:
+  pve.mobility.node_identity_info:
   delegate_to: "{{ offsite_copies_host }}"
   run_once: true
   register: offsite_copies_there

@@ -12,7 +12,7 @@
   register: rolling_upgrade_run
 
 - name: Find the hosts of the nodes
-  pve.mobility.node_hosts:
+  pve.mobility.node_hosts_info:
     given: "{{ rolling_upgrade_hosts }}"
   register: rolling_upgrade_found
 

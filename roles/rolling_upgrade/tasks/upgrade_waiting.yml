@@ -6,7 +6,7 @@
   delegate_to: "{{ rolling_upgrade_shell }}"
 
 - name: Make sure that the hosts are the nodes
-  pve.mobility.node_identity: {node: "{{ item }}"}
+  pve.mobility.node_identity_info: {node: "{{ item }}"}
   delegate_to: "{{ rolling_upgrade_found.hosts[item] | default(item) }}"
   loop: "{{ rolling_upgrade_run.waiting | select('in', rolling_upgrade_needs) }}"
 

@@ -10,7 +10,7 @@
     quiet: true
 
 - name: Identify the nodes of the hosts
-  pve.mobility.node_identity:
+  pve.mobility.node_identity_info:
   delegate_to: "{{ item }}"
   loop: "{{ zfs_storage_nodes }}"
   register: zfs_storage_identities

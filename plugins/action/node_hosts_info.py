@@ -1,7 +1,7 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
 # GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
-"""``node_hosts``: finds the inventory hosts of nodes."""
+"""``node_hosts_info``: finds the inventory hosts of nodes."""
 
 from __future__ import annotations
 

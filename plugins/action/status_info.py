@@ -1,7 +1,7 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
 # GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
-"""``status``: asks the nodes that the inventory has whether kept datasets still exist."""
+"""``status_info``: asks the nodes that the inventory has whether kept datasets still exist."""
 
 from __future__ import annotations
 

@@ -7,7 +7,7 @@
 from __future__ import annotations
 
 DOCUMENTATION = r"""
-module: node_identity
+module: node_identity_info
 short_description: Check which node of the cluster a host is
 version_added: 1.0.0
 author: pve.mobility contributors (@pve-mobility)
@@ -40,7 +40,7 @@ seealso:
 
 EXAMPLES = r"""
 - name: Make sure that the host is the node
-  pve.mobility.node_identity:
+  pve.mobility.node_identity_info:
     node: pve1
   delegate_to: pve1
 """

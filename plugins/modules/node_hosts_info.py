@@ -7,15 +7,15 @@
 from __future__ import annotations
 
 DOCUMENTATION = r"""
-module: node_hosts
-short_description: Find the inventory hosts of the nodes
+module: node_hosts_info
+short_description: Internal - find the inventory hosts of the nodes
 version_added: 1.0.0
 author: pve.mobility contributors (@pve-mobility)
 description:
+  - Only the playbooks and roles of the collection call this module.
   - A host is that of a node if it has its name, with any domain and in any letter case, or its address.
   - If several hosts fit, or none, it connects to them, or to those of the group C(pve_nodes), and compares their
     certificates with the cluster's. So the inventory may have several clusters, and any names.
-  - The playbooks and roles of the collection use it.
 notes:
   - This is an action plugin. It runs on the controller, and needs no privileges in the cluster.
 extends_documentation_fragment:
@@ -36,17 +36,17 @@ options:
     type: list
     elements: str
 seealso:
-  - module: pve.mobility.node_identity
+  - module: pve.mobility.node_identity_info
 """
 
 EXAMPLES = r"""
 - name: Find the host of a node
-  pve.mobility.node_hosts:
+  pve.mobility.node_hosts_info:
     nodes: [pve1]
   register: found
 
 - name: Make sure that it is the node
-  pve.mobility.node_identity:
+  pve.mobility.node_identity_info:
     node: pve1
   delegate_to: "{{ found.hosts.pve1 }}"
 """

@@ -1,7 +1,7 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
 # GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
-"""``node_identity``: compares the answer of a host with that of the API."""
+"""``node_identity_info``: compares the answer of a host with that of the API."""
 
 from __future__ import annotations
 

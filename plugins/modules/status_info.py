@@ -7,7 +7,7 @@
 from __future__ import annotations
 
 DOCUMENTATION = r"""
-module: status
+module: status_info
 short_description: Show unfinished drains, upgrades and other work
 version_added: 1.0.0
 author: pve.mobility contributors (@pve-mobility)
@@ -29,7 +29,7 @@ seealso:
 
 EXAMPLES = r"""
 - name: Read the work in progress
-  pve.mobility.status:
+  pve.mobility.status_info:
   register: cluster_status
 
 - name: Show it

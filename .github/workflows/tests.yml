@@ -1,0 +1,70 @@
+---
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+#
+# The tests with real programs need root on Debian, and namespaces.
+name: Tests
+"on":
+  pull_request:
+  push:
+    branches: [main]
+  schedule:
+    - cron: "17 3 * * 1"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
+  cancel-in-progress: true
+
+jobs:
+  tests:
+    name: make ${{ matrix.target }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    container:
+      image: python:3.13-bookworm
+      options: --privileged
+    strategy:
+      fail-fast: false
+      matrix:
+        target: [test, test-rest]
+    steps:
+      - uses: actions/checkout@v4
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: make ${{ matrix.target }}
+
+  ansible-core:
+    name: Sanity and modules, Python ${{ matrix.python }}, ${{ matrix.core }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    strategy:
+      fail-fast: false
+      matrix:
+        # "core" is ansible-core 2.19 with Python 3.11, and otherwise 2.21.
+        include:
+          - {python: "3.11", core: core}
+          - {python: "3.12", core: core-2.20}
+          - {python: "3.13", core: core}
+          - {python: "3.13", core: core-2.22}
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-python@v5
+        with:
+          python-version: ${{ matrix.python }}
+      - run: make matrix PAIRS='${{ matrix.python }} ${{ matrix.core }}'
+
+  bench:
+    name: make bench
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    container:
+      image: python:3.13-bookworm
+      options: --privileged
+    steps:
+      - uses: actions/checkout@v4
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: make bench
