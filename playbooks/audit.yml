@@ -47,6 +47,7 @@
       pve.mobility.node_identity_info:
         zfs: true
         links: true
+        old_code: true
       delegate_to: "{{ item }}"
       loop: "{{ variables.given.zfs_nodes }}"
       register: audit_hosts

@@ -23,6 +23,7 @@
 #   targets (all): the only nodes that guests may move to (list)
 #   goal: target version of pve-manager
 #   major (false): upgrade nodes with Proxmox VE 8.4 to 9
+#   restart_only (false): restart the nodes, and install nothing
 #   auto (false): start without asking; required without a terminal
 #   state (upgraded): abandoned gives up an unfinished upgrade
 #   take_over (false): take the upgrade over from another run at once
@@ -77,6 +78,7 @@
           targets: []
           goal: ""
           major: false
+          restart_only: false
           auto: false
           state: upgraded
           take_over: false
@@ -113,6 +115,7 @@
         rolling_upgrade_to: "{{ variables.given.targets }}"
         rolling_upgrade_goal: "{{ variables.given.goal }}"
         rolling_upgrade_major: "{{ variables.given.major }}"
+        rolling_upgrade_restart_only: "{{ variables.given.restart_only }}"
         rolling_upgrade_auto: "{{ variables.given.auto }}"
         rolling_upgrade_state: "{{ variables.given.state }}"
         rolling_upgrade_take_over: "{{ variables.given.take_over }}"

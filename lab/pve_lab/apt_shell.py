@@ -11,7 +11,7 @@ from pve_lab.errors import Die, Exit
 from pve_lab.pve.cluster import Cluster
 from pve_lab.pve.node import Node
 from pve_lab.pve.sources import places
-from pve_lab.pve.upgrade import KERNEL, install, installable, refresh
+from pve_lab.pve.upgrade import KERNEL, boot_kernel, install, installable, installed_at, refresh
 
 REFRESH_SECONDS = 4.0
 SECONDS_PER_PACKAGE = 3.0
@@ -96,12 +96,30 @@ def apt_mark(_cluster: Cluster, node: Node, words: list[str]) -> None:
 
 @shell_command("dpkg-query -Wf")
 def dpkg_query(_cluster: Cluster, node: Node, words: list[str]) -> str:
-    """List all packages in a format with name, version and status."""
+    """List all packages in a format with name, version, status and time."""
     return "".join(
         words[0]
         .replace("${Package}", name)
         .replace("${Version}", version)
         .replace("${db:Status-Abbrev}", "hi " if name in node.held else "ii ")
+        .replace("${db-fsys:Last-Modified}", str(int(installed_at(node, name))))
         .replace("\\n", "\n")
         for name, version in sorted(node.packages.items())
     )
+
+
+_USERS = {"dbus": ("dbus",), "libc6": ("cron", "dbus", "ssh"), "libssl3t64": ("pveproxy", "ssh")}
+"""Some services that use a package, and that it does not restart."""
+
+
+@shell_command("needrestart -b")
+def needrestart(_cluster: Cluster, node: Node, _words: list[str]) -> str:
+    """Only on nodes that have the package. It does not know that a kernel is pinned."""
+    if "needrestart" not in node.packages:
+        raise Exit(127, "needrestart: not found\n")
+    new = {name for name in node.packages if installed_at(node, name) > node.boot_time}
+    newest = boot_kernel(replace(node, pinned_kernel=""))
+    rows = [("VER", "3.6"), ("KCUR", node.kernel), ("KEXP", newest), ("KSTA", 1 if newest == node.kernel else 3)]
+    rows.append(("UCSTA", 2 if any(name.endswith("-microcode") for name in new) else 1))
+    rows += [("SVC", f"{unit}.service") for unit in sorted({unit for name in new for unit in _USERS.get(name, ())})]
+    return "".join(f"NEEDRESTART-{key}: {value}\n" for key, value in rows)

@@ -11,6 +11,7 @@ from pve_lab.control import shell_command
 from pve_lab.errors import Exit
 from pve_lab.pve.cluster import Cluster
 from pve_lab.pve.node import Node
+from pve_lab.pve.upgrade import has_old_qemu
 from pve_lab.recovery_shell import ETC, move_shared
 
 _BOOT_FILES = {"vmlinuz": 15 * 10**6, "initrd.img": 75 * 10**6}
@@ -81,7 +82,14 @@ def grep(_cluster: Cluster, node: Node, words: list[str]) -> str:
 
 @shell_command("find")
 def find(_cluster: Cluster, node: Node, words: list[str]) -> str:
-    """By ``-name`` only: files of the lab have no times."""
+    """By ``-name`` only: files of the lab have no times. Below /proc, only the programs of guests are known."""
+    if words[0] == "/proc" and "-lname" in words:
+        links = {
+            item.pid: f"/usr/bin/qemu-system-x86_64{' (deleted)' if has_old_qemu(node, item) else ''}"
+            for item in node.running.values()
+            if item.type == "qemu"
+        }
+        return "".join(f"/proc/{pid}/exe\n" for pid, link in links.items() if fnmatch.fnmatch(link, words[-1]))
     paths = fnmatch.filter(_below(node, words[:1]), f"*/{words[words.index('-name') + 1]}" if "-name" in words else "*")
     return "".join(f"{path}\n" for path in paths)
 

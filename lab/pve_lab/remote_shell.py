@@ -95,6 +95,8 @@ def ssh(cluster: Cluster, node: Node, words: list[str]) -> str:
 @shell_command("cat")
 def cat(cluster: Cluster, node: Node, words: list[str]) -> str:
     path = words[0]
+    if path == "/proc/stat":
+        return f"btime {int(node.boot_time)}\n"
     text = cluster.fs.read(path.removeprefix("/etc/pve/")) if path.startswith("/etc/pve/") else node.files.get(path)
     if text is None:
         raise Exit(1, f"cat: {path}: No such file or directory\n")

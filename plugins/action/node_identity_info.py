@@ -5,12 +5,16 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import Any
 
 from ..module_utils.api.connection import from_options
+from ..module_utils.api.errors import MobilityError
 from ..module_utils.api.session import Session
 from ..module_utils.execution.node.links import read_port_speeds
+from ..module_utils.execution.packages.old_code import read_old_code
 from ..module_utils.execution.zfs.over_shell import read_over_shell
+from ..module_utils.model.codec import plain
 from ..plugin_utils.action import Action
 from ..plugin_utils.node_host import host_of
 
@@ -31,4 +35,9 @@ class ActionModule(Action):
                 result["zfs"] = read_over_shell(host)
             if options["links"]:
                 result["links"] = read_port_speeds(session, host, node)
+            if options["old_code"]:
+                result["old_code"] = None
+                # The audit then judges by what the API reports.
+                with suppress(MobilityError):
+                    result["old_code"] = plain(read_old_code(host, node))
             return result

@@ -18,7 +18,7 @@ from ..module_utils.checks.finding import FAILS_ON
 from ..module_utils.checks.judge import kinds
 from ..module_utils.compat.preflight import scope_of
 from ..module_utils.execution.accepting import judging, unread_zfs
-from ..module_utils.inputs.host_facts import port_speeds, zfs_by_node
+from ..module_utils.inputs.host_facts import old_code_by_node, port_speeds, zfs_by_node
 from ..module_utils.inputs.placement import parse_placement, placement_of
 from ..module_utils.model.quantity import and_more
 from ..module_utils.model.snapshot import to_plain
@@ -46,6 +46,7 @@ class ActionModule(JudgingAction):
         placement = placement_of(parse_placement(options["placement"]), {}, state.guests, nodes)
         judge = judging(options, {*kinds(), *(rule.id for rule in own)})
         judge = replace(judge, placement=placement, port_speeds=port_speeds(options["host_facts"]))
+        judge = replace(judge, old_code=old_code_by_node(options["host_facts"]))
         verdict = _verdict(options, state, judge)
         if own:
             plain = to_plain(state)

@@ -204,7 +204,7 @@ guest_configs:
         false, link_down: false}]
       devices: [{key: hostpci0, kind: hostpci, value: "mapping=gpu", mapping: gpu, bound: true}]
 running:
-  description: QEMU processes of running VMs whose version matters; all of them if V(node_facts) is not in O(subset).
+  description: QEMU processes of running VMs.
   returned: when V(running) is in O(subset)
   type: list
   elements: dict
@@ -374,7 +374,9 @@ def work(call: Call) -> dict[str, Any]:
     subset = set(call.params["subset"])
     parts = frozenset(subset - {"all"}) | (EVERYTHING | {"ceph"} if "all" in subset else frozenset())
     guests = Selector.from_options(call.params["guests"])
-    state = collect(call.session, SnapshotParts(parts, guests, max(0, call.params["history_limit"])))
+    state = collect(
+        call.session, SnapshotParts(parts, guests, max(0, call.params["history_limit"]), all_processes=True)
+    )
     return to_plain(anonymize(state) if call.params["anonymize"] else state)
 
 

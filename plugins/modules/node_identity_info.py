@@ -34,6 +34,10 @@ options:
     description: Whether to read the speed of the node's network ports too, with C(ethtool).
     type: bool
     default: false
+  old_code:
+    description: Whether to read too which installed updates are not in effect.
+    type: bool
+    default: false
 seealso:
   - module: pve.mobility.cluster_info
 """
@@ -61,6 +65,11 @@ links:
   returned: success, with O(links)
   type: dict
   sample: {eno1: 1000, eno2: 10000, eno3: null}
+old_code:
+  description: C(restart_for), C(vms) and C(services), as M(pve.mobility.node_packages) finds them; null if unknown.
+  returned: success, with O(old_code)
+  type: dict
+  sample: {restart_for: [intel-microcode], vms: [104], services: null}
 failure:
   description: Details of the failure, for use in conditions.
   returned: failure

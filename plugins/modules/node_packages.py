@@ -55,8 +55,7 @@ options:
     default: false
   reboot:
     description:
-      - When RV(reboot) is true. With V(auto), if the node would boot another kernel, or its Ceph daemons would run an
-        old version.
+      - When RV(reboot) is true. With V(auto), if RV(restart_for) is not empty.
     type: str
     choices: [auto, always, never]
     default: auto
@@ -132,6 +131,29 @@ why:
   returned: with RV(version)
   type: str
   sample: nothing to install, and its newest kernel is running
+restart_for:
+  description: What only a restart puts into effect, also if it was installed earlier or by somebody else.
+  returned: with RV(version)
+  type: list
+  elements: str
+  sample: [kernel 7.0.2-1-pve, intel-microcode]
+old_vms:
+  description: The VMs that keep running an older QEMU until they are moved or started again.
+  returned: with RV(version)
+  type: list
+  elements: int
+  sample: [104]
+old_services:
+  description: Services that use replaced files now, and can be restarted one by one. Null without C(needrestart).
+  returned: with RV(version)
+  type: list
+  elements: str
+  sample: [chrony]
+qemu:
+  description: Version of C(pve-qemu-kvm) after the upgrade.
+  returned: with RV(version)
+  type: str
+  sample: 11.0.0-2
 kernel:
   description: The running kernel.
   returned: with RV(version)

@@ -63,7 +63,7 @@ options:
     elements: str
   host_facts:
     description:
-      - The C(results) of a loop over M(pve.mobility.node_identity_info), for checks of ZFS and of the speed of links.
+      - The C(results) of a loop over M(pve.mobility.node_identity_info), for checks of ZFS, links and updates.
       - A host that failed is reported as C(not-judged). Hosts of other clusters are skipped.
     type: list
     elements: dict

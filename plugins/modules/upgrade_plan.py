@@ -53,6 +53,8 @@ options:
     description:
       - What each node needs, with C(upgrade), C(reboot) (both default to V(true)) and C(why). A node that needs neither
         is left alone. A node that does not need a restart is upgraded in place, and its guests stay.
+      - C(restart_for), C(old_vms), C(target_version) and C(qemu) are results of M(pve.mobility.node_packages). The VMs
+        in C(old_vms) of a node that does not restart move after the last node, in a step that has C(renews).
     type: dict
     default: {}
   goal:

@@ -75,6 +75,12 @@ answer:
   returned: by the steps close and abandon, if there was an upgrade
   type: str
   sample: "5 of 5 nodes done in 1 h 52 min: 212 moves, 318 GiB, 5 reboots."
+outstanding:
+  description: What still runs old code, as sentences.
+  returned: by the step close, if there was an upgrade
+  type: list
+  elements: str
+  sample: [120 gpu-farm runs an older QEMU than pve1 has.]
 finished:
   description: Whether the whole upgrade is complete.
   returned: by the step close, if there was an upgrade

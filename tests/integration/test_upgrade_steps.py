@@ -139,7 +139,7 @@ def test_a_second_job_waits_for_the_lease_and_keeps_the_choices(start):
     assert f"{first.owner.who} is at work" in refusal
     assert "0 of 2 nodes done, restarting pve1" in refusal
     lab.advance(900)
-    assert "other values of homing, targets" in Job(lab, homing="end", to=["pve2"]).run().error
+    assert "other values of targets" in Job(lab, homing="end", to=["pve2"]).run().error
     assert "pve1 would be finished first" in Job(lab, check=True).succeed().text
     assert lab.gateway.log.writes == 0
     assert Job(lab).succeed().report["shut_down"] == ["120 gpu"]

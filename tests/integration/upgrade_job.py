@@ -121,7 +121,8 @@ class Job(Report):
         self.step("complete")
 
     def _ask(self, node):
-        request = packages.PackageRequest(node, **{key: self.looked[key] for key in ("goal", "major", "reboot")})
+        options = {key: self.looked[key] for key in ("goal", "major", "reboot")}
+        request = packages.PackageRequest(node, self.looked["packages"], **options)
         return packages.run(self.session(), LabHost(self.lab.cluster, node), request, self.check, self)
 
     def _round(self):

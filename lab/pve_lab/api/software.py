@@ -17,7 +17,7 @@ from pve_lab.pve.node import Node
 from pve_lab.pve.releases import machines, parts
 from pve_lab.pve.sources import files
 from pve_lab.pve.tasks import Task
-from pve_lab.pve.upgrade import KERNEL
+from pve_lab.pve.upgrade import KERNEL, kernel_package
 from pve_lab.sim.engine import Sim
 
 _NODE = Param("node", format="pve-node")
@@ -57,6 +57,10 @@ def versions(call: Call) -> list[dict[str, Any]]:
         if name == "proxmox-ve":
             row["RunningKernel"] = node.kernel
         rows.append(row)
+    for kernel in node.kernels:
+        if (name := kernel_package(kernel)) not in node.packages:
+            version = kernel.removesuffix("-pve")
+            rows.append(_package(name, version, version) | {"CurrentState": "Installed"})
     return [*rows, _kernel_series(node)]
 
 

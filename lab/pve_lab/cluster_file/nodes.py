@@ -72,6 +72,8 @@ def _read_node(spec: Map, name: str, number: int, where: str) -> Node:
     node.own_memory = spec.size("memory_used", node.own_memory)
     node.kernels = spec.names("kernels")
     node.pinned_kernel = spec.text("pinned_kernel", "")
+    if spec.flag("reboot_required", False):
+        node.files["/run/reboot-required"] = ""
     node.held = spec.names("held")
     node.subscription = spec.flag("subscription", True)
     if (esp_free := spec.size("esp_free")) is not None:

@@ -154,6 +154,7 @@ class Cluster:
             if node.powered:
                 return
             node.kernel = boot_kernel(node)
+            node.files = {path: text for path, text in node.files.items() if not path.startswith("/run/")}
             node.powered = node.linked = node.daemon_up = True
             node.shutting_down = node.proxy_up = False
             node.daemon_starts += 1

@@ -16,10 +16,12 @@ from pve_lab.pve.sources import NEW, installed, places
 
 if TYPE_CHECKING:
     from pve_lab.pve.cluster import Cluster
-    from pve_lab.pve.node import Node
+    from pve_lab.pve.node import Node, Running
 
 KERNEL = "proxmox-kernel-"
 SIGNED = "-signed"
+_LIST = "/var/lib/dpkg/info/{}.list"
+"""Files of the lab have no times, so this one holds the time at which its package was installed."""
 _ENTERPRISE = "/etc/apt/sources.list.d/pve-enterprise.sources"
 
 
@@ -68,6 +70,7 @@ def install(cluster: Cluster, node: Node) -> list[str]:
         if name.startswith(KERNEL) and name.endswith(SIGNED):
             node.kernels.append(name.removeprefix(KERNEL).removesuffix(SIGNED))
         node.packages[name] = version
+        node.files[_LIST.format(name)] = str(cluster.engine.now)
     if "pve-manager" in pending:
         node.version = pending["pve-manager"]
         node.repoid = profile(node.release).repoid
@@ -75,6 +78,18 @@ def install(cluster: Cluster, node: Node) -> list[str]:
         node.qemu = pending["pve-qemu-kvm"].partition("-")[0]
     cluster.changed(node)
     return kept
+
+
+def installed_at(node: Node, package: str) -> float:
+    """Return when a package was last installed. Those of the cluster file were there before the boot."""
+    return float(node.files.get(_LIST.format(package), node.boot_time - 60))
+
+
+def has_old_qemu(node: Node, process: Running) -> bool:
+    """Return whether the program of a VM was replaced after its start."""
+    return process.type == "qemu" and (
+        process.qemu != node.qemu or process.started < installed_at(node, "pve-qemu-kvm")
+    )
 
 
 def boot_kernel(node: Node) -> str:

@@ -12,7 +12,7 @@ from typing import Any
 from pve_lab.cluster_file.nodes import INTERFACE_TYPES
 from pve_lab.cluster_file.reader import Map, as_list, as_names
 from pve_lab.pve.releases import parts, profile
-from pve_lab.pve.upgrade import KERNEL, kernel_package
+from pve_lab.pve.upgrade import KERNEL, SIGNED, kernel_package
 from pve_lab.snapshot.guests import Guests
 from pve_lab.snapshot.notes import Notes
 from pve_lab.snapshot.observed import Observed
@@ -66,6 +66,7 @@ def _node(facts: Map) -> dict[str, Any]:
         "version": version[0] if version else None,
         "qemu": packages.get("pve-qemu-kvm", "").partition("-")[0],
         "kernel": facts.text("kernel"),
+        "kernels": [name.removeprefix(KERNEL).removesuffix(SIGNED) for name in packages if name.startswith(KERNEL)],
         "cpu": _cpu(facts.map("cpu")),
         "swap": facts.size("swap_total"),
         "uptime": facts.integer("uptime"),

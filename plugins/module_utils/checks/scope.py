@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 
 from ..model.cluster import Guest, Node
 from ..model.node_facts import NodeFacts
+from ..model.old_code import OldCode
 from ..model.placement import Placement
 from ..model.state import ClusterState
 from ..model.thresholds import Thresholds
@@ -21,7 +22,7 @@ class Scope:
 
     :ivar now: Unix time of the snapshot by the cluster's clock; 0 if it is unknown.
     :ivar zfs: results of ``zfs_info`` by node; empty if there are none.
-    :ivar port_speeds: Mbit/s by node and port, of the nodes whose shell was asked.
+    :ivar port_speeds: Mbit/s by node and port, of the nodes whose shell was asked. :ivar old_code: by node, likewise.
     :ivar isolated: the administrator declares that nobody else can listen to the migration network.
     """
 
@@ -33,6 +34,7 @@ class Scope:
     isolated: bool = False
     placement: Placement = field(default_factory=Placement)
     port_speeds: Mapping[str, Mapping[str, int | None]] = field(default_factory=dict)
+    old_code: Mapping[str, OldCode] = field(default_factory=dict)
 
     @property
     def now(self) -> int:

@@ -7,7 +7,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from ..model.codec import Malformed, built
 from ..model.errors import Invalid
+from ..model.old_code import OldCode
 
 Results = Iterable[Mapping[str, Any]]
 
@@ -35,6 +37,14 @@ def port_speeds(results: Results) -> dict[str, dict[str, int | None]]:
             raise Invalid(f"host_facts: the links of {_node(result)} are not a result of node_identity_info.")
         found[_node(result)] = dict(ports)
     return found
+
+
+def old_code_by_node(results: Results) -> dict[str, OldCode]:
+    """:raises Invalid: these are no results of ``node_identity``."""
+    try:
+        return {_node(result): built(OldCode, result["old_code"]) for result in results if result.get("old_code")}
+    except Malformed as problem:
+        raise Invalid(f"host_facts: old_code is not a result of node_identity: {problem}.") from None
 
 
 def _node(result: Mapping[str, Any]) -> str:

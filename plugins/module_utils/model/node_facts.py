@@ -10,10 +10,11 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from .codec import read
+from .kernel import kernels_in
 from .names import Address, NodeName
 from .network import Interface
 from .propstring import whole
-from .version import Machine
+from .version import Machine, ordered
 
 PACKAGES = frozenset(
     {
@@ -103,10 +104,12 @@ def status_fields(answer: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def package_fields(rows: Iterable[Mapping[str, Any]]) -> dict[str, Any]:
-    """Read ``GET /nodes/{node}/apt/versions``: the relevant packages that are installed, and their updates."""
+    """Read ``GET /nodes/{node}/apt/versions``: the relevant packages and the newest kernel, and their updates."""
     known = sorted((str(row["Package"]), row) for row in rows if row.get("Package") and row.get("OldVersion"))
+    kernels = [name for name, _row in known if kernels_in([name])]
+    newest = max(kernels, key=lambda name: ordered(kernels_in([name])[0]), default=None)
     return {
-        "packages": {name: str(row["OldVersion"]) for name, row in known if name in PACKAGES},
+        "packages": {name: str(row["OldVersion"]) for name, row in known if name in PACKAGES or name == newest},
         "updates": {
             name: str(row["Version"])
             for name, row in known

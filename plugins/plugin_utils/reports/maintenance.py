@@ -186,7 +186,9 @@ def left_by(plan: Mapping[str, Any]) -> list[dict[str, Any]]:
 
 
 def _title(name: str) -> str:
-    """Return the name of a node. A step that moves guests back has none, and is called ``homing 4`` in the journal."""
+    """Return the name of a node. Steps that only move guests are ``homing 4`` or ``renewing pve2`` in the journal."""
+    if name.startswith("renewing "):
+        return f"VMs of {name.partition(' ')[2]} renewed"
     return "guests moved back" if "homing " in name else name
 
 
@@ -229,14 +231,16 @@ def figures(report: Mapping[str, Any]) -> str:
     """Return what was done, and which guests were down for it."""
     totals = report["totals"]
     done = f"{totals['done']} of {count(totals['nodes'], 'node')} done"
+    if report["nodes"] and not totals["nodes"]:
+        done = "Only guests moved"
     moves = f"{count(totals['moves'], 'move')}, {size(totals['bytes'])}"
     text = f"{done} in {duration(totals['seconds'])}: {moves}" if totals["seconds"] else done
     if totals["rebooted"]:
         text += f", {count(totals['rebooted'], 'reboot')}"
     if totals["downtime_ms"]:
         text += f", longest pause of a running VM {totals['downtime_ms']} ms"
-    if any(row["state"] != "done" and row["title"] != row["name"] for row in report["nodes"]):
-        text += ", but not all guests were moved back"
+    if rest := [row for row in report["nodes"] if row["state"] != "done" and row["title"] != row["name"]]:
+        text += ", but not all guests were moved" + ("" if any("renewing " in row["name"] for row in rest) else " back")
     for key, words in (("shut_down", "Shut down"), ("restarted", "Restarted to move")):
         text += f". {words}: {few(report[key], 8)}" if report[key] else ""
     return f"{text}."

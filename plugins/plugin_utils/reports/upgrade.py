@@ -21,13 +21,16 @@ def of_journal(journal: Mapping[str, Any]) -> dict[str, Any]:
     nodes = [row for row in rows if "before" in row]
     before = sorted({row["before"] for row in nodes} - {""}, key=ordered)
     target = max({row["after"] for row in nodes} - {""}, key=ordered, default=plan["goal"])
-    title = f"Rolling upgrade of {count(len(nodes), 'node')}"
+    title = f"Rolling upgrade of {count(len(nodes), 'node')}" if nodes else "Rolling upgrade"
     title += (f" from {joined(before)}" if before else "") + (f" to {target}" if target else "")
     report = of_nodes(title, rows, left_by(plan))
+    outstanding = list(journal.get("outstanding", ()))
+    sentences = [figures(report), *(["Not in effect:", *outstanding] if outstanding else [])]
     return report | {
+        "outstanding": outstanding,
         "target_version": target,
         "figures": figures(report),
-        "answer": f"{figures(report)} {journal['stopped'] or journal['paused']}".rstrip(),
+        "answer": " ".join([*sentences, journal["stopped"] or journal["paused"]]).rstrip(),
         "finished": journal["finished"],
         "good": not journal["stopped"],
     }

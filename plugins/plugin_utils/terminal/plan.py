@@ -15,6 +15,7 @@ from ...module_utils.model.grouped import grouped
 from ...module_utils.model.propstring import by_name, natural
 from ...module_utils.model.quantity import are, count, duration, few, joined
 from ...module_utils.planning.upgrade.onboot import ONBOOT
+from ...module_utils.planning.upgrade.renewal import OLD_QEMU
 from .progress import size
 
 ROWS = 30
@@ -54,7 +55,10 @@ def _sent(plan: Mapping[str, Any], bytes_: int) -> str:
 
 def upgrade_lines(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
     """Lines and their colours (None: the terminal's own)."""
-    yield f"{title(plan)}: {figures(plan)}" if plan["nodes"] else "No node will be upgraded", None
+    if plan["nodes"]:
+        yield f"{title(plan)}: {figures(plan)}", None
+    else:
+        yield "No node will be upgraded" + (f": {figures(plan)}" if plan["moves"] else ""), None
     if text := interruptions(plan):
         yield text, None
     yield "", None
@@ -65,6 +69,7 @@ def upgrade_lines(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
         if row["heading"]:
             yield row["heading"], None
         yield _line(row, width, room)
+    yield from ((f"  {text}", None) for text in reasons(plan))
     holding = [stay for stay in plan["stays"] if stay["fate"] == "holds"]
     held = {stay["node"] for stay in holding}
     for left in plan["left"]:
@@ -78,6 +83,18 @@ def upgrade_lines(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
         yield f"  {problem}", "red"
     if len(problems) > ROWS:
         yield f"  … and {len(problems) - ROWS} more problems", "red"
+
+
+def reasons(plan: Mapping[str, Any]) -> list[str]:
+    """Return why nodes restart, and what will not be in effect on those that do not."""
+    steps = [step for step in plan["steps"] if step.get("restart_for") and not step["skipped"]]
+    found = []
+    for (kind, what), nodes in grouped(
+        ((step["kind"], few(step["restart_for"])), step["node"]) for step in steps
+    ).items():
+        verb = are(nodes, "restarts", "restart") if kind == "upgrade" else "will wait for a restart"
+        found.append(f"{few(sorted(nodes, key=natural))} {verb} for {what}")
+    return found
 
 
 def _warnings(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
@@ -139,9 +156,12 @@ def _targets(moves: Iterable[Mapping[str, Any]]) -> str:
 def _what(step: Mapping[str, Any]) -> str:
     if step["skipped"]:
         return "skipped"
+    if step.get("renews"):
+        return f"VMs of {step['renews']} move, so that they run the new QEMU"
+    reason = f" for {few(step['restart_for'])}" if step.get("restart_for") else ""
     return {
         "drain": "emptied",
-        "upgrade": "emptied, upgraded, restarted",
+        "upgrade": f"emptied, upgraded, restarted{reason}",
         "install": "upgraded in place",
         "home": "guests move back",
     }[step["kind"]]
@@ -149,15 +169,17 @@ def _what(step: Mapping[str, Any]) -> str:
 
 def _line(row: Mapping[str, Any], width: int, room: int) -> tuple[str, str | None]:
     """:param row: see :func:`steps`. :param width: of the names of nodes. :param room: for the targets."""
-    number = f"{row['number']:2}. {row['node'] or 'homing':{width}}"
+    number = f"{row['number']:2}. {row['node'] or row.get('renews') or 'homing':{width}}"
     if row["skipped"]:
         return f"{number}  skipped", "yellow"
     if row["kind"] == "install":
         return f"{number}  upgraded in place, nothing restarts", None
     if not row["count"]:
-        return f"{number}  no guests to move", None
+        return f"{number}  no {'VM can move' if row.get('renews') else 'guests to move'}", None
     moves = f"{count(row['count'], 'move'):7} → {row['targets']:{room}}  {duration(row['seconds']):8}"
     most = f"peak memory {row['peak']}" if row["peak"] else ""
+    if row.get("renews"):
+        most = "its VMs would keep an older QEMU"
     return f"{number}  {moves}  {most}".rstrip(), None
 
 
@@ -173,7 +195,13 @@ def _stays(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
     onboot = [stay for stay in plan["stays"] if ONBOOT in stay["findings"]][:ROWS]
     for stay in onboot:
         yield f"  {_label(stay)}  {'; '.join(filter(None, (stay['why'], stay['remedy'])))}", "yellow"
-    quiet = sum(stay["fate"] == "stays" and stay not in onboot for stay in plan["stays"])
+    old = [stay for stay in plan["stays"] if OLD_QEMU in stay["findings"]]
+    for why, labels in grouped((stay["why"], _label(stay)) for stay in old).items():
+        yield (
+            f"  {', '.join(labels)}  {are(labels, 'keeps', 'keep')} an older QEMU until started again: {why}",
+            "yellow",
+        )
+    quiet = sum(stay["fate"] == "stays" for stay in plan["stays"]) - len(onboot) - len(old)
     if quiet:
         stays = "stays" if quiet == 1 else "stay"
         yield f"  {count(quiet, 'guest')} {stays} (not running, or no need to move)", None

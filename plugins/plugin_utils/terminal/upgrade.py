@@ -55,7 +55,7 @@ class UpgradeTerminal:
             self.report.say(text, colour)
         if path := self.variables["plan_report"]:
             page.write(path, "plan", plan_page.values(plain, state, policy.judge.thresholds.memory_headroom), plain)
-        if not (plan.nodes or plan.problems or self.check):
+        if not (plan.nodes or plan.moves or plan.problems or self.check):
             self._write(work_report.of_nodes(plan_show.title(plain), [], work_report.left_by(plain)), plain)
 
     def show_report(self, journal: Mapping[str, Any]) -> dict[str, Any]:
@@ -65,10 +65,12 @@ class UpgradeTerminal:
         # The failed task has printed why the upgrade has stopped.
         for text in work_report.lines(report | {"answer": report["figures"], "left": []}, guests=report["good"]):
             self.report.say(text)
+        for text in report["outstanding"]:
+            self.report.say(f"  Not in effect: {text}", "yellow")
         if journal["paused"]:
             self.report.say(journal["paused"])
         self._write(report, journal["plan"])
-        return {key: report[key] for key in ("title", "answer", "totals", "good")}
+        return {key: report[key] for key in ("title", "answer", "totals", "good", "outstanding")}
 
     def _write(self, report: Mapping[str, Any], plan: Mapping[str, Any]) -> None:
         for path in self.variables["reports"]:

@@ -4,6 +4,7 @@
 rolling_upgrade_nodes: []
 rolling_upgrade_goal: ""
 rolling_upgrade_major: false
+rolling_upgrade_restart_only: false
 rolling_upgrade_auto: false
 rolling_upgrade_state: upgraded
 rolling_upgrade_take_over: false

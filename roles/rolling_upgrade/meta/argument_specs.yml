@@ -29,6 +29,10 @@ argument_specs:
             empty, its package sources are switched to Debian 13. The old files stay there as C(*.bak).
         type: bool
         default: false
+      rolling_upgrade_restart_only:
+        description: Restart the nodes one after the other, whether they need it or not, and install nothing.
+        type: bool
+        default: false
       rolling_upgrade_auto:
         description: Start without asking. Required without a terminal, such as in AWX.
         type: bool
@@ -144,7 +148,7 @@ argument_specs:
         default: []
       rolling_upgrade_accept_checks:
         description:
-          - Checks of M(pve.mobility.cluster_ready) whose problems are ignored, such as V(replication), or single checks of
+          - Checks of M(pve.mobility.cluster_ready) whose problems are ignored, such as V(replication) or V(storages), or single checks of
             Ceph, such as V(POOL_NEARFULL). V(guests) accepts that guests that ran before a round no longer run.
         type: list
         elements: str
@@ -169,7 +173,9 @@ argument_specs:
         type: dict
         default: {}
       rolling_upgrade_reboot:
-        description: Whether a node is restarted. V(auto) restarts it for another kernel, for Proxmox VE 9 or for a new Ceph.
+        description:
+          - Whether a node is restarted. V(auto) restarts it if an update needs that, and otherwise moves its VMs if they run
+            an older QEMU. With V(never), no guest moves, and the report says what is not in effect.
         type: str
         choices: [auto, always, never]
         default: auto

@@ -6,7 +6,7 @@
 - name: Check and download the packages
   pve.mobility.node_packages:
     node: "{{ item }}"
-    state: checked
+    state: "{{ rolling_upgrade_run.packages }}"
     goal: "{{ rolling_upgrade_run.goal or omit }}"
     major: "{{ rolling_upgrade_run.major }}"
     reboot: "{{ rolling_upgrade_run.reboot }}"

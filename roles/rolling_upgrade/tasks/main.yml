@@ -40,4 +40,5 @@
   always:
     - name: Report
       pve.mobility.upgrade_step: {step: close, began: "{{ rolling_upgrade_run.began }}"}
+      delegate_to: "{{ rolling_upgrade_shell }}"
       register: rolling_upgrade_reported

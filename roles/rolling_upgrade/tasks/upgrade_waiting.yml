@@ -29,6 +29,6 @@
   loop: "{{ range(rolling_upgrade_planned.rounds) | list }}"
   loop_control: {loop_var: rolling_upgrade_number}
 
-- name: Move guests back after the last node
-  pve.mobility.upgrade_step: {step: complete}
+- name: Renew the QEMU of VMs, and move guests back, after the last node
+  pve.mobility.upgrade_step: {step: complete, began: "{{ rolling_upgrade_run.began }}"}
   delegate_to: "{{ rolling_upgrade_shell }}"

@@ -13,6 +13,7 @@ from ...api.errors import ApiError, Blocked, Invalid, MobilityError, PermissionD
 from ...api.session import Session
 from ...model.apt_sources import NEW, OLD, has_proxmox, uses
 from ...model.kernel import kernel_to_boot, kernels_in, pinned_kernel
+from ...model.old_code import QEMU_PACKAGE, boot_packages
 from ...model.quantity import few
 from ...model.version import older
 from ...work.engine import wait
@@ -22,6 +23,7 @@ from ..node.host import Host
 from . import checked, major
 from .apt import Apt, InstalledPackages, PackageChange, PendingUpgrade
 from .job import POLL, InstallJob
+from .old_code import kernel_reasons, read_running_code
 from .space import require_space
 
 _CEPH_PACKAGES = ("ceph-base", "ceph-osd", "ceph-mon", "ceph-mgr", "ceph-mds", "ceph")
@@ -269,29 +271,29 @@ class NodePackages:
     ) -> dict[str, Any]:
         """:param foreseen: the changes are yet to be made."""
         request = self.request
-        running, listing = self.apt.host.run(("uname", "-r"), ("proxmox-boot-tool", "kernel", "list"))
-        if failed := next((output for output in (running, listing) if output.rc), None):
-            raise MobilityError(
-                f"The kernels of {request.node} are unknown: {failed.reason}. See proxmox-boot-tool kernel list."
-            )
-        kernel = running.text.strip()
-        added = kernels_in(change.name for change in changes if change.new and foreseen)
-        next_kernel = kernel_to_boot(listing.text, added)
-        pinned = pinned_kernel(listing.text)
+        code = read_running_code(self.apt.host, request.node)
+        new = {change.name: change.new for change in changes if change.new}
+        next_kernel = kernel_to_boot(code.boot_listing, kernels_in(new if foreseen else ()))
+        pinned = pinned_kernel(code.boot_listing)
         if foreseen and pinned:
             self.notes.append(
                 f"Kernel {next_kernel} is pinned, so no newer one boots (proxmox-boot-tool kernel unpin)."
             )
+        if code.problem:
+            self.notes.append(f"It is unknown which services run old code, because needrestart fails: {code.problem}.")
         # Every program of the node is replaced then, whichever kernel it boots.
         new_debian = before.version.split(".")[0] != version.split(".")[0] or (request.major and not foreseen)
         old_ceph = self._ceph_needs_restart(before, changes)
-        needed = old_ceph or next_kernel not in ("", kernel)
-        reboot = new_debian or request.reboot == "always" or (request.reboot == "auto" and needed)
+        reasons = ["a new release of Debian"] if new_debian else []
+        reasons += kernel_reasons(code.kernel, next_kernel)
+        reasons += ["Ceph"] if old_ceph else []
+        reasons += [*boot_packages(new), *code.old.restart_for]
+        reboot = new_debian or request.reboot == "always" or (request.reboot == "auto" and bool(reasons))
         if foreseen and old_ceph and not reboot:
             self.notes.append(
                 "Ceph's daemons will keep their old version until you restart them, because reboot is never."
             )
-        no_restart = "reboot is never" if needed else f"its {'pinned' if pinned else 'newest'} kernel is running"
+        no_restart = "reboot is never" if reasons else f"its {'pinned' if pinned else 'newest'} kernel is running"
         upgrade = bool(changes or before.unfinished or before.version != version)
         return {
             "changed": self.changed,
@@ -301,7 +303,11 @@ class NodePackages:
             "upgrade": upgrade,
             "reboot": reboot,
             "why": "" if upgrade or reboot else f"nothing to install, and {no_restart}",
-            "kernel": kernel,
+            "restart_for": list(dict.fromkeys(reasons)),
+            "old_vms": list(code.vms if foreseen and QEMU_PACKAGE in new else code.old.vms),
+            "old_services": None if code.old.services is None else list(code.old.services),
+            "qemu": new.get(QEMU_PACKAGE) or before.versions.get(QEMU_PACKAGE),
+            "kernel": code.kernel,
             "next_kernel": next_kernel,
             "packages": [asdict(change) for change in changes],
             "kept_files": [],

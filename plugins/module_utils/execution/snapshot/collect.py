@@ -55,6 +55,7 @@ class SnapshotParts:
     :ivar nodes: those that are asked about themselves, None for all.
     :ivar configs: the guests whose configurations are read, None for all that are selected.
     :ivar space: also read what predicts the space of copies, as for moves. Without configurations, all layouts.
+    :ivar all_processes: read those of all VMs, and not only where their version matters to a move.
     """
 
     parts: frozenset[str] = EVERYTHING
@@ -63,6 +64,7 @@ class SnapshotParts:
     nodes: frozenset[str] | None = None
     configs: frozenset[int] | None = None
     space: bool = False
+    all_processes: bool = False
 
 
 def collect(session: Session, wanted: SnapshotParts, seen: Resources | None = None) -> ClusterState:
@@ -114,7 +116,7 @@ def _read(reader: Reader, wanted: SnapshotParts, asked: tuple[Node, ...], guests
         plan.append(partial(_read_node, reader, node.name, *steps))
     reader.each(plan)
     history = HistoryReading(reader, nodes=asked, guests=guests if wanted.guests else None, limit=wanted.history)
-    later: list[Callable[[], Any]] = [*nodes.later(configs.guests(), configs.found)]
+    later: list[Callable[[], Any]] = [*nodes.later(configs.guests(), configs.found, wanted.all_processes)]
     volumes = VolumeReading(reader, configs=configs.found.values(), storages=cluster.storages, resting=cluster.resting)
     if volumes.wanted:
         cluster.note_hidden_volumes()

@@ -60,7 +60,9 @@ class NodeReading:
             steps.append(partial(self._replication, node))
         return steps
 
-    def later(self, guests: Iterable[Guest], configs: Mapping[int, GuestConfig]) -> list[Callable[[], None]]:
+    def later(
+        self, guests: Iterable[Guest], configs: Mapping[int, GuestConfig], all_processes: bool = False
+    ) -> list[Callable[[], None]]:
         """Read what depends on earlier answers: machine versions, and the processes for which they matter."""
         alive = [node.name for node in self.nodes if node.name not in self.reader.dead]
         steps: list[Callable[[], None]] = []
@@ -68,7 +70,12 @@ class NodeReading:
             alike = grouped((self._qemu(name) or name, name) for name in alive)
             steps += [partial(self._machines, names) for names in alike.values()]
         if "running" in self.parts:
-            steps += [partial(self._processes, name) for name in self._interesting(alive, list(guests), configs)]
+            guests = list(guests)
+            with_vms = {guest.node for guest in guests if guest.running and guest.type == "qemu"}
+            asked = [name for name in alive if name in with_vms]
+            if not all_processes:
+                asked = self._interesting(alive, guests, configs)
+            steps += [partial(self._processes, name) for name in asked]
         return steps
 
     def fields(self, cluster: ClusterReading) -> dict[str, Any]:

@@ -17,6 +17,7 @@ from ...work.owner import NotOwner
 from ...work.record import Lease
 from . import guests, lock_pool, moves, service
 from .baseline import require_back
+from .effect import not_in_effect
 from .journal import read_journal, writable, write_journal
 from .readiness import look_at, window_of
 from .round import give_back
@@ -27,11 +28,12 @@ _BOOT_S = 300
 """How long giving up waits for a node that restarts."""
 
 
-def complete(run: UpgradeRun) -> None:
-    """Do what is left after the last node, if that is done."""
+def complete(run: UpgradeRun, began: int) -> None:
+    """Do what is left after the last node, if that is done. :param began: when this run did."""
     progress = run.progress
     if len(progress.at(NodeStep.DONE)) < len(progress.nodes):
         return
+    moves.renew(run, window_of(run.task, began))
     if progress.choices.homing is not Homing.NEVER:
         moves.bring_home(run)
     moves.restore_protection(run)
@@ -89,7 +91,7 @@ def close(task: UpgradeTask, began: int) -> dict[str, Any]:
         else:
             explain_stop(run, MobilityError("A task has failed; see the output of the playbook."))
     done = [step["number"] for step in journal["plan"]["steps"] if step["node"] not in waiting and not step["skipped"]]
-    journal.update(finished=progress.complete, done=done)
+    journal.update(finished=progress.complete, done=done, outstanding=not_in_effect(run))
     write_journal(run.task.journal_path, journal)
     if progress.complete:
         run.lease.close()
@@ -123,6 +125,7 @@ def abandon(task: UpgradeTask) -> dict[str, Any]:
         left.append(f"Not moved back to the node in parentheses: {count(len(away), 'guest')}, {few(away, 30)}.")
     if waiting := run.progress.at(NodeStep.WAITING):
         left.append(f"Not upgraded: {', '.join(waiting)}.")
+    left += not_in_effect(run)
     if run.progress.marked:
         lock_pool.unlock(task)
     result = _given_up(task, left)

@@ -15,17 +15,21 @@ from ...model.ha import MOVING
 from ...model.propstring import natural
 from ...model.protection import better_at_home
 from ...model.quantity import count, duration, few, gib
+from ...model.record import RecordedGuest
 from ...model.state import ClusterState
 from ...planning.placement.plan import How, Plan, Step
-from ...planning.placement.policy import Policy
-from ...planning.upgrade.planner import plan_repair, plan_return
-from ...planning.upgrade.progress import NodeStep
+from ...planning.placement.policy import NodeNeeds, Policy
+from ...planning.upgrade.planner import plan_renewal, plan_repair, plan_return
+from ...planning.upgrade.progress import NodeStep, Reboot
+from ...planning.upgrade.window import Window
 from ...work.engine import wait
 from ...work.report import Report, Row, label_of
 from ..drain import drain
+from ..drain.record import union
 from ..drain.request import from_options
 from ..policy import for_cluster
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
+from .effect import old_vms
 from .readiness import wait_for_backups
 from .run import UpgradeRun
 
@@ -90,6 +94,28 @@ def bring_home(run: UpgradeRun) -> None:
     _carry_out(run, plan_return(state, homes, policy), name, "Moving guests back to their nodes")
 
 
+def renew(run: UpgradeRun, window: Window) -> None:
+    """Move the VMs that run an older QEMU than their node has. The report names those that stay."""
+    old = {name: vms for name, vms in old_vms(run.task, run.progress.renew).items() if vms}
+    if not old or run.progress.choices.reboot is Reboot.NEVER:
+        return
+    state, policy = _when_calm(run, {vmid: name for name, vms in old.items() for vmid in vms})
+    needs = {name: NodeNeeds(upgrade=False, reboot=False, old_vms=frozenset(vms)) for name, vms in old.items()}
+    plan, node = plan_renewal(state, replace(policy, needs=needs)), ""
+    for step in plan.steps:
+        part = replace(_as_one_step(plan, [step]), problems=())
+        if not step.renews:
+            _carry_out(run, part, f"homing {node}", f"Moving the VMs back to {node}, which has the newest QEMU")
+            continue
+        if window.until is not None and run.task.records.now() >= window.until:
+            run.task.report.say(f"No more VMs are moved after {window.until_text} (start_until).")
+            return
+        node = step.renews
+        leaving = (RecordedGuest(move.guest, move.source) for move in part.moves)
+        run.save(away=union(run.lease.record.away, leaving))
+        _move(run, part, f"renewing {node}", f"Moving the VMs of {node}, so that they run the new QEMU")
+
+
 def restore_protection(run: UpgradeRun) -> None:
     """Bring the guests home whose backups or offsite copies are only made there, and name those that stay without."""
     homes = {guest.vmid: guest.node for guest in run.lease.record.away}
@@ -136,21 +162,28 @@ def _when_calm(run: UpgradeRun, homes: Mapping[int, str]) -> tuple[ClusterState,
 
 
 def _carry_out(run: UpgradeRun, plan: Plan, name: str, heading: str) -> None:
-    """:param name: of the row in the report."""
-    run.note(name, state="failed", round=run.task.records.now())
+    """Move guests to where they stay. :param name: of the row in the report."""
+    _move(run, plan, name, heading)
+    # Whoever moves one of them later means it.
+    back = {move.guest for move in plan.moves}
+    run.save(away=tuple(guest for guest in run.lease.record.away if guest.vmid not in back))
+
+
+def _move(run: UpgradeRun, plan: Plan, name: str, heading: str) -> None:
+    renews = any(step.renews for step in plan.steps)
+    run.note(name, state="failed", round=run.task.records.now(), planned_s=sum(step.seconds for step in plan.steps))
     if plan.moves:
         if plan.problems:
             raise Blocked(f"Guests cannot be moved back: {plan.refusal}")
         run.task.report.say(f"\n{heading}")
-        run.note(name, times={"home": _drain(run, [], plan=plan, row=name).get("duration_s", 0)})
+        seconds = _drain(run, [], plan=plan, row=name).get("duration_s", 0)
+        run.note(name, times={"drain" if renews else "home": seconds})
+    fate = "it keeps its older QEMU" if renews else "it was not moved back"
     left = [
-        {"vmid": stay.guest, "name": stay.name, "node": stay.node, "why": f"it was not moved back: {stay.why}"}
-        for stay in plan.stays
+        {"vmid": stay.guest, "name": stay.name, "node": stay.node, "why": f"{fate}: {stay.why}"} for stay in plan.stays
     ]
     run.note(name, state="done", left=left)
-    # Whoever moves one of them later means it.
-    back = {move.guest for move in plan.moves}
-    run.save(away=tuple(guest for guest in run.lease.record.away if guest.vmid not in back))
+    run.save()
 
 
 def _wait_for_moves(run: UpgradeRun, homes: Mapping[int, str]) -> None:

@@ -15,6 +15,7 @@ from ..node.restart import require_no_guests, require_no_processes, restart
 from ..packages.run import PackageRequest
 from ..packages.run import run as run_packages
 from .baseline import require_back
+from .effect import note_outstanding
 from .readiness import look_at, require_dispensable
 from .run import UpgradeRun
 
@@ -36,6 +37,8 @@ def allow_hook(run: UpgradeRun, name: str, hook: str) -> bool:
     node = run.progress.nodes[name]
     if node.step is not _HOOK_STEPS[hook] or (hook == "restart" and not _restart_is_due(run, name)):
         return False
+    if hook == "install" and not node.installs:
+        return False
     try:
         run.host.prove(run.session, name)
     except (Invalid, ApiError):
@@ -53,7 +56,7 @@ def start_installation(run: UpgradeRun, name: str) -> None:
         run.host.prove(run.session, name)
         node.modified, node.restarted_at = True, 0
         run.advance([name], NodeStep.INSTALL, "upgrade")
-    if node.step is NodeStep.INSTALL and "install" not in run.request.hooks:
+    if node.step is NodeStep.INSTALL and node.installs and "install" not in run.request.hooks:
         run.say(name, "installs its updates")
         _packages(run, name, "started")
 
@@ -68,10 +71,19 @@ def switch_sources(run: UpgradeRun, name: str) -> None:
 def finish_installation(run: UpgradeRun, name: str) -> None:
     """Wait for it, and decide whether the node has to restart."""
     node = run.progress.nodes[name]
-    if node.step is NodeStep.INSTALL:
-        result = _packages(run, name, "inspected" if "install" in run.request.hooks else "installed")
-        node.kernel = (result["next_kernel"] or "") if result["reboot"] else ""
-        run.advance([name], NodeStep.RESTART if result["reboot"] else NodeStep.VERIFY, "upgrade")
+    if node.step is not NodeStep.INSTALL:
+        return
+    built_in = node.installs and "install" not in run.request.hooks
+    result = _packages(run, name, "installed" if built_in else "inspected")
+    restarts = result["reboot"]
+    if restarts and not node.empties and look_at(run.task, name).runs_guests:
+        # Nobody has agreed to move its guests. It works as it is, and the next upgrade plans with the restart.
+        run.warn(name, "It needs a restart that the plan has not foreseen. Run the upgrade again when it has ended.")
+        restarts = False
+    node.kernel, node.outstanding = (result["next_kernel"] or "") if restarts else "", ""
+    if not restarts:
+        note_outstanding(run, name, result)
+    run.advance([name], NodeStep.RESTART if restarts else NodeStep.VERIFY, "upgrade")
 
 
 def _packages(run: UpgradeRun, name: str, state: str) -> dict[str, Any]:

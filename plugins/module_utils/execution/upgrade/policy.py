@@ -5,15 +5,19 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import replace
+from dataclasses import fields, replace
 from typing import Any
 
 from ...api.errors import Invalid, PermissionDenied
+from ...model.codec import Malformed, built
 from ...model.state import ClusterState
 from ...planning.placement.policy import Homing, NodeNeeds, Policy
 from ...planning.upgrade.rounds import parse_parallel_nodes
 from ..policy import move_policy
 from ..rights import FIX
+
+NEEDS = frozenset(item.name for item in fields(NodeNeeds))
+"""What the planner takes from a result of ``node_packages``."""
 
 
 def upgrade_policy(options: Mapping[str, Any]) -> Policy:
@@ -35,12 +39,16 @@ def upgrade_policy(options: Mapping[str, Any]) -> Policy:
 def _needs(given: Mapping[str, Any]) -> dict[str, NodeNeeds]:
     found = {}
     for node, row in given.items():
-        if not isinstance(row, Mapping) or not {"upgrade", "reboot", "why"}.issuperset(row):
+        if not isinstance(row, Mapping) or not NEEDS.issuperset(row):
             raise Invalid(f"needs: {node} must have upgrade and reboot (true or false) and why, not {row!r}.")
         values = {name: row[name] for name in ("upgrade", "reboot") if name in row}
         if not all(isinstance(value, bool) for value in values.values()):
             raise Invalid(f"needs: upgrade and reboot of {node} must be true or false, not {dict(row)!r}.")
-        found[str(node)] = NodeNeeds(**values, why=str(row.get("why", "")))
+        try:
+            known = {name: value for name, value in row.items() if value is not None}
+            found[str(node)] = built(NodeNeeds, known | {"why": str(row.get("why", ""))})
+        except Malformed as problem:
+            raise Invalid(f"needs of {node}: {problem}. See the results of node_packages.") from None
     return found
 
 

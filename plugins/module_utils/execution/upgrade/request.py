@@ -63,7 +63,12 @@ class UpgradeRequest:
         return upgrade_policy(self.options_for(choices) | estimates | {"goal": choices.goal or None, "needs": needs})
 
     def reboot_of(self, node: str, choices: UpgradeChoices) -> Reboot:
-        return choices.reboot if self.needs.get(node, {}).get("reboot", True) else Reboot.NEVER
+        if not self.needs.get(node, {}).get("reboot", True):
+            return Reboot.NEVER
+        return choices.reboot if self.installs_on(node, choices) else Reboot.ALWAYS
+
+    def installs_on(self, node: str, choices: UpgradeChoices) -> bool:
+        return not choices.restart_only and bool(self.needs.get(node, {}).get("upgrade", True))
 
 
 def from_variables(variables: Mapping[str, Any], explicit: Collection[str] = ()) -> UpgradeRequest:
@@ -87,6 +92,8 @@ def from_variables(variables: Mapping[str, Any], explicit: Collection[str] = ())
             raise Invalid(f"{name}: {problem}") from None
         check_minimum(options, **{name: 0})
     check_minimum(options, max_nodes=0, stop_timeout=1)
+    if options["restart_only"] and (options["goal"] or options["major"] or options["reboot"] == "never"):
+        raise Invalid("restart_only restarts nodes and installs nothing. Leave out goal, major and reboot=never.")
     known = (*CHECKS, *NODE_CHECKS, GUESTS_CHECK)
     for name in options["accept_checks"]:
         if name not in known and not name.isupper():

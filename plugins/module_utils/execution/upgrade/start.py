@@ -11,6 +11,7 @@ from dataclasses import replace
 from typing import Any, Protocol
 
 from ...api.errors import Blocked, Conflict
+from ...checks import old_code
 from ...checks.finding import Severity
 from ...model.propstring import natural
 from ...model.quantity import count, duration, few, joined, several
@@ -23,7 +24,7 @@ from ...planning.preflight.verdict import check_cluster
 from ...planning.upgrade.next_step import may_be_released
 from ...planning.upgrade.onboot import with_onboot
 from ...planning.upgrade.planner import plan_upgrade
-from ...planning.upgrade.progress import NodeProgress, NodeStep, UpgradeProgress
+from ...planning.upgrade.progress import NodeProgress, NodeStep, Reboot, UpgradeProgress
 from ...work.stores import FileStore
 from ..controller import controller_warnings
 from ..locate import find_node
@@ -31,9 +32,9 @@ from ..node.ready import NODE_CHECKS
 from ..packages import major
 from ..packages.apt import Apt
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
-from . import lock_pool
+from . import effect, lock_pool
 from .baseline import refuse_late_failures
-from .policy import refuse_blind
+from .policy import NEEDS, refuse_blind
 from .readiness import ALL_BUT_CEPH, backing_up, refuse_other_work, require_ready, window_of
 from .run import UpgradeTask, describe
 from .unfinished import ABANDON, UnfinishedUpgrade, acquire, find_unfinished
@@ -70,7 +71,8 @@ def look(task: UpgradeTask) -> dict[str, Any]:
         "shell": min(nodes or online, key=lambda name: (name in idle, name not in online, name in opened)),
         "goal": choices.goal,
         "major": choices.major,
-        "reboot": choices.reboot.value,
+        "reboot": "always" if choices.restart_only else choices.reboot.value,
+        "packages": "inspected" if choices.restart_only else "checked",
     }
 
 
@@ -153,10 +155,11 @@ def plan(task: UpgradeTask, operator: Operator, needs: Mapping[str, Any], began:
             " reaches, give its length instead, such as start_until=7h."
         )
     result = {"reach": [step.node for step in reached], "rounds": 0}
-    # An upgrade without waiting nodes may still have guests to bring home.
-    if task.check or not (reached or (found is not None and not made.nodes)):
+    # An upgrade without waiting nodes may still have guests to move.
+    only_moves = not made.nodes and bool(made.moves)
+    if task.check or not (reached or only_moves or (found is not None and not made.nodes)):
         return result
-    if reached:
+    if reached or only_moves:
         operator.confirm("Carry out this plan?")
     _record(task, found, made, needs)
     # A round that is judged again may fall into several.
@@ -172,11 +175,7 @@ def _make_plan(
     if busy := backing_up(task):
         task.report.say(f"A backup is running on {few(busy)}. No node starts before it has finished.")
         state = _after_backups(state, busy)
-    wanted = {name: {key: row[key] for key in row.keys() & {"upgrade", "reboot", "why"}} for name, row in needs.items()}
-    for node in state.nodes if earlier else ():
-        known = earlier.nodes.get(node.name) if earlier else None
-        if known is None or known.step is NodeStep.DONE:
-            wanted[node.name] = {"upgrade": False, "reboot": False, "why": "it is not part of this upgrade"}
+    wanted = _wanted(task, earlier, state, needs)
     done = earlier.at(NodeStep.DONE) if earlier else []
     policy = replace(task.policy(choices, wanted), canary=not done)
     if earlier is None and task.request.audit != "never":
@@ -189,7 +188,7 @@ def _make_plan(
         goal=max(targets, key=ordered, default=made.goal),
         left=tuple(item for item in made.left if item.node not in done),
     )
-    if made.nodes or made.problems or earlier is None:
+    if made.nodes or made.moves or made.problems or earlier is None:
         operator.show_plan(made, state, policy)
     if any(row.get("refreshed") is False for row in needs.values()):
         task.report.say(
@@ -203,6 +202,28 @@ def _make_plan(
         raise Blocked(f"The plan cannot be carried out: {made.refusal}", problems=list(made.problems))
     refuse_late_failures(task, made, state)
     return made
+
+
+def _wanted(
+    task: UpgradeTask, earlier: UpgradeProgress | None, state: ClusterState, needs: Mapping[str, Any]
+) -> dict[str, dict[str, Any]]:
+    """Return the option ``needs`` of the planner."""
+    choices = earlier.choices if earlier else task.request.choices
+    wanted = {name: {key: row[key] for key in row.keys() & NEEDS} for name, row in needs.items()}
+    for name, row in needs.items():
+        if choices.restart_only and name not in task.request.needs:
+            wanted[name] |= {"upgrade": False, "reboot": True}
+        if row.get("old_services") and not (row["upgrade"] or row["reboot"]):
+            task.report.say(f"  {name}: It {effect.old_services(row['old_services'])}.", "yellow")
+    if earlier is not None:
+        waiting = {name for name, node in earlier.nodes.items() if node.step is not NodeStep.DONE}
+        for name in {node.name for node in state.nodes} - waiting:
+            wanted[name] = {"upgrade": False, "reboot": False, "why": "it is not part of this upgrade"}
+        for name, vms in effect.old_vms(task, set(earlier.renew) - waiting).items():
+            wanted[name]["old_vms"] = vms
+    for row in wanted.values() if choices.reboot is Reboot.NEVER else ():
+        row["old_vms"] = []
+    return wanted
 
 
 def _after_backups(state: ClusterState, nodes: list[str]) -> ClusterState:
@@ -224,7 +245,9 @@ def _audit(task: UpgradeTask, state: ClusterState, policy: Policy) -> None:
     findings = [item for item in verdict.findings if verdict.counts(item, serious)]
     # The plan says what becomes of single guests. A node that is emptied first does not fail.
     # Offline nodes are left to the check `nodes`, which accept_checks can turn off.
-    own = [item for item in findings if item.guest is None and not item.id.startswith(("failover-", "node-down"))]
+    # The upgrade is the remedy for old code.
+    handled = ("failover-", "node-down", old_code.OLD_QEMU.id, old_code.RESTART.id)
+    own = [item for item in findings if item.guest is None and not item.id.startswith(handled)]
     if wrong := [item for item in own if item.severity is Severity.BLOCK or task.request.audit == "warn"]:
         sentences = [f"{item.message}: {item.remedy} ({item.id})" for item in wrong]
         raise Blocked(f"The audit found: {several(sentences, 5)}.")
@@ -250,7 +273,9 @@ def _record(task: UpgradeTask, found: UnfinishedUpgrade | None, made: Plan, need
                 before=step.before or "",
                 empties=step.kind is not StepKind.INSTALL,
                 reboot=request.reboot_of(step.node, progress.choices),
+                installs=request.installs_on(step.node, progress.choices),
             )
+    progress.renew = tuple(step.renews for step in made.steps if step.renews)
     if new and lock_pool.refuse_foreign_lock(task):
         lock_pool.unlock(task)
     run = acquire(task, found)

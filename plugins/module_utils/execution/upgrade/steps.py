@@ -23,7 +23,6 @@ _ON_NODE: dict[str, Callable[[UpgradeRun, str], None]] = {
 _ON_CLUSTER: dict[str, Callable[[UpgradeRun], None]] = {
     "allow_restarts": rounds.allow_restarts,
     "end_round": rounds.end,
-    "complete": finish.complete,
 }
 
 
@@ -76,6 +75,9 @@ def _work(run: UpgradeRun, options: Mapping[str, Any]) -> dict[str, Any]:
     step, name = options["step"], options.get("node")
     if step == "begin_round":
         return rounds.begin(run, options["began"])
+    if step == "complete":
+        finish.complete(run, options["began"])
+        return {}
     if step in _ON_CLUSTER:
         _ON_CLUSTER[step](run)
         return {}

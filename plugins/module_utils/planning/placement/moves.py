@@ -116,6 +116,7 @@ def judge_around(
         isolated=options.isolated,
         placement=options.placement,
         port_speeds=options.port_speeds,
+        old_code=options.old_code,
     )
     return list(judge_scope(scope))
 

@@ -47,7 +47,8 @@ class How(enum.Enum):
 
 class StepKind(enum.Enum):
     """What a step is for. ``drain``: a node is emptied. ``upgrade``: emptied, upgraded, restarted. ``install``:
-    upgraded in place, because nothing has to be restarted. ``home``: guests go back to where they were."""
+    upgraded in place, because nothing has to be restarted. ``home``: guests only move, usually back to where they were.
+    """
 
     DRAIN = "drain"
     UPGRADE = "upgrade"
@@ -149,7 +150,8 @@ class Step:
         :ivar maintenance: the node has to be in HA maintenance mode while it is worked on.
         :ivar skipped: it is not carried out, because a guest holds the node. :ivar before: releases, as far as known.
     :ivar round: nodes of the same round are worked on together; 0 for a step that upgrades no node.
-    :ivar limited_by: why its round has no more nodes.
+    :ivar limited_by: why its round has no more nodes. :ivar restart_for: what only a restart puts into effect.
+    :ivar renews: for a step without a node, the node whose VMs move because they run an older QEMU.
     """
 
     number: int
@@ -166,6 +168,8 @@ class Step:
     before: str | None = None
     round: int = 0
     limited_by: str = ""
+    restart_for: tuple[str, ...] = ()
+    renews: str = ""
 
 
 def rounds_of(steps: Iterable[Step]) -> list[list[Step]]:

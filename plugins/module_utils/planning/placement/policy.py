@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from ...model.placement import WantedRule
+from ...model.release import Version, parse_version
 from ..preflight.request import Options
 from .plan import ParallelLimits
 
@@ -38,11 +39,19 @@ class Homing(enum.Enum):
 
 @dataclass(frozen=True, slots=True)
 class NodeNeeds:
-    """What a node needs, as far as it was found out. ``why`` is said of a node that needs nothing."""
+    """What a node needs, as far as it was found out. ``why`` is said of a node that needs nothing.
+
+    :ivar restart_for: what only a restart puts into effect. :ivar old_vms: that move if the node does not restart.
+    :ivar target_version, qemu: of pve-manager and of QEMU's package afterwards; empty if unknown.
+    """
 
     upgrade: bool = True
     reboot: bool = True
     why: str = ""
+    restart_for: tuple[str, ...] = ()
+    old_vms: frozenset[int] = frozenset()
+    target_version: str = ""
+    qemu: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,3 +95,7 @@ class Policy:
         """Whether packages are installed there; otherwise it is only restarted."""
         needs = self.needs.get(node)
         return needs is None or needs.upgrade
+
+    def level_after(self, node: str, goal: Version) -> Version:
+        """Return the version of a node after its upgrade. :param goal: for a node that has not reported it."""
+        return parse_version(self.needs.get(node, NodeNeeds()).target_version) or goal

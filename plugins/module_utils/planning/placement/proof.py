@@ -77,7 +77,7 @@ def prove(
             if step.kind is StepKind.UPGRADE and not step.skipped:
                 _empty(replay, step, stopped.get(step.number, ()))
             if step.kind in (StepKind.UPGRADE, StepKind.INSTALL) and not step.skipped and policy.upgrades(step.node):
-                replay.known[step.node] = parse_version(policy.goal) if policy.goal else newest
+                replay.known[step.node] = policy.level_after(step.node, parse_version(policy.goal) or newest)
         _carry(replay, [move for move in own if move.how is How.FAILBACK])
         rooms += _rooms(replay, group[0].number, before)
     return Proof(tuple(rooms), tuple(replay.broken))

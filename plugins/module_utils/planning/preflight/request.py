@@ -11,6 +11,7 @@ from typing import Any
 
 from ...checks.finding import Finding, Severity
 from ...model.errors import Invalid
+from ...model.old_code import OldCode
 from ...model.placement import Placement
 from ...model.thresholds import Thresholds
 from ...model.zfs_facts import ZfsFacts
@@ -34,6 +35,7 @@ class Options:
     bwlimit: float = 0.0
     placement: Placement = field(default_factory=Placement)
     port_speeds: Mapping[str, Mapping[str, int | None]] = field(default_factory=dict)
+    old_code: Mapping[str, OldCode] = field(default_factory=dict)
 
     def blocking(self, findings: Iterable[Finding]) -> tuple[Finding, ...]:
         """Return the findings that block and were not accepted."""

@@ -12,7 +12,7 @@ from ...model.propstring import natural
 from ..placement.plan import Step
 from .progress import NodeProgress, NodeStep, UpgradeChoices
 
-_FIXED = {"nodes": "nodes", "goal": "goal", "homing": "homing", "major": "major", "to": "targets"}
+_FIXED = {"nodes": "nodes", "goal": "goal", "major": "major", "restart_only": "restart_only", "to": "targets"}
 """Choices that a later run cannot change, with their names in the playbook."""
 
 

@@ -10,6 +10,7 @@ from dataclasses import replace
 from ...model.cluster import Node
 from ...model.errors import Invalid
 from ...model.grouped import grouped
+from ...model.quantity import few
 from ...model.release import Version, parse_version
 from ...model.state import ClusterState
 from ..drain import sentences, version_of
@@ -33,8 +34,11 @@ ENOUGH_WORK = 2400
 """Guests, all orders together, after which no further order is tried."""
 
 
-def plan_upgrade(state: ClusterState, policy: Policy | None = None) -> Plan:
-    """Plan the upgrade of all nodes that need it. :raises Invalid: a named node does not exist."""
+def plan_upgrade(state: ClusterState, policy: Policy | None = None, homes: Mapping[int, str] | None = None) -> Plan:
+    """Plan the upgrade of all nodes that need it.
+
+    :param homes: vmid → the node from which an earlier run has moved it. :raises Invalid: a named node does not exist.
+    """
     policy = policy or Policy(stopped=False)
     # Nodes that an interrupted upgrade has left open take guests again in later steps.
     nodes = tuple(replace(node, cordon="") if node.cordon == "upgrade" else node for node in state.nodes)
@@ -58,6 +62,7 @@ def plan_upgrade(state: ClusterState, policy: Policy | None = None) -> Plan:
             known=dict(known),
             goal=goal,
             safe=set(safe),
+            homes=dict(homes or {}),
         )
         simulation.run(order, installs)
         simulations.append(simulation)
@@ -66,8 +71,21 @@ def plan_upgrade(state: ClusterState, policy: Policy | None = None) -> Plan:
 
 def plan_return(state: ClusterState, homes: Mapping[int, str], policy: Policy) -> Plan:
     """Plan the return of guests to where they were. :param homes: vmid → that node."""
+    simulation = _between_rounds(state, policy)
+    simulation.go_home(homes)
+    return _plan(state, policy, simulation, (), frozenset(), releases_only=True)
+
+
+def plan_renewal(state: ClusterState, policy: Policy) -> Plan:
+    """Plan only the moves of the VMs that ``policy.needs`` lists as running an older QEMU."""
+    simulation = _between_rounds(state, policy)
+    simulation.renew()
+    return _plan(state, policy, simulation, (), frozenset(), releases_only=True)
+
+
+def _between_rounds(state: ClusterState, policy: Policy) -> UpgradeSimulation:
     known = levels(state, releases_only=True)
-    simulation = UpgradeSimulation(
+    return UpgradeSimulation(
         state=state,
         affinity=Affinity.of(state, policy.judge),
         policy=policy,
@@ -76,8 +94,6 @@ def plan_return(state: ClusterState, homes: Mapping[int, str], policy: Policy) -
         goal=beyond(known),
         safe=set(),
     )
-    simulation.go_home(homes)
-    return _plan(state, policy, simulation, (), frozenset(), releases_only=True)
 
 
 def plan_repair(state: ClusterState, policy: Policy, movable: Mapping[int, str] | None = None) -> Plan:
@@ -126,7 +142,8 @@ def _idle(state: ClusterState, node: Node, policy: Policy, needs: NodeNeeds | No
     if policy.only is not None and node.name not in policy.only:
         return "it is not one of the selected nodes"
     if needs is not None and not needs.upgrade and not needs.reboot:
-        return needs.why or "there is nothing to upgrade"
+        waits = f"; it waits for a restart for {few(needs.restart_for)}" if needs.restart_for else ""
+        return (needs.why or "there is nothing to upgrade") + waits
     return ""
 
 
@@ -160,6 +177,7 @@ def _plan(
         moves = [move for move in simulation.moves if move.step in numbers]
         stays = [stay for stay in simulation.stays if stay.step in numbers]
         problems += sorted(set(budget_problems(state.guests, policy.max_down, moves, stays)) - set(problems))
+    renewed = {step.renews for step in simulation.steps if step.moves}
     proof = prove(state, simulation.moves, simulation.steps, policy, simulation.stays, releases_only)
     return Plan(
         "upgrade",
@@ -171,7 +189,7 @@ def _plan(
         steps=tuple(simulation.steps),
         moves=tuple(simulation.moves),
         stays=tuple(simulation.stays),
-        left=(*left, *simulation.left),
+        left=(*(item for item in left if item.node not in renewed), *simulation.left),
         bounds=_bounds(state, simulation, safe, policy),
         proof=proof,
         limits=policy.limits,

@@ -52,6 +52,7 @@ class NodeProgress:
     :ivar maintenance, noout, onboot: what has to be undone: HA maintenance mode, flags of Ceph, and guests whose
         ``onboot`` was turned off. Each is recorded before it is done.
     :ivar faults: what did not work there before its round, such as ``storages:pbs``. None if that was not read.
+    :ivar installs: False if it is only restarted. :ivar outstanding: what of its update is not in effect, for people.
     """
 
     step: NodeStep = NodeStep.WAITING
@@ -67,6 +68,8 @@ class NodeProgress:
     noout: tuple[str, ...] = ()
     onboot: frozenset[int] = frozenset()
     faults: tuple[str, ...] | None = None
+    installs: bool = True
+    outstanding: str = ""
 
     @property
     def open(self) -> bool:
@@ -86,6 +89,7 @@ class UpgradeChoices:
     to: frozenset[str] = frozenset()
     goal: str = ""
     major: bool = False
+    restart_only: bool = False
     homing: Homing = Homing.NEVER
     pinned: Pinned = Pinned.FAIL
     reboot: Reboot = Reboot.AUTO
@@ -104,6 +108,7 @@ class UpgradeProgress:
     :ivar running: guests that ran when the open round began. :ivar affected: those of them that were on its nodes.
     :ivar round_began: Unix time in the cluster. :ivar marked: it owns the pool that ``rolling_upgrade_mark`` names.
     :ivar complete: only the report is left. :ivar target: the version of pve-manager that the plan expects.
+    :ivar renew: nodes whose VMs move after the last node, if they run an older QEMU.
     """
 
     id: str
@@ -116,6 +121,7 @@ class UpgradeProgress:
     marked: bool = False
     complete: bool = False
     target: str = ""
+    renew: tuple[str, ...] = ()
 
     @property
     def open(self) -> list[str]:
@@ -154,14 +160,14 @@ def from_record(data: Any) -> UpgradeProgress:
     progress.affected = tuple(accumulate(progress.affected))
     progress.running = tuple(accumulate(progress.running))
     choices, nodes = progress.choices, progress.nodes.values()
-    names = [progress.id, *progress.nodes, *progress.hooks]
+    names = [progress.id, *progress.nodes, *progress.hooks, *progress.renew]
     names += [*choices.nodes, *choices.to, *choices.order, *choices.last]
     names += filter(None, [choices.goal, *(text for node in nodes for text in (node.before, node.after, node.kernel))])
     names += [progress.target] if progress.target else []
     wrong = [name for name in names if not _NAME.fullmatch(name)]
     wrong += [flag for node in nodes for flag in node.noout if not _FLAG.fullmatch(flag)]
     wrong += [fault for node in nodes for fault in node.faults or () if not _FAULT.fullmatch(fault)]
-    wrong += [node.failure for node in nodes if not node.failure.isprintable()]
+    wrong += [text for node in nodes for text in (node.failure, node.outstanding) if not text.isprintable()]
     wrong += [f"{tag}={limit}" for tag, limit in choices.max_down.items() if limit < 0 or not tag.isprintable()]
     if wrong:
         raise Malformed(f"{wrong[0][:60]!r} is not valid")

@@ -30,6 +30,7 @@ from ..placement.repair import Repair
 from ..placement.schedule import Gate, Job
 from ..placement.steps import Timed, timed
 from ..placement.targets import Placed, Placing
+from .renewal import RenewalPlacing, renewal_policy, with_older_qemu
 from .rounds import NO_ROOM, RoundRules
 
 RETRIES = 2
@@ -72,11 +73,33 @@ class UpgradeSimulation:
             for node in placing.sources:
                 del pending[node]
             self._work_on(placing, why)
-        if self.policy.homing is Homing.END:
+        renewed = self.renew()
+        if self.policy.homing is Homing.END or (self.policy.homing is Homing.EACH and (renewed or not order)):
             self.go_home(self.homes)
         if needed := better_at_home(self.state, self.homes):
             self.go_home(needed)
         self._restore_placement()
+
+    def renew(self) -> bool:
+        """Move the VMs that still run an older QEMU than their node has. Return whether there are any."""
+        restarted = {step.node for step in self.steps if step.kind is StepKind.UPGRADE and not step.skipped}
+        moved, before = {move.guest for move in self.moves}, len(self.steps)
+        for node in sorted(self.policy.needs.keys() - restarted, key=natural):
+            running = {guest.vmid for guest in self.state.guests_on(node) if is_running(guest)}
+            if vms := (self.policy.needs[node].old_vms & running) - moved:
+                self._renew(node, vms)
+        return len(self.steps) > before
+
+    def _renew(self, node: str, vms: frozenset[int]) -> None:
+        number, behind = len(self.steps) + 1, with_older_qemu(self.state, self.policy, node)
+        policy = renewal_policy(self.state, self.policy, vms)
+        placing = RenewalPlacing(self.state, node, self.affinity, policy=policy, levels=self.known, worse=behind)
+        placing.place()
+        self.stays += placing.refused(number)
+        self.homes = dict.fromkeys(placing.placed, node) | self.homes
+        self._step("", StepKind.HOME, 0.0, self._move(placing.placed.values(), number))
+        self.steps[-1] = replace(self.steps[-1], renews=node)
+        self.go_home({vmid: node for vmid, item in placing.placed.items() if item.target in behind})
 
     def _restore_placement(self) -> None:
         """Let the rules that have yielded hold again, by moving guests that are still away."""
@@ -288,6 +311,7 @@ class UpgradeSimulation:
                 maintenance=kind is StepKind.UPGRADE and bool(self.state.ha_resources) and not skipped,
                 skipped=skipped,
                 before=version_of(self.state, node) if node else None,
+                restart_for=self.policy.needs[node].restart_for if node in self.policy.needs else (),
             )
         )
         self.time = end + work
@@ -295,7 +319,7 @@ class UpgradeSimulation:
     def _upgraded(self, node: str) -> None:
         if self.policy.upgrades(node):
             self.state = after_upgrade(self.state, node, self.policy.goal)
-            self.known[node] = self.goal
+            self.known[node] = self.policy.level_after(node, self.goal)
         self.safe.add(node)
 
     def _fail_back(self, node: str, sent: list[Placed], number: int) -> None:

@@ -1,0 +1,41 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Updates that are installed, but not in effect. Only the audit of the whole cluster reports them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from ..model.grouped import grouped
+from ..model.kernel import kernels_in
+from ..model.node_facts import NodeFacts
+from ..model.old_code import QEMU_PACKAGE, is_older_qemu
+from ..model.quantity import are, few
+from ..model.version import older
+from .finding import Finding, Kind, Severity
+from .scope import Scope
+
+OLD_QEMU = Kind("old-qemu", Severity.WARN, "run pve.mobility.rolling_upgrade, which moves VMs, or start them again")
+RESTART = Kind("restart-pending", Severity.WARN, "run pve.mobility.rolling_upgrade, which restarts the node")
+
+
+def not_in_effect(scope: Scope) -> Iterator[Finding]:
+    """Judge by the shell of a node if that was asked, otherwise by the versions that the API reports."""
+    if scope.only_nodes is not None or scope.only_guests is not None:
+        return
+    processes = grouped((process.node, process) for process in scope.state.running)
+    for facts in scope.facts():
+        asked, installed = scope.old_code.get(facts.name), facts.packages.get(QEMU_PACKAGE)
+        vmids = {vm.vmid for vm in processes.get(facts.name, ()) if is_older_qemu(vm.qemu, installed)}
+        vmids.update(asked.vms if asked else ())
+        if labels := [guest.label for guest in map(scope.state.guest, sorted(vmids)) if guest is not None]:
+            text = f"{few(labels, 10)} {are(labels, 'runs', 'run')} an older QEMU than {facts.name} has ({installed})"
+            yield OLD_QEMU.found(text, node=facts.name, guests=sorted(vmids), installed=installed)
+        if reasons := list(asked.restart_for) if asked else _newer_kernels(facts):
+            doubt = "" if asked else f", unless {facts.kernel} is pinned"
+            text = f"{facts.name} waits for a restart for {few(reasons)}{doubt}"
+            yield RESTART.found(text, node=facts.name, reasons=reasons)
+
+
+def _newer_kernels(facts: NodeFacts) -> list[str]:
+    return [f"kernel {name}" for name in kernels_in(facts.packages) if facts.kernel and older(facts.kernel, name)]

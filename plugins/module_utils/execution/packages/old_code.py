@@ -1,0 +1,88 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Asks a node which of its updates are not in effect, whoever has installed them."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from ...api.errors import MobilityError
+from ...model.kernel import kernel_to_boot
+from ...model.old_code import OldCode, boot_packages, read_needrestart
+from ..node.host import Host, Output
+from ..node.processes import LIST_GUESTS
+
+LIST_OLD_VMS = (LIST_GUESTS, ("find", "/proc", "-maxdepth", "2", "-name", "exe", "-lname", "*/qemu-system-*(deleted)"))
+"""Unlike the version that a VM reports, its deleted program also shows a new revision of the package."""
+_NOT_FOUND = 127
+
+
+@dataclass(frozen=True, slots=True)
+class RunningCode:
+    """:ivar boot_listing: output of ``proxmox-boot-tool kernel list``. :ivar vms: all that run.
+
+    :ivar problem: why needrestart is installed but has not answered.
+    """
+
+    kernel: str
+    boot_listing: str
+    vms: tuple[int, ...]
+    old: OldCode
+    problem: str
+
+
+def read_running_code(host: Host, node: str) -> RunningCode:
+    """Changes nothing. :raises MobilityError: the kernels are unknown."""
+    running, listing, flag, flagged, system, times, needrestart, *processes = host.run(
+        ("uname", "-r"),
+        ("proxmox-boot-tool", "kernel", "list"),
+        ("cat", "/run/reboot-required"),
+        ("cat", "/run/reboot-required.pkgs"),
+        ("cat", "/proc/stat"),
+        ("dpkg-query", "-Wf", r"${db:Status-Abbrev}|${Package}|${db-fsys:Last-Modified}\n"),
+        ("timeout", "300", "needrestart", "-b", "-r", "l"),
+        *LIST_OLD_VMS,
+    )
+    if failed := next((output for output in (running, listing) if output.rc), None):
+        raise MobilityError(f"The kernels of {node} are unknown: {failed.reason}. See proxmox-boot-tool kernel list.")
+    reasons = boot_packages(_installed_since_boot(times.text, system.text))
+    if not flag.rc:
+        names = [] if flagged.rc else sorted(set(re.findall(r"^[a-z0-9][a-z0-9.+-]*$", flagged.text, re.M)))
+        # The hooks of a kernel set the flag also if another one is pinned.
+        if not names or not all(re.match(r"(linux-image|proxmox-kernel|pve-kernel)-", name) for name in names):
+            reasons.append("/run/reboot-required")
+    found = read_needrestart(needrestart.text)
+    old = OldCode((*reasons, *found.restart_for), old_vms(processes), found.services)
+    problem = needrestart.reason if found.services is None and needrestart.rc != _NOT_FOUND else ""
+    vms = tuple(sorted(_vms_by_process(processes[0]).values()))
+    return RunningCode(kernel=running.text.strip(), boot_listing=listing.text, vms=vms, old=old, problem=problem)
+
+
+def read_old_code(host: Host, node: str) -> OldCode:
+    """Return what is not in effect on a node, with its kernel."""
+    code = read_running_code(host, node)
+    kernels = kernel_reasons(code.kernel, kernel_to_boot(code.boot_listing))
+    return OldCode((*kernels, *code.old.restart_for), code.old.vms, code.old.services)
+
+
+def kernel_reasons(running: str, next_kernel: str) -> list[str]:
+    return [] if next_kernel in ("", running) else [f"kernel {next_kernel}"]
+
+
+def old_vms(outputs: Sequence[Output]) -> tuple[int, ...]:
+    """Read the outputs of :data:`LIST_OLD_VMS`. find also fails if any process ends meanwhile."""
+    guests, deleted = outputs
+    replaced = set(re.findall(r"^/proc/(\d+)/exe$", deleted.text, re.M))
+    return tuple(sorted(vmid for pid, vmid in _vms_by_process(guests).items() if pid in replaced))
+
+
+def _vms_by_process(output: Output) -> dict[str, int]:
+    return {pid: int(vmid) for pid, vmid in re.findall(r"^(\d+) \S*kvm -id (\d+)", output.text, re.M)}
+
+
+def _installed_since_boot(times: str, system: str) -> list[str]:
+    booted = re.search(r"^btime (\d+)$", system, re.M)
+    rows = re.findall(r"^.i.\|(\S+)\|(\d+)$", times, re.M)
+    return [name for name, time in rows if booted and int(time) > int(booted[1])]

@@ -1,0 +1,62 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""VMs keep the QEMU that they were started with. A live migration starts the one that is installed on the target."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from ...model.cluster import Guest
+from ...model.old_code import QEMU_PACKAGE
+from ...model.state import ClusterState
+from ...model.version import older
+from ..drain import stay_of
+from ..placement.explain import Why
+from ..placement.plan import How, Stay
+from ..placement.policy import NodeNeeds, Pinned, Policy
+from ..placement.targets import Placing
+
+OLD_QEMU = "old-qemu"
+"""In ``findings`` of the plan's entry for a VM that cannot be renewed."""
+
+
+class RenewalPlacing(Placing):
+    """Finds targets for the VMs of a node that stays in service. No other guest is disturbed for them."""
+
+    def _squeeze(self, unit: tuple[Guest, ...], hindrance: Why) -> Why | None:
+        return hindrance
+
+    def refused(self, step: int) -> list[Stay]:
+        """Take back what only maintenance mode or the move of another guest achieves. Return the VMs that stay."""
+        stays = [
+            Stay.of(item.guest, step, stay_of(item, step, Pinned.SKIP).why)
+            for item in self.held.values()
+            if self.has_to_leave(item.guest)
+        ]
+        for vmid, item in list(self.placed.items()):
+            if item.how is How.MAINTENANCE:
+                why = f"an HA rule keeps it on {self.source}"
+            elif not self.policy.exclude.isdisjoint(self.affinity.unit(vmid)):
+                why = "the HA manager would move other guests with it"
+            else:
+                continue
+            del self.placed[vmid]
+            if self.has_to_leave(item.guest):
+                stays.append(Stay.of(item.guest, step, why))
+        return [replace(stay, findings=(OLD_QEMU,)) for stay in stays]
+
+
+def renewal_policy(state: ClusterState, policy: Policy, vms: frozenset[int]) -> Policy:
+    """Return the policy by which only these VMs move."""
+    others = frozenset(guest.vmid for guest in state.guests) - vms
+    return replace(policy, exclude=others, stopped=False, pinned=Pinned.SKIP)
+
+
+def with_older_qemu(state: ClusterState, policy: Policy, node: str) -> frozenset[str]:
+    """Return the nodes that will have an older QEMU than this one. A VM is only renewed when it returns from them."""
+
+    def qemu(name: str) -> str:
+        facts = state.facts(name)
+        return policy.needs.get(name, NodeNeeds()).qemu or (facts.packages.get(QEMU_PACKAGE, "") if facts else "")
+
+    return frozenset(other.name for other in state.nodes if qemu(other.name) and older(qemu(other.name), qemu(node)))
