@@ -63,6 +63,12 @@
           fence: ""
       register: variables
 
+    - name: Make sure that only one node gets the guests
+      ansible.builtin.assert:
+        that: ansible_play_hosts_all | length == 1
+        fail_msg: Give one node, not several ({{ ansible_play_hosts_all | join(',') }}), and run this once for each.
+        quiet: true
+
     - name: Make sure that the host is a node of the cluster
       pve.mobility.node_identity_info:
 

@@ -32,3 +32,10 @@ class CallbackModule(Base):
         super().v2_playbook_on_start(playbook)
         ours = Path(getattr(playbook, "_file_name", "")).resolve().parent == Path(__file__).resolve().parents[1]
         self.brief = ours and not self._display.verbosity
+
+    def _dump_results(self, result: Any, *arguments: Any, **named: Any) -> str:
+        """A failure of the collection is its message, also in somebody's own playbook. The rest can be a whole plan."""
+        failure = result.get("failure")
+        if isinstance(failure, dict) and "kind" in failure and result.get("msg") and not self._display.verbosity:
+            return str(result["msg"])
+        return str(super()._dump_results(result, *arguments, **named))

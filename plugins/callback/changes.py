@@ -103,6 +103,12 @@ class CallbackModule(Default):
         self._slow.cancel()
         super().v2_playbook_on_stats(stats)
 
+    @staticmethod
+    def host_label(result: Any) -> str:
+        """In loops, and in later releases of ansible-core, ``delegate_to`` is still a template."""
+        label = str(Default.host_label(result))
+        return label.partition(" -> ")[0] if "{{" in label else label
+
     def _name(self) -> None:
         self._named = True
         self._display.display(f"{self._short} …")
@@ -119,7 +125,7 @@ class CallbackModule(Default):
             self._display.display(self._dump_results(result.result))
         elif result.is_changed() and not self._named and not _is_quiet(result.task):
             host = self.host_label(result).rpartition("-> ")[2]
-            where = "" if host == "localhost" else f"{host}  "
+            where = "" if host == "localhost" or "{{" in str(result.task.delegate_to) else f"{host}  "
             self._display.display(f"{where}{self._short}", color=constants.config.get_config_value("COLOR_CHANGED"))
 
     @_if_brief

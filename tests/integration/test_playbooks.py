@@ -77,7 +77,8 @@ def test_guests_leave_and_return_and_a_webhook_is_told(lab: Lab, tmp_path: Path)
         told = {"pve_notify_url": url, "pve_notify_fields": {"topic": "ops"}}
         gone = play("pve.mobility.evacuate_node", lab, "-v", variables={**given, **told})
         assert gone.code == 0, gone.text
-        assert got == [{"topic": "ops", "text": "pve2: 2 of 2 guests moved", "message": "pve2: 2 of 2 guests moved"}]
+        text = f"Cluster {lab.api('/cluster/status')[0]['name']}: pve2: 2 of 2 guests moved"
+        assert got == [{"topic": "ops", "text": text, "message": text}]
         assert "secret-token" not in gone and "TASK [Read the variables]" in gone
         assert "pve2" not in nodes(lab).values()
 

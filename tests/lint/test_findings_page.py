@@ -69,3 +69,9 @@ def test_the_page_names_what_proxmox_refuses_as_the_agreement_with_the_lab_does(
     for name in importlib.import_module(JUDGE).kinds():
         fact = f"Proxmox VE: {'refuses' if refuses(name) else 'does not check'}"
         assert f"* {fact}\n" in described[name], f"{name}: {fact}"
+
+
+def test_the_page_has_the_reasons_of_the_planner() -> None:
+    named = re.findall(r'"([a-z]+(?:-[a-z]+)+)"', (CODE / "planning/placement/explain.py").read_text(encoding="utf-8"))
+    page = PAGE.read_text(encoding="utf-8")
+    assert [name for name in named if f"``{name}``" not in page] == []

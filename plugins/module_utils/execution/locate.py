@@ -11,7 +11,7 @@ from ..api.errors import ApiError, Invalid, NodeUnreachable, NotFound
 from ..api.session import Session
 from ..inputs.guests import single_guests
 from ..model.cluster import Guest, Node, Resources, resources, unnamed
-from ..model.meant import meant, spelled
+from ..model.meant import meant, no_node, spelled
 
 _NAMES = {
     "node": re.compile(r"[A-Za-z0-9](?:[A-Za-z0-9-]*[A-Za-z0-9])?"),
@@ -103,6 +103,5 @@ def find_node(seen: Resources, name: str) -> Node:
     """:raises NotFound: the cluster has no such node."""
     node = seen.node(name)
     if node is None:
-        names = ", ".join(node.name for node in seen.nodes) or "none that the user may see"
-        raise NotFound(f"The cluster has no node {name}; its nodes are: {names}.")
+        raise NotFound(no_node(name, (node.name for node in seen.nodes)))
     return node

@@ -29,3 +29,11 @@ def spelled(written: str, known: Collection[str]) -> str:
     """Return the one known name that differs only in letter case; otherwise what was written."""
     alike = set() if written in known else {name for name in known if name.lower() == written.lower()}
     return alike.pop() if len(alike) == 1 else written
+
+
+def no_node(name: str, nodes: Iterable[str]) -> str:
+    """Return the message for a name that is none of the nodes."""
+    known = ", ".join(nodes) or "none that the user may see"
+    if len(str(name).replace(",", " ").split()) > 1:
+        return f"Give one node, not several ({name}), and run this once for each. The nodes are: {known}."
+    return f"The cluster has no node {name}; its nodes are: {known}."

@@ -24,6 +24,8 @@ def answer(failures: Sequence[Mapping[str, Any]]) -> str:
     down = [row for row in failures if row["cannot_start"] or row["no_room"]]
     unsure = [row for row in failures if _mood(row) != "good"]
     if not unsure:
+        if by_hand := max(row["by_hand"] for row in failures):
+            return f"If a node fails, its guests can start on others, but you have to start up to {by_hand} by hand."
         return "Any node can fail: all running guests start again on others."
     names = sorted((row["node"] for row in down or unsure), key=natural)
     which = " or ".join(names) if len(names) < 3 else f"one of {len(names)} nodes ({few(names, 3)})"

@@ -19,7 +19,7 @@ def line(row: Mapping[str, Any]) -> str:
     if state == "total":
         return _total(row)
     if state == "waiting":
-        return f"  waiting for {count(len(row['held_by']), 'move')} started by another user"
+        return f"  waiting for {count(len(row['held_by']), 'move')} that began before this run"
     label = label_of(row)
     if state == "there":
         return f"  {label}  had already left"
@@ -52,7 +52,7 @@ def _total(row: Mapping[str, Any]) -> str:
         f"{row[key]} {word}" for key, word in (("moving",) * 2, ("syncing", "replicating"), ("failed",) * 2) if row[key]
     ]
     if row["held_by"]:
-        parts.append(f"waiting for {count(len(row['held_by']), 'move')} started by another user")
+        parts.append(f"waiting for {count(len(row['held_by']), 'move')} that began before this run")
     if row["eta_s"]:
         parts.append(f"about {duration(row['eta_s'])} left")
     return f"  {row['name'] or 'moving guests back'}: {', '.join(parts)}"

@@ -16,7 +16,7 @@
     that: migration_network_identities.results | selectattr('failure', 'defined') | length == 0
     fail_msg: >-
       {{ migration_network_identities.results | selectattr('failure', 'defined') | map(attribute='msg') | join(' ') }}
-      To skip the speed measurement, set migration_network_nodes to an empty list. Nothing was changed.
+      To skip the speed measurement, set migration_network_nodes to an empty list.
     quiet: true
 
 - name: Check the networks
@@ -49,7 +49,7 @@
     that: migration_network_bad | length == 0
     fail_msg: >-
       {{ migration_network_bad[:3] | map(attribute='message') | join('; ') }}. All findings and their
-      remedies are shown above. Nothing was changed.
+      remedies are shown above.
     quiet: true
   vars:
     migration_network_bad: "{{ migration_network_proof.findings | pve.mobility.failing(migration_network_fail_on, migration_network_accept) }}"
@@ -60,7 +60,7 @@
     fail_msg: >-
       insecure sends the memory and the disks of guests unencrypted through {{ migration_network_network }}: set
       migration_network_isolated to true if no one else has access to this network, or leave the type secure. Measured so far -
-      {{ lookup('ansible.builtin.template', 'measured.txt.j2').splitlines() | join('; ') }}. Nothing was changed.
+      {{ lookup('ansible.builtin.template', 'measured.txt.j2').splitlines() | join('; ') }}.
     quiet: true
   when: "'insecure' in [migration_network_type, migration_network_replication.type | default('secure')]"
 

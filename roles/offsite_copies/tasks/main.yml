@@ -15,7 +15,7 @@
   ansible.builtin.assert:
     that: offsite_copies_wanted | length > 0
     fail_msg: >-
-      offsite_copies_guests selects no guest. To remove the jobs, set offsite_copies_state to absent. Nothing was changed.
+      offsite_copies_guests selects no guest. To remove the jobs, set offsite_copies_state to absent.
     quiet: true
   run_once: true
   when: offsite_copies_state == 'present'
@@ -37,7 +37,7 @@
     that: offsite_copies_twice | length == 0
     fail_msg: >-
       Proxmox VE replicates {{ offsite_copies_twice | join(', ') }} to {{ offsite_copies_host }} already. Choose a host
-      outside the cluster. Nothing was changed.
+      outside the cluster.
     quiet: true
   vars:
     offsite_copies_twice: >-

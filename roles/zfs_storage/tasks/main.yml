@@ -21,7 +21,7 @@
     that: zfs_storage_identities.results | selectattr('failure', 'defined') | length == 0
     fail_msg: >-
       {{ zfs_storage_identities.results | selectattr('failure', 'defined') | map(attribute='msg') | join(' ') }}
-      To use only the API, set zfs_storage_nodes to an empty list. Nothing was changed.
+      To use only the API, set zfs_storage_nodes to an empty list.
     quiet: true
 
 - name: Read ZFS facts from the nodes

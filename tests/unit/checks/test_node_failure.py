@@ -140,3 +140,17 @@ def test_the_table_of_a_large_cluster_counts_the_nodes() -> None:
     failed = dict.fromkeys(("cannot_start", "no_room", "unknown", "by_hand", "loss_s"), 0)
     rows = node_failures.table([{**failed, "node": "pve1", "quorate": True, "guests": guests}])
     assert rows[0]["cells"]["Its guests start"] == "31 on 31 nodes"
+
+
+def test_the_answer_does_not_hide_that_a_person_has_to_start_the_guests():
+    row = {"node": "pve1", "guests": [{}], "cannot_start": 0, "no_room": 0, "unknown": 0, "quorate": True}
+    assert "you have to start up to 6 by hand" in node_failures.answer([row | {"by_hand": 6}, row | {"by_hand": 0}])
+    assert node_failures.answer([row | {"by_hand": 0}]).startswith("Any node can fail")
+
+
+def test_the_remedy_fits_what_keeps_the_guest_from_starting():
+    device = guest_config(1, "qemu", "pve1", {"scsi0": "nfs:vm-1-disk-0,size=8G", "hostpci0": "0000:41:00.0"})
+    (with_device,) = of(several({1: "nfs"}, guest_configs=(device,))).findings()
+    (with_disk,) = of(several({1: "tank"})).findings()
+    assert with_device.remedy == "give another node what the guest needs, or remove that from the guest"
+    assert with_disk.remedy == "replicate the disks, or move them to shared storage"

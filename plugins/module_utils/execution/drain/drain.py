@@ -21,6 +21,7 @@ from ...work.report import SILENT, Report, label_of
 from ..locate import read_resources
 from ..rights import hidden_guests_path
 from .arrivals import Arrivals
+from .earlier_moves import EarlierMoves
 from .journal import Journal
 from .other_runs import OtherRuns
 from .prepare import PreparedDrain, prepare, resolve_guests
@@ -148,7 +149,7 @@ class DrainRun:
 
     def _wait_for_moves_in_progress(self) -> None:
         """Guests that are locked cannot be planned for. :raises Conflict: others keep starting moves."""
-        work, others = self.work, self.other_runs
+        work, others, earlier = self.work, self.other_runs, EarlierMoves(self.session)
 
         def quiet() -> bool:
             if work.lease is not None:
@@ -156,6 +157,7 @@ class DrainRun:
             others.look(() if self.interrupted else work.journal.own_tasks, "", frozenset(), self.view.guests)
             if others.holding:
                 self.report.show([{"vmid": 0, "name": "", "state": "waiting", "held_by": sorted(others.holding)}])
+            self.report.show(earlier.rows(others.holding, self.view.guests))
             return not others.waits
 
         if self.nodes and all(map(self.view.seen().node, self.nodes)):

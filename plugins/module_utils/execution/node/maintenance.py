@@ -15,6 +15,7 @@ from ...api.errors import Conflict, MaybeSent, NodeUnreachable, NoQuorum, NotFou
 from ...api.session import Session
 from ...model.ha import Service, sees_quorum
 from ...model.maintenance import Maintenance, maintenance
+from ...model.meant import no_node
 from ...model.release import MAINTENANCE_API, parse_version
 from ...work.engine import wait
 from ..rights import read_rights, require
@@ -75,8 +76,10 @@ def _first_look(session: Session, request: MaintenanceRequest, until: float | No
         return seen if seen.known or not seen.managed else None
 
     seen = look()
-    if seen is None and request.node not in {row["node"] for row in session.get("/nodes")}:
-        raise NotFound(f"The cluster has no node {request.node}: check the name.", node=request.node)
+    if seen is None or not seen.managed:
+        nodes = sorted(row["node"] for row in session.get("/nodes"))
+        if request.node not in nodes:
+            raise NotFound(no_node(request.node, nodes), node=request.node)
     seen = seen or wait(look, session.clock, until, POLL, f"the HA manager to notice {request.node}")
     if seen is None:
         raise TimedOut(

@@ -18,7 +18,7 @@ from ...api.read import cluster_time, replication_on
 from ...api.session import Session
 from ...model.grouped import grouped
 from ...model.maintenance import maintenance
-from ...model.meant import meant
+from ...model.meant import meant, no_node
 from ...model.propstring import natural, truth
 from ...model.quantity import and_more, are
 from ...model.replication import ReplicationJob
@@ -213,7 +213,7 @@ def _look(session: Session, wanted: ReadyRequest, host: Host | None) -> ClusterS
         return seen
     nodes = {str(row["name"]): bool(row.get("online")) for row in rows if row.get("type") == "node"}
     for name in {wanted.node, *wanted.without} - {None, *nodes}:
-        raise Invalid(f"The cluster has no node {name}; its nodes are: {', '.join(sorted(nodes, key=natural))}.")
+        raise Invalid(no_node(str(name), sorted(nodes, key=natural)))
     online = [name for name, up in nodes.items() if up]
     if "quorum" in wanted.checks or "fencing" in wanted.checks:
         seen.problems += _quorum(session, wanted, nodes, host)

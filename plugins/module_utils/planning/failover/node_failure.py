@@ -14,7 +14,17 @@ from collections.abc import Iterator, MutableMapping
 from dataclasses import dataclass, field, replace
 
 from ...checks.finding import Finding
-from ...checks.node_failure import NO_ROOM, NO_START, UNKNOWN, no_quorum, not_restarted
+from ...checks.node_failure import (
+    CHANGE_RULE,
+    COPY_DATA,
+    LIMIT_HA,
+    NO_ROOM,
+    NO_START,
+    PROVIDE,
+    UNKNOWN,
+    no_quorum,
+    not_restarted,
+)
 from ...checks.replication import replicated
 from ...model.cluster import Guest
 from ...model.ha import HaStatus
@@ -47,6 +57,7 @@ class Restart:
     target: str | None = None
     loss: int | None = None
     why: str = ""
+    remedy: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,9 +77,10 @@ class NodeFailure:
             (RestartFate.NO_ROOM, NO_ROOM),
             (RestartFate.UNKNOWN, UNKNOWN),
         ):
-            found = [(item.guest, item.why) for item in self.restarts if item.fate is fate]
+            found = [item for item in self.restarts if item.fate is fate]
             if found and self.quorate is not False:
-                yield not_restarted(kind, self.node, found)
+                remedies = dict.fromkeys(item.remedy or COPY_DATA for item in found) if kind is NO_START else ()
+                yield not_restarted(kind, self.node, [(item.guest, item.why) for item in found], "; ".join(remedies))
 
 
 @dataclass(slots=True)
@@ -160,7 +172,8 @@ class NodeFailures:
                 node = self._chosen(guest, cluster, before)
                 if node is None:
                     why = "no HA rule allows another node that is online"
-                    found.setdefault(guest.vmid, Restart(guest, True, RestartFate.CANNOT_START, why=why))
+                    stuck = Restart(guest, True, RestartFate.CANNOT_START, why=why, remedy=CHANGE_RULE)
+                    found.setdefault(guest.vmid, stuck)
                     continue
                 if before:
                     cluster.take_away(guest, before[-1])
@@ -244,7 +257,14 @@ class NodeFailures:
         else:
             fate = RestartFate.NO_ROOM
             why = ledger.shortage(node, cluster.need(guest))
-        return Restart(guest, by_ha, fate, target=node, loss=loss, why=why)
+        remedy = self._remedy(item, node, by_ha) if fate is RestartFate.CANNOT_START else ""
+        return Restart(guest, by_ha, fate, target=node, loss=loss, why=why, remedy=remedy)
+
+    def _remedy(self, item: Outlook, node: str, by_ha: bool) -> str:
+        """Only a guest whose data is missing on the node is helped by a copy."""
+        there = item.data == "shared" or (not item.lost and self._has_data(item, node))
+        remedy = PROVIDE if there else COPY_DATA
+        return f"{remedy}, or {LIMIT_HA}" if by_ha and item.nowhere is None and not item.lost else remedy
 
     def _problem(self, item: Outlook, node: str) -> tuple[str, bool, int | None]:
         """Return why it does not start on a node, whether that is certain, and the seconds of work that are lost."""

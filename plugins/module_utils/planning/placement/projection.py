@@ -133,8 +133,11 @@ def _ha(state: ClusterState, moves: Mapping[int, str]) -> HaStatus | None:
 
 def _upgraded(facts: NodeFacts, version: str | None, model: NodeFacts | None) -> NodeFacts:
     found = replace(facts, version=version, release=".".join(version.split(".")[:2]) if version else None)
-    if model is None or model is facts:
+    if model is facts:
         return found
+    if model is None:
+        # The old packages would make it look older than a node that was upgraded before the plan.
+        return replace(found, packages={})
     return replace(
         found,
         kernel=model.kernel,

@@ -1,0 +1,79 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What people read: progress, headlines, messages in a chat."""
+
+from __future__ import annotations
+
+import json
+import re
+from types import SimpleNamespace
+
+import pytest
+
+from ansible_collections.pve.mobility.plugins.callback.changes import CallbackModule
+from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.earlier_moves import EarlierMoves
+from ansible_collections.pve.mobility.plugins.module_utils.execution.locate import read_resources
+from ansible_collections.pve.mobility.plugins.plugin_utils.reports import page
+from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.progress import line
+from tests.conformance.client import Lab
+from tests.integration.as_user import call
+from tests.integration.clusters import STORAGES
+from tests.integration.harness import play, running_lab, webhook
+from tests.integration.inprocess import LabSession
+from tools.area import CHECKOUT
+
+CLUSTER = {
+    "name": "office",
+    "nodes": ["pve1", "pve2", "pve3"],
+    "storages": STORAGES,
+    "guests": {100: {"node": "pve1", "name": "web", "memory": "32G", "disk": "ceph:8G"}},
+}
+
+
+def test_a_drain_shows_the_progress_of_a_move_that_began_before_it():
+    lab = Lab.from_dict(CLUSTER)
+    task = lab.post("/nodes/pve1/qemu/100/migrate", {"target": "pve2", "online": 1})
+    session = LabSession(lab)
+    earlier, lines = EarlierMoves(session), []
+    for _look in range(60):
+        lab.advance(3)
+        lines += map(line, earlier.rows([task], lambda: read_resources(session).guests))
+    assert any(text.startswith("  100 web  pve1 → pve2  memory") for text in lines)
+    assert [text for text in lines if "done in" in text] == lines[-1:]
+
+
+@pytest.mark.parametrize("module", ["failover_info", "cluster_ready", "node_maintenance"])
+def test_several_nodes_are_not_taken_for_the_name_of_one(module):
+    refused = call(Lab.from_dict(CLUSTER), module, {"node": "pve1,pve2"})
+    assert refused.failed and "one node" in refused.result["msg"]
+
+
+def test_the_headline_of_a_page_is_not_the_whole_error():
+    answer = f"pve1 is not empty. The move of <b> failed: {'the log says more, ' * 20}"
+    html = page.render("list", {"title": "Drain", "answer": answer, "mood": "block", "about": [], "tables": {}})
+    assert re.findall('class="answer block">(.*)</p>', html) == ["pve1 is not empty."]
+    assert "<p>The move of &lt;b&gt; failed: the log says more" in html
+
+
+def test_a_template_is_never_shown_as_the_name_of_a_host():
+    host, task = SimpleNamespace(get_name=lambda: "pve1"), SimpleNamespace(delegate_to="{{ offsite_copies_host }}")
+    assert CallbackModule.host_label(SimpleNamespace(host=host, task=task, result={})) == "pve1"
+
+
+def test_a_message_names_the_cluster_and_has_no_markup(tmp_path):
+    text = "<!channel> @all [a](b) *c* _d_ `e` has no no_log for root@pam"
+    task = {"ansible.builtin.include_tasks": str(CHECKOUT / "playbooks/tasks/notify.yml")}
+    (tmp_path / "site.yml").write_text(json.dumps([{"hosts": "localhost", "gather_facts": False, "tasks": [task]}]))
+    with running_lab(CLUSTER) as lab, webhook() as (url, got):
+        outcome = play(tmp_path / "site.yml", lab, variables={"pve_notify_url": url, "notify_text": text})
+    assert outcome.code == 0, outcome.text
+    (sent,) = (message["text"] for message in got)
+    assert sent.startswith("Cluster office: ") and sent.endswith(" has no no_log for root@pam")
+    assert not re.search(r"<!|@all|\]\(|[*`]| _d", sent)
+
+
+def test_a_refusal_is_one_message_also_in_a_playbook_that_imports_ours(tmp_path):
+    (tmp_path / "site.yml").write_text(json.dumps([{"import_playbook": "pve.mobility.evacuate_node"}]))
+    with running_lab(CLUSTER | {"guests": {100: CLUSTER["guests"][100] | {"lock": "backup"}}}) as lab:
+        outcome = play(tmp_path / "site.yml", lab, "-e", "node=pve1")
+    assert "FAILED! => 100 web cannot leave pve1" in outcome.text
