@@ -40,7 +40,16 @@ SLOW = 30.0
 """Seconds after which a task is named while it runs."""
 TELLING = {
     f"pve.mobility.{name}"
-    for name in ("drain", "drain_storage", "follow", "migrate", "move_disk", "remote_migrate", "upgrade_step")
+    for name in (
+        "drain",
+        "drain_storage",
+        "follow",
+        "migrate",
+        "move_disk",
+        "recover_node",
+        "remote_migrate",
+        "upgrade_step",
+    )
 }
 """Modules that print what they do, so that the name of the task adds nothing."""
 

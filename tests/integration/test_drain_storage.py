@@ -337,7 +337,7 @@ def test_a_target_that_is_not_there() -> None:
 
 
 def test_a_node_that_is_not_there() -> None:
-    with pytest.raises(Invalid, match=r"The cluster has no node pve7\. Its nodes are pve1, pve2"):
+    with pytest.raises(Invalid, match=r"The cluster has no node pve7; its nodes are: pve1, pve2"):
         drain(start(), only_nodes=frozenset({"pve7"}))
 
 

@@ -13,8 +13,11 @@ import pytest
 from ansible_collections.pve.mobility.plugins.callback.changes import CallbackModule
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.earlier_moves import EarlierMoves
 from ansible_collections.pve.mobility.plugins.module_utils.execution.locate import read_resources
+from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.collect import EVERYTHING
+from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.projection import after_upgrade
 from ansible_collections.pve.mobility.plugins.plugin_utils.reports import page
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.progress import line
+from tests.agreement.session import snapshot
 from tests.conformance.client import Lab
 from tests.integration.as_user import call
 from tests.integration.clusters import STORAGES
@@ -42,7 +45,7 @@ def test_a_drain_shows_the_progress_of_a_move_that_began_before_it():
     assert [text for text in lines if "done in" in text] == lines[-1:]
 
 
-@pytest.mark.parametrize("module", ["failover_info", "cluster_ready", "node_maintenance"])
+@pytest.mark.parametrize("module", ["drain", "failover_info", "cluster_ready", "node_maintenance"])
 def test_several_nodes_are_not_taken_for_the_name_of_one(module):
     refused = call(Lab.from_dict(CLUSTER), module, {"node": "pve1,pve2"})
     assert refused.failed and "one node" in refused.result["msg"]
@@ -77,3 +80,9 @@ def test_a_refusal_is_one_message_also_in_a_playbook_that_imports_ours(tmp_path)
     with running_lab(CLUSTER | {"guests": {100: CLUSTER["guests"][100] | {"lock": "backup"}}}) as lab:
         outcome = play(tmp_path / "site.yml", lab, "-e", "node=pve1")
     assert "FAILED! => 100 web cannot leave pve1" in outcome.text
+
+
+def test_a_planned_upgrade_leaves_no_old_packages_that_would_make_a_return_look_backwards():
+    state = snapshot(Lab.from_dict(CLUSTER), "pve1", EVERYTHING)
+    assert state.facts("pve1").packages
+    assert not after_upgrade(state, "pve1", "9.9.1").facts("pve1").packages

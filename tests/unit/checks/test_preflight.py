@@ -219,7 +219,7 @@ def test_what_two_checks_say_of_one_guest_is_told_once() -> None:
         (lambda state: check_move(state, "nobody", "pve2"), "No guest is called nobody"),
         (
             lambda state: check_move(state, 104, "pve9"),
-            "The cluster has no node pve9. Its nodes are pve1, pve2, pve3.",
+            "The cluster has no node pve9; its nodes are: pve1, pve2, pve3.",
         ),
         (lambda state: check_move(state, "twin", "pve2"), "2 guests are named twin (105, 106)"),
         (

@@ -13,7 +13,7 @@ from ...checks.scope import Scope
 from ...model.cluster import Guest, Node, unnamed
 from ...model.errors import Invalid
 from ...model.foresee import foresee
-from ...model.meant import meant, spelled
+from ...model.meant import meant, no_node, spelled
 from ...model.move import Mode, MoveFacts, natural_mode
 from ...model.precondition import Precondition
 from ...model.state import ClusterState
@@ -153,8 +153,7 @@ def find_node(state: ClusterState, name: str) -> Node:
     """:raises Invalid: no such node."""
     node = state.node(name)
     if node is None:
-        known = ", ".join(item.name for item in state.nodes)
-        raise Invalid(f"The cluster has no node {name}. Its nodes are {known}.")
+        raise Invalid(no_node(name, (item.name for item in state.nodes)))
     return node
 
 
