@@ -204,12 +204,13 @@ async def _serve(cluster: Cluster, options: argparse.Namespace, scratch: Path) -
         loop.add_signal_handler(number, stop.set)
     info = describe(server, authority)
     line = json.dumps(info)
-    if options.info is not None:
-        # Whole or not at all: whoever waits for the file must not read half a line.
-        options.info.with_suffix(".part").write_text(line + "\n", encoding="utf-8")
-        options.info.with_suffix(".part").replace(options.info)
     try:
-        print(line if options.json else hand_out(info, options.speed, options.folder, scratch), flush=True)
+        greeting = line if options.json else hand_out(info, options.speed, options.folder, scratch)
+        if options.info is not None:
+            # Whole or not at all: whoever waits for the file must not read half a line.
+            options.info.with_suffix(".part").write_text(line + "\n", encoding="utf-8")
+            options.info.with_suffix(".part").replace(options.info)
+        print(greeting, flush=True)
         await server.serve(stop)
     finally:
         await server.close()

@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any
 
+from pve_lab import untried
 from pve_lab.errors import ApiFault, Exit
 from pve_lab.faults import BadFault
 from pve_lab.pve import daemons
@@ -258,7 +259,23 @@ def _shell(control: Control, fields: Mapping[str, Any]) -> dict[str, Any]:
     if not isinstance(argv, list) or not argv:
         raise BadOrder("'argv' is a list: the program and its arguments.")
     node.home = str(fields.get("home") or node.home)
-    return execute(control.cluster, node, [str(word) for word in argv])
+    try:
+        return execute(control.cluster, node, [str(word) for word in argv])
+    except (IndexError, ValueError):
+        # Most programs of the lab know only the arguments that the collection uses.
+        untried.note(control.cluster, node.name, f"this form of {argv[0]}", "refused")
+        raise BadOrder(f"The lab does not know this form of '{argv[0]}', so it was not run on {node.name}.") from None
+
+
+@order("POST", "/lab/untried")
+def _note_untried(control: Control, fields: Mapping[str, Any]) -> dict[str, Any]:
+    untried.note(control.cluster, str(fields.get("node")), str(fields.get("what")), str(fields.get("instead")))
+    return {}
+
+
+@order("GET", "/lab/untried")
+def _untried(control: Control, _fields: Mapping[str, Any]) -> dict[str, Any]:
+    return {"untried": untried.listed(control.cluster)}
 
 
 def execute(cluster: Cluster, node: Node, words: list[str], connected: bool = True) -> dict[str, Any]:
@@ -280,4 +297,9 @@ def execute(cluster: Cluster, node: Node, words: list[str], connected: bool = Tr
                 return {"exit": end.code, "output": end.reason}
             except ApiFault as fault:
                 return {"exit": 255, "output": f"{fault.reason}\n"}
-    raise BadOrder(f"The lab has no program '{words[0]}' (it has {', '.join(sorted(_SHELL)) or 'none'}).")
+    forms = sorted(name for name in _SHELL if name.partition(" ")[0] == words[0])
+    # Other arguments may be secrets.
+    program = " ".join(words[:2]) if forms else words[0]
+    untried.note(cluster, node.name, f"the program {program}", "refused")
+    known = f" It has {', '.join(forms)}." if forms else ""
+    raise BadOrder(f"The lab has no program '{program}', so it was not run on {node.name}.{known}")

@@ -83,7 +83,8 @@ def write_inventory(info: Mapping[str, Any], folder: Path, controller: Mapping[s
         groups = json.loads(path.read_bytes())
         nodes = json.loads(write(folder / "remote", remote["control"], remote["nodes"]).read_bytes())["pve_nodes"]
         connection = variables(remote) | {"pve_api_token_secret": remote["token_secret"]}
-        groups["all"]["hosts"][remote["name"]] = groups["all"]["hosts"]["localhost"] | connection
+        # A play for all hosts includes this one, so its tasks run on a node.
+        groups["all"] = {"hosts": {remote["name"]: next(iter(nodes["hosts"].values())) | connection}}
         # Both clusters may have nodes of the same name.
         hosts = {f"{name}.{remote['name']}": host for name, host in nodes["hosts"].items()}
         path.write_text(json.dumps(groups | {"remote_nodes": {"hosts": hosts}}, indent=2) + "\n", encoding="utf-8")

@@ -2,18 +2,21 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """An inventory whose hosts are the nodes of a lab: on each of them the programs of Proxmox VE are the lab's.
 
-Each node has a Python that knows which node it is, and a home folder of its own. ``localhost`` is in the inventory too,
-as the controller.
+Ansible reaches each node by a stand-in for ``ssh``, which keeps its tasks away from this machine: see
+:mod:`pve_lab.confined`. ``localhost`` is implicit, so that a play for ``all`` does not run on the controller.
 """
 
 from __future__ import annotations
 
 import json
 import shlex
+import shutil
 import sys
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
+
+from pve_lab.confined.programs import NAMES
 
 PROGRAMS = (
     "apt-get",
@@ -25,19 +28,24 @@ PROGRAMS = (
     "dpkg",
     "ethtool",
     "ha-manager",
+    "hostname",
     "mv",
     "openssl",
     "pct",
     "ping",
     "proxmox-boot-tool",
+    "poweroff",
     "ps",
     "pve-zsync",
     "pve8to9",
     "pvecm",
     "pvesh",
     "pvesm",
+    "pvesr",
     "pveversion",
     "qm",
+    "reboot",
+    "shutdown",
     "sed",
     "setsid",
     "ssh",
@@ -48,6 +56,15 @@ PROGRAMS = (
     "zpool",
 )
 _PACKAGE = Path(__file__).parent
+_CONNECTION = {
+    "ansible_connection": "ssh",
+    "ansible_become": False,
+    "ansible_pipelining": True,
+    # No sockets in the user's home folder, and no sftp.
+    "ansible_ssh_args": "",
+    "ansible_ssh_transfer_method": "piped",
+    "ansible_ssh_use_tty": False,
+}
 
 
 def write(
@@ -63,46 +80,78 @@ def write(
     :param control: address of the lab's control path. :param variables: more of them for the controller.
     :param others: hosts outside the cluster, for offsite copies.
     """
-    python = sys.executable
-    programs = folder / "bin"
-    programs.mkdir(parents=True, exist_ok=True)
-    for program in PROGRAMS:
-        command = f'exec {shlex.quote(python)} -ESP {shlex.quote(str(_PACKAGE / "shell.py"))} {program} "$@"'
-        _script(programs / program, command)
-    hosts = {}
-    others = list(others)
-    for node in (*nodes, *others):
-        own = programs / f"python-{node}"
-        # Ansible's own modules need the programs of this machine too, so theirs only come first.
-        apt = shlex.quote(str(_PACKAGE / "apt"))
-        lines = f'PATH={shlex.quote(str(programs))}:"$PATH" PYTHONPATH={apt}"${{PYTHONPATH:+:$PYTHONPATH}}"\n'
-        home = folder / "homes" / node
-        (home / ".ssh").mkdir(parents=True, exist_ok=True)
-        (home / ".ssh/id_rsa.pub").write_text(f"ssh-rsa {node}Key root@{node}\n", encoding="utf-8")
-        if node not in others and not (home / ".ssh/authorized_keys").is_symlink():
-            # The nodes of a cluster share them: it is a link to /etc/pve/priv/authorized_keys.
-            shared = folder.absolute() / "homes/authorized_keys"
-            shared.touch(0o600)
-            (home / ".ssh/authorized_keys").symlink_to(shared)
-        lines += f'HOME={shlex.quote(str(home))} LAB_HOME="$HOME" LAB_CONTROL={shlex.quote(control)} LAB_NODE={node}\n'
-        lines += "export PATH PYTHONPATH HOME LAB_HOME LAB_CONTROL LAB_NODE\n"
-        _script(own, f'{lines}exec {shlex.quote(python)} "$@"')
-        hosts[node] = {"ansible_connection": "local", "ansible_python_interpreter": str(own)}
-    inventory = folder / "nodes.yml"
-    controller = {
-        "ansible_connection": "local",
-        "ansible_python_interpreter": "{{ ansible_playbook_python }}",
-        **(variables or {}),
-    }
-    groups = {"all": {"hosts": {"localhost": controller}}}
-    groups["pve_nodes"] = {"hosts": {name: own for name, own in hosts.items() if name not in others}}
-    if others:
-        groups["pve_offsite"] = {"hosts": {name: hosts[name] for name in others}}
+    folder = folder.resolve()
+    for program in {*PROGRAMS, *NAMES}:
+        _script(folder / "programs" / program, f'exec {_program(program)} "$@"')
+    groups: dict[str, Any] = {"pve_nodes": {"hosts": {name: _host(folder, control, name) for name in nodes}}}
+    for name in groups["pve_nodes"]["hosts"]:
+        _share_keys(folder / "homes" / name)
+    if others := list(others):
+        groups["pve_offsite"] = {"hosts": {name: _host(folder, control, name) for name in others}}
+    if variables:
+        # Those of a host go before those of the user's groups, which may lead to the real cluster.
+        _write_json(folder / "host_vars" / "localhost.json", variables)
     # JSON is YAML.
-    inventory.write_text(json.dumps(groups, indent=2) + "\n", encoding="utf-8")
-    return inventory
+    _write_json(folder / "nodes.yml", groups)
+    return folder / "nodes.yml"
+
+
+def write_refusing_ssh(folder: Path, control: str) -> Path:
+    """Return a stand-in for ``ssh`` for hosts that are not the lab's, such as one that a task is delegated to."""
+    settings = f"LAB_CONTROL={shlex.quote(control)} LAB_NODE='another host'"
+    _script(folder / "bin" / "no-ssh", f"{settings} exec {_program('lab-refuse')} 'SSH to a host outside the lab'")
+    return folder / "bin" / "no-ssh"
+
+
+def _program(name: str) -> str:
+    """Return the command for a program of a node. It starts quickly, because it looks for no installed packages."""
+    code = f"import sys; sys.path.append({str(_PACKAGE.parent)!r}); from pve_lab.confined.programs import main; main()"
+    return shlex.join([sys.executable, "-ESP", "-c", code, name])
+
+
+def _host(folder: Path, control: str, node: str) -> dict[str, Any]:
+    """Write the files of a host, and return its variables."""
+    home, root = folder / "homes" / node, folder / "files" / node
+    python, ssh = folder / "bin" / f"python-{node}", folder / "bin" / f"ssh-{node}"
+    (home / ".ansible/tmp").mkdir(parents=True, exist_ok=True)
+    (home / ".ssh").mkdir(exist_ok=True)
+    (home / ".ssh/id_rsa.pub").write_text(f"ssh-rsa {node}Key root@{node}\n", encoding="utf-8")
+    (root / "tmp").mkdir(parents=True, exist_ok=True)
+    # The module reboot looks for it.
+    (root / "sbin").mkdir(exist_ok=True)
+    (root / "sbin/shutdown").touch()
+    settings = {
+        "HOME": home,
+        "LAB_BASH": shutil.which("bash") or "",
+        "LAB_CONTROL": control,
+        "LAB_HOME": home,
+        "LAB_NODE": node,
+        "LAB_PROGRAMS": folder / "programs",
+        "LAB_PYTHON": python,
+        "LAB_ROOT": root,
+    }
+    exports = "export " + " ".join(f"{name}={shlex.quote(str(value))}" for name, value in settings.items())
+    _script(ssh, f'{exports}\nexec {_program("lab-ssh")} "$@"')
+    # For hosts with a local connection: their modules are confined too, and other code finds the lab's programs first.
+    direct = f'case $1 in -*) PATH="$LAB_PROGRAMS:$PATH" exec {shlex.quote(sys.executable)} "$@" ;; esac'
+    _script(python, f'{exports}\n{direct}\ncd "$LAB_ROOT" && exec {_program("python3")} "$@"')
+    return {**_CONNECTION, "ansible_ssh_executable": str(ssh), "ansible_python_interpreter": str(python)}
+
+
+def _share_keys(home: Path) -> None:
+    """The nodes of a cluster have a link to /etc/pve/priv/authorized_keys."""
+    if not (home / ".ssh/authorized_keys").is_symlink():
+        shared = home.with_name("authorized_keys")
+        shared.touch(0o600)
+        (home / ".ssh/authorized_keys").symlink_to(shared)
+
+
+def _write_json(path: Path, content: Mapping[str, Any]) -> None:
+    path.parent.mkdir(exist_ok=True)
+    path.write_text(json.dumps(content, indent=2) + "\n", encoding="utf-8")
 
 
 def _script(path: Path, body: str) -> None:
+    path.parent.mkdir(parents=True, exist_ok=True)
     path.write_text(f"#!/bin/sh\n{body}\n", encoding="utf-8")
     path.chmod(0o755)

@@ -13,8 +13,21 @@ import json
 import os
 import socket
 import sys
+from typing import Any
 
 _NEEDED = ("LAB_CONTROL", "LAB_NODE")
+
+
+def ask(path: str, fields: dict[str, object]) -> dict[str, Any]:
+    """Return the lab's answer to an order for this node. :raises OSError: no lab answers."""
+    place, _slash, control = os.environ["LAB_CONTROL"].removeprefix("http://").partition("/")
+    body = json.dumps({"node": os.environ["LAB_NODE"], **fields}).encode()
+    head = f"POST /{control}/{path} HTTP/1.0\r\nContent-Type: application/json\r\nContent-Length: {len(body)}\r\n\r\n"
+    host, _colon, port = place.rpartition(":")
+    with socket.create_connection((host, int(port)), timeout=60) as connection:
+        connection.sendall(head.encode() + body)
+        answer = connection.makefile("rb").read()
+    return dict(json.loads(answer.partition(b"\r\n\r\n")[2]))
 
 
 def main(argv: list[str]) -> int:
@@ -22,25 +35,18 @@ def main(argv: list[str]) -> int:
     if missing or not argv:
         print(f"usage: {'=… '.join(_NEEDED)}=… python -m pve_lab.shell PROGRAM [ARGUMENT...]", file=sys.stderr)
         return 2
-    if argv[0] == "dd" and not any(word.startswith("of=/etc/pve/") for word in argv):
+    if argv[0] == "dd" and all(word == "of=/dev/null" for word in argv if word.startswith("of=")):
         os.execv("/bin/dd", argv)
     if argv[0] in {"dd", "tee"} or argv[:2] in (["zfs", "receive"], ["zfs", "recv"]):
         # What it reads becomes an argument: only those are passed on.
         argv = [*argv, sys.stdin.read()]
     elif argv[-1].endswith("dd of=/dev/null bs=1M"):
         argv = [*argv, str(sum(map(len, iter(lambda: sys.stdin.buffer.read(2**20), b""))))]
-    place, _slash, path = os.environ["LAB_CONTROL"].removeprefix("http://").partition("/")
-    body = json.dumps({"node": os.environ["LAB_NODE"], "home": os.environ.get("LAB_HOME"), "argv": argv}).encode()
-    head = f"POST /{path}/shell HTTP/1.0\r\nContent-Type: application/json\r\nContent-Length: {len(body)}\r\n\r\n"
-    host, _colon, port = place.rpartition(":")
     try:
-        with socket.create_connection((host, int(port)), timeout=60) as connection:
-            connection.sendall(head.encode() + body)
-            answer = connection.makefile("rb").read()
+        said = ask("shell", {"home": os.environ.get("LAB_HOME"), "argv": argv})
     except OSError as problem:
-        print(f"No lab answers at {place}: {problem}.", file=sys.stderr)
+        print(f"No lab answers at {os.environ['LAB_CONTROL']}: {problem}.", file=sys.stderr)
         return 127
-    said = json.loads(answer.partition(b"\r\n\r\n")[2])
     if "exit" not in said:
         print(said["error"], file=sys.stderr)
         return 127

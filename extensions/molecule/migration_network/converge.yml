@@ -3,9 +3,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 - name: Nodes of the lab
   ansible.builtin.import_playbook: ../shared/nodes.yml
-  vars:
-    nodes_names: [pve1, pve2, pve3]
-    nodes_programs: [ethtool]
 
 - name: Send migrations over their own network
   hosts: cluster

@@ -3,9 +3,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 - name: Nodes of the lab
   ansible.builtin.import_playbook: ../shared/nodes.yml
-  vars:
-    nodes_names: [pve1, pve2, pve3]
-    nodes_programs: [ethtool]
 
 - name: Look at the cluster
   hosts: cluster
@@ -52,15 +49,6 @@
         - name: It says why not
           ansible.builtin.assert:
             that: "\"contains corosync's link 0 of pve1\" in ansible_failed_result.msg"
-
-    - name: Connections between nodes of the lab, which run the command here
-      ansible.builtin.copy:
-        dest: "{{ lookup('ansible.builtin.env', 'MOLECULE_EPHEMERAL_DIRECTORY') }}/bin/ssh"
-        content: |
-          #!/bin/sh
-          for last; do :; done
-          exec sh -c "$last"
-        mode: "0755"
 
     - name: Send memory unencrypted
       block:

@@ -1,30 +1,8 @@
 ---
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-- name: Hosts for the nodes of the lab and for the server
-  hosts: cluster
-  gather_facts: false
-  vars:
-    folder: "{{ lookup('ansible.builtin.env', 'MOLECULE_EPHEMERAL_DIRECTORY') }}"
-    program: |
-      import sys
-      from pathlib import Path
-      from pve_lab.node_hosts import write
-      write(Path(sys.argv[1]), sys.argv[2], ["pve1", "pve2"], others=["backup1"])
-  tasks:
-    - name: A Python for each host, which knows where it is
-      ansible.builtin.command:
-        argv: ["{{ ansible_playbook_python }}", -c, "{{ program }}", "{{ folder }}", "{{ lab.control }}"]
-      changed_when: false
-
-    - name: A host for each of them
-      ansible.builtin.add_host:
-        name: "{{ item.key }}"
-        groups: ["{{ item.value }}"]
-        ansible_connection: local
-        ansible_python_interpreter: "{{ folder }}/bin/python-{{ item.key }}"
-      loop: "{{ {'pve1': 'pve_nodes', 'pve2': 'pve_nodes', 'backup1': 'pve_offsite'} | dict2items }}"
-      changed_when: false
+- name: Nodes of the lab, and the server
+  ansible.builtin.import_playbook: ../shared/nodes.yml
 
 - name: Copy the databases to the server
   hosts: pve_nodes

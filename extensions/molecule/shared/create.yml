@@ -17,7 +17,8 @@
           - -m
           - pve_lab
           - serve
-          - --json
+          - --folder
+          - "{{ lab_info | dirname }}"
           - --cluster
           - "{{ lookup('ansible.builtin.env', 'MOLECULE_SCENARIO_DIRECTORY') }}/lab/cluster.yml"
           - --port

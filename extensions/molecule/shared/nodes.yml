@@ -2,46 +2,28 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
-# Makes hosts of the inventory out of the nodes of the lab, in the group pve_nodes. Their zfs and zpool are the lab's.
+# Adds the hosts of the lab's own inventory, in the groups pve_nodes and pve_offsite. Their tasks do not reach this machine.
 - name: Hosts for the nodes of the lab
   hosts: cluster
   gather_facts: false
   vars:
-    nodes_folder: "{{ lookup('ansible.builtin.env', 'MOLECULE_EPHEMERAL_DIRECTORY') }}"
-    nodes_project: "{{ lookup('ansible.builtin.env', 'MOLECULE_PROJECT_DIRECTORY') }}"
+    nodes_groups: "{{ lookup('ansible.builtin.file', (lab_info | dirname) ~ '/nodes.yml') | from_yaml }}"
+    nodes_offsite: "{{ nodes_groups.pve_offsite.hosts | default({}) }}"
   tasks:
-    - name: A folder for programs
-      ansible.builtin.file:
-        path: "{{ nodes_folder }}/bin"
-        state: directory
-        mode: "0755"
-
-    - name: Programs of the nodes
-      ansible.builtin.copy:
-        dest: "{{ nodes_folder }}/bin/{{ item }}"
-        content: |
-          #!/bin/sh
-          exec '{{ ansible_playbook_python }}' -ESP '{{ nodes_project }}/lab/pve_lab/shell.py' {{ item }} "$@"
-        mode: "0755"
-      loop: "{{ nodes_programs | default(['zfs', 'zpool']) + ['openssl', 'uname'] }}"
-
-    - name: A Python for each node, which knows where it is
-      ansible.builtin.copy:
-        dest: "{{ nodes_folder }}/bin/python-{{ item }}"
-        content: |
-          #!/bin/sh
-          PATH='{{ nodes_folder }}/bin':"$PATH" LAB_CONTROL='{{ lab.control }}' LAB_NODE='{{ item }}'
-          PYTHONPATH='{{ nodes_project }}/lab/pve_lab/apt'"${PYTHONPATH:+:$PYTHONPATH}"
-          export PATH PYTHONPATH LAB_CONTROL LAB_NODE
-          exec '{{ ansible_playbook_python }}' "$@"
-        mode: "0755"
-      loop: "{{ nodes_names }}"
-
-    - name: A host for each node
+    - name: A host for each of them
       ansible.builtin.add_host:
-        name: "{{ item }}"
-        groups: [pve_nodes]
-        ansible_connection: local
-        ansible_python_interpreter: "{{ nodes_folder }}/bin/python-{{ item }}"
-      loop: "{{ nodes_names }}"
+        name: "{{ item.key }}"
+        groups: ["{{ 'pve_offsite' if item.key in nodes_offsite else 'pve_nodes' }}"]
+        ansible_connection: ssh
+        ansible_become: false
+        ansible_pipelining: true
+        ansible_python_interpreter: "{{ item.value.ansible_python_interpreter }}"
+        ansible_ssh_args: ""
+        ansible_ssh_executable: "{{ item.value.ansible_ssh_executable }}"
+        ansible_ssh_transfer_method: piped
+        ansible_ssh_use_tty: false
+      loop: "{{ nodes_groups.pve_nodes.hosts | combine(nodes_offsite) | dict2items }}"
+      loop_control:
+        label: "{{ item.key }}"
+      when: item.key in nodes_names | default([item.key])
       changed_when: false

@@ -3,8 +3,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 - name: Nodes of the lab
   ansible.builtin.import_playbook: ../shared/nodes.yml
-  vars:
-    nodes_names: [pve1, pve2, pve3]
 
 - name: Bring the storages to the standard
   hosts: cluster

@@ -6,7 +6,8 @@ from __future__ import annotations
 
 from typing import Any
 
-import pve_lab.network_shell  # noqa: F401  # pylint: disable=unused-import  # registers the shell's commands
+import pve_lab.network_shell  # pylint: disable=unused-import  # registers the shell's commands
+import pve_lab.restart_shell  # noqa: F401  # pylint: disable=unused-import
 from pve_lab.errors import BadParameters
 from pve_lab.http.router import Call, Param, opt, route
 from pve_lab.http.router import check as needs

@@ -57,7 +57,8 @@ def answer(outcome: Outcome) -> str:
     down = sum(story.paused == inf for story in outcome.stories)
     ending = f", but {counted(down, 'guest')} {'does' if down == 1 else 'do'} not run any more" if down else ""
     lost = f"LOST: {' '.join(outcome.lost)}" if outcome.lost else f"No guest and no disk was lost{ending}."
-    return f"The command {how} after {duration(outcome.seconds)} in the cluster. {lost}"
+    untried = f" Not really tried: {counted(len(outcome.untried), 'thing')}, listed below." if outcome.untried else ""
+    return f"The command {how} after {duration(outcome.seconds)} in the cluster. {lost}{untried}"
 
 
 def tables(outcome: Outcome) -> Iterator[Table]:
@@ -74,6 +75,11 @@ def tables(outcome: Outcome) -> Iterator[Table]:
             "Failed",
             ("Time", "What", "Node", "Why"),
             [(clock(item.at), item.what, item.where, item.why) for item in outcome.failures],
+        ),
+        Table(
+            "Not really tried",
+            ("What", "Nodes", "Instead"),
+            [(row["what"], row["nodes"], row["instead"]) for row in outcome.untried],
         ),
         Table("Different from the plan", ("Guest", "Planned", "Actual"), list(differ)),
         Table("Guests", ("Guest", "Path", "Paused", "Why"), [_guest(story) for story in by_pause(outcome.stories)]),

@@ -14,9 +14,10 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import IO, Any
 
-from pve_lab import handout
+from pve_lab import handout, untried
 from pve_lab.http.ca import Authority
 from pve_lab.http.server import Server
+from pve_lab.node_hosts import write_refusing_ssh
 from pve_lab.pve.cluster import Cluster
 from pve_lab.rehearsal import phrases
 from pve_lab.rehearsal.groups import add_groups
@@ -37,6 +38,7 @@ class Outcome:
     :ivar stories: guests that moved or paused. :ivar memory: in use per node over time (see Record), and ``sizes``.
     :ivar plan: that the command wrote. :ivar others: the same with one random fault each.
     :ivar lost: a sentence for each guest or disk that was lost. :ivar empty: the command never asked the cluster.
+    :ivar untried: what tasks wanted of the nodes, and the lab did not simulate.
     """
 
     name: str
@@ -57,6 +59,7 @@ class Outcome:
     empty: bool = False
     seed: int = 1
     others: tuple[Outcome, ...] = ()
+    untried: tuple[dict[str, str], ...] = ()
 
 
 async def rehearse(
@@ -84,6 +87,8 @@ async def rehearse(
         add_groups(inventory, groups, variables)
         environment |= handout.environment(info, cluster.engine.speed) | {
             "ANSIBLE_INVENTORY": str(inventory),
+            # The nodes have their own. Any other host would be a real one.
+            "ANSIBLE_SSH_EXECUTABLE": str(write_refusing_ssh(scratch, info["control"])),
             # What a playbook remembers of this cluster must not be taken for what happened to the real one.
             "XDG_STATE_HOME": str(scratch / "state"),
             # Playbooks send no notifications then.
@@ -125,6 +130,7 @@ async def rehearse(
         plan=read_plan(command, date),
         faults=tuple(faults),
         empty=not server.used,
+        untried=tuple(row for side in (cluster, cluster.remote) if side is not None for row in untried.listed(side)),
     )
 
 

@@ -6,5 +6,5 @@
 - name: Give the address to another machine
   ansible.builtin.add_host:
     name: "{{ rolling_upgrade_node }}"
-    ansible_python_interpreter: "{{ other_machine }}"
+    ansible_ssh_executable: "{{ other_machine }}"
   changed_when: false
