@@ -7,6 +7,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from datetime import datetime
 from typing import Any
 
 from .errors import ApiError, NotFound
@@ -124,6 +125,17 @@ def warnings(lines: list[str]) -> list[str]:
         if colon and head in ("WARN", "WARNING"):
             found.append(text)
     return found
+
+
+def restart_downtime_ms(lines: list[str]) -> int | None:
+    """Return how long a container was down for its move, to the second: from its shutdown until it has started."""
+    stamped = [(stamp[0], unstamped(line)) for line in lines if (stamp := _STAMP.match(line))]
+    down = next((stamp for stamp, text in stamped if text.startswith("shutdown CT")), None)
+    if down is None or not any(text.startswith("start container on target") for _stamp, text in stamped):
+        return None
+    took = datetime.fromisoformat(stamped[-1][0].strip()) - datetime.fromisoformat(down.strip())
+    # The log has local times, which may be set back meanwhile.
+    return int(took.total_seconds() * 1000) if took.total_seconds() >= 0 else None
 
 
 def unstamped(line: str) -> str:

@@ -5,17 +5,31 @@
 from __future__ import annotations
 
 import contextlib
+import math
 import os
 import re
 import tempfile
-from collections.abc import Callable, Iterator
-from dataclasses import dataclass
+from collections.abc import Iterator
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from pathlib import Path
 
-from ..api.errors import ApiError, Conflict, Invalid, Locked, MaybeSent, NodeUnreachable, NotFound, TransientError
+from ..api.errors import (
+    ApiError,
+    Conflict,
+    Invalid,
+    Locked,
+    MaybeSent,
+    NodeUnreachable,
+    NotFound,
+    TransientError,
+)
 from ..api.session import Session
 from ..model.record import PARENT_COMMENT, PARENT_POOL
+from ..model.release import parse_version
+
+_ASK_AGAIN_S = 60.0
+"""After this, a host that was old or silent may have been upgraded."""
 
 
 def state_folder() -> Path:
@@ -27,6 +41,8 @@ class PoolStore:
     """Comments of empty pools. The parent is never deleted, because that would delete the permissions on it."""
 
     session: Session
+    _of_nine: set[str] = field(default_factory=set, compare=False)
+    _asked_at: dict[str, float] = field(default_factory=dict, compare=False)
 
     def writable(self) -> bool:
         path = f"/pool/{PARENT_POOL}/record"
@@ -39,28 +55,33 @@ class PoolStore:
     def create(self, pool: str, text: str) -> None:
         """Create the pool unless it exists. Only reading shows whose it is."""
         try:
-            self._write(self.session.post, poolid=pool, comment=text)
+            self._write("post", poolid=pool, comment=text)
         except NotFound:
-            self._write(self.session.post, poolid=PARENT_POOL, comment=PARENT_COMMENT)
-            self._write(self.session.post, poolid=pool, comment=text)
+            self._write("post", poolid=PARENT_POOL, comment=PARENT_COMMENT)
+            self._write("post", poolid=pool, comment=text)
 
     def rewrite_parent(self, text: str) -> None:
         """Only under a lock: see ``resting.py``."""
-        self._write(self.session.put, poolid=PARENT_POOL, comment=text)
+        self._write("put", poolid=PARENT_POOL, comment=text)
 
     def delete(self, pool: str) -> None:
         with contextlib.suppress(NotFound):
-            self._write(self.session.delete, poolid=pool)
+            self._write("delete", poolid=pool)
 
-    def _write(self, send: Callable[[str, dict[str, str]], object], **params: str) -> None:
+    def _write(self, method: str, **params: str) -> None:
         """Unlike other writes, these can be repeated after a lost answer."""
 
         def attempt() -> None:
+            writer = self._writer()
             try:
-                send("/pools", params)
+                getattr(writer, method)("/pools", params)
             except (MaybeSent, Locked) as error:
                 raise NodeUnreachable(error.message) from None
             except ApiError as error:
+                if writer is not self.session and isinstance(error, TransientError):
+                    # It may be restarting, and the record matters more.
+                    self._asked_at[writer.host] = self.session.clock.monotonic()
+                    raise TransientError(error.message) from None
                 if "already exists" in error.reason:
                     return
                 if "File too large" in error.reason:
@@ -73,6 +94,32 @@ class PoolStore:
                 raise
 
         self.session.insist(attempt)
+
+    def _writer(self) -> Session:
+        """Return a session with an API host of Proxmox VE 9 if there is one.
+
+        Pools are in user.cfg, and a node of 8 that writes it removes the privileges of 9 from all roles.
+        """
+        session = self.session
+        if len(session.connection.hosts) < 2 or self._runs_nine(session):
+            return session
+        for host in session.connection.hosts:
+            other = session.to(replace(session.connection, hosts=(host,)))
+            if host != session.host and self._is_due(host):
+                with contextlib.suppress(NodeUnreachable):
+                    if self._runs_nine(other):
+                        return other
+                self._asked_at[host] = session.clock.monotonic()
+        return session
+
+    def _runs_nine(self, session: Session) -> bool:
+        """A host that has once said so is not asked again: nodes are not downgraded."""
+        if session.host not in self._of_nine and parse_version(session.get("/version").get("version")) >= (9, 0):
+            self._of_nine.add(session.host)
+        return session.host in self._of_nine
+
+    def _is_due(self, host: str) -> bool:
+        return self.session.clock.monotonic() - self._asked_at.get(host, -math.inf) > _ASK_AGAIN_S
 
 
 @dataclass(frozen=True)

@@ -84,7 +84,7 @@ def moved(follower: MoveObserver) -> dict[str, Any]:
         "ha": moving.ha,
         "task": moving.task,
         "duration_s": took,
-        "downtime_ms": progress.downtime_ms,
+        "downtime_ms": tasks.restart_downtime_ms(follower.lines) or progress.downtime_ms,
         "bytes": carried,
         "rate_bytes_s": int(carried / took) if took else None,
         "warnings": warnings,

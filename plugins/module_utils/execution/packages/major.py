@@ -5,7 +5,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import replace
 from shlex import quote
@@ -18,21 +18,49 @@ from ...model.propstring import truth
 from ...model.quantity import are, joined
 from .apt import Apt
 
+ACCEPT = "pve8to9:"
+_BOOT_LOADER = ("uefi", "BOOTX64.efi")
+"""Words of the warnings that the boot loader will not be updated: the node may not boot afterwards."""
+_FIXED_AFTERWARDS = "VM.Monitor"
 _TRIAL = "/var/cache/pve-mobility"
 
 
-def checklist(apt: Apt) -> list[str]:
-    """Run ``pve8to9`` and return its warnings and notices. :raises Blocked: it reports failures, or does not run."""
+def checklist(apt: Apt, accept: Iterable[str] = ()) -> list[str]:
+    """Run ``pve8to9`` and return its warnings and notices, and the failures that are accepted.
+
+    :param accept: entries of ``accept_checks``; ``pve8to9:WORD`` accepts the lines that contain the word.
+    :raises Blocked: it reports a failure, or that the boot loader will not be updated, or it does not run.
+    """
     output = apt.host.run(("pve8to9", "--full"))[0]
     text = re.sub(r"\x1b\[[\d;]*m", "", output.text)
-    found = re.findall(r"^(FAIL|WARN|NOTICE): (.*(?:\n(?![A-Z]+: |= ).*)*)", text, re.M)
-    lines = [(level, " ".join(line.split())) for level, line in found]
-    notes = [f"pve8to9 {level}: {line}" for level, line in lines if level != "FAIL"]
-    if not re.search(r"^FAILURES: +0$", text, re.M):
-        why = "; ".join(line.rstrip(".") for level, line in lines if level == "FAIL")
-        why = why or f"{output.reason} (it comes with the newest packages of Proxmox VE 8)"
+    words = [name.removeprefix(ACCEPT).lower() for name in accept if is_acceptance(name)]
+    notes, blocking, failures = [], [], 0
+    for level, lines in re.findall(r"^(FAIL|WARN|NOTICE): (.*(?:\n(?![A-Z]+: |= ).*)*)", text, re.M):
+        line = " ".join(lines.split())
+        failures += level == "FAIL"
+        if level != "FAIL" and not any(word in line for word in _BOOT_LOADER):
+            notes.append(f"pve8to9 {level}: {line}")
+        elif any(word in line.lower() for word in words):
+            notes.append(f"pve8to9 {level} (accepted): {line}")
+        else:
+            blocking.append(line.rstrip("."))
+    if blocking:
+        known = [word for word in (*_BOOT_LOADER, _FIXED_AFTERWARDS) if any(word in line for line in blocking)]
+        example = ",".join(ACCEPT + word for word in known) or f"{ACCEPT}WORD, with a word of its text"
+        raise Blocked(
+            f"pve8to9 reports for {apt.node}: {'; '.join(blocking)}. Fix this and run the upgrade again, or accept it"
+            f" with accept_checks={example}.",
+            notes=notes,
+        )
+    if not re.search(rf"^FAILURES: +{failures}$", text, re.M):
+        why = f"{output.reason} (it comes with the newest packages of Proxmox VE 8)"
         raise Blocked(f"pve8to9 reports for {apt.node}: {why}. Fix this and run the upgrade again.", notes=notes)
     return notes
+
+
+def is_acceptance(name: str) -> bool:
+    """Whether an entry of ``accept_checks`` is for ``pve8to9``. A few letters would occur in any line."""
+    return name.startswith(ACCEPT) and len(name) >= len(ACCEPT) + 4
 
 
 def interface_notes(session: Session, node: str) -> Iterator[str]:
