@@ -13,12 +13,11 @@ import json
 import os
 import socket
 import sys
-from typing import Any
 
 _NEEDED = ("LAB_CONTROL", "LAB_NODE")
 
 
-def ask(path: str, fields: dict[str, object]) -> dict[str, Any]:
+def ask(path: str, fields: dict[str, object]) -> dict[str, object]:
     """Return the lab's answer to an order for this node. :raises OSError: no lab answers."""
     place, _slash, control = os.environ["LAB_CONTROL"].removeprefix("http://").partition("/")
     body = json.dumps({"node": os.environ["LAB_NODE"], **fields}).encode()
@@ -50,8 +49,8 @@ def main(argv: list[str]) -> int:
     if "exit" not in said:
         print(said["error"], file=sys.stderr)
         return 127
-    (sys.stderr if said["exit"] else sys.stdout).write(said["output"])
-    return int(said["exit"])
+    (sys.stderr if said["exit"] else sys.stdout).write(str(said["output"]))
+    return int(str(said["exit"]))
 
 
 if __name__ == "__main__":

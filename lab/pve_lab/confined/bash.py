@@ -37,7 +37,7 @@ def ssh(words: list[str]) -> int:
     line = re.sub(r"(?<=[ '])/[\w./-]*/python[\d.]*(?=[ '])", "python3", line)
     os.makedirs(ROOT, exist_ok=True)
     os.chdir(ROOT)
-    if line.startswith("/bin/sh -c '") and len(wrapped := shlex.split(line)) == 3:
+    while line.lstrip().startswith("/bin/sh -c '") and len(wrapped := shlex.split(line)) == 3:
         # Ansible wraps all but raw commands like this.
         line = wrapped[2]
     return run(line)

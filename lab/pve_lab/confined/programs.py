@@ -7,16 +7,14 @@ from __future__ import annotations
 import os
 import re
 import shlex
-import shutil
 import signal
 import sys
 from collections.abc import Callable
-from typing import NoReturn
 
 from pve_lab import shell
 from pve_lab.confined.folder import NULL, Refused, for_writing, inside, is_below
 
-_PLACES = "/usr/bin:/bin:/usr/local/bin:/opt/homebrew/bin"
+_PLACES = ("/usr/bin", "/bin", "/usr/local/bin", "/opt/homebrew/bin")
 _SIMULATED_FILES = ("/etc/pve", "/etc/apt")
 _WITHOUT_FILES = ("basename", "dirname", "echo", "false", "id", "seq", "sleep", "tr", "true", "whoami")
 _READERS = ("[", "awk", "cut", "date", "grep", "head", "jq", "ls", "sed", "sort", "tail", "test", "uniq", "wc")
@@ -31,7 +29,7 @@ _HARMFUL = {
 """Arguments by which a filter could write a file, start a program, or set the clock."""
 
 
-def main() -> NoReturn:
+def main() -> None:
     """Be the program that the first argument names."""
     name, *words = sys.argv[1:]
     try:
@@ -51,8 +49,8 @@ def _refuse(_name: str, words: list[str]) -> int:
     raise Refused(" ".join(words))
 
 
-def _real(name: str, words: list[str]) -> NoReturn:
-    program = shutil.which(name, path=_PLACES)
+def _real(name: str, words: list[str]) -> int:
+    program = next((path for place in _PLACES if os.access(path := f"{place}/{name}", os.X_OK)), None)
     if program is None:
         raise Refused(f"the program {name}", "Install it on this machine.")
     # Python ignores the signal, and so would the program.
