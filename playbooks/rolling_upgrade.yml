@@ -29,6 +29,7 @@
 #   take_over (false): take the upgrade over from another run at once
 #   max_nodes (0): how many nodes this run upgrades; 0 for all
 #   start_until: start no node after this time of the cluster (05:30) or duration (4h)
+#   check_from (now): with --check, when the window begins (22:00)
 #   parallel_nodes (1): how many nodes may be away together, or auto
 #   policy: how guests move; its options, such as parallel, max_down, max_pause, bwlimit and target_storage, are also
 #     variables of their own, as in the module migrate (dictionary)
@@ -39,7 +40,7 @@
 #   reboot (auto): when a node is restarted: auto, always or never
 #   homing (never): when guests move back: never, end or each
 #   accept: IDs of findings to accept
-#   accept_checks: checks of cluster_ready or of Ceph to accept
+#   accept_checks: checks of cluster_ready or of Ceph to accept, or pve8to9:WORD for its lines with that word
 #   node_hosts: inventory host of each node, if it is not found by its name or address
 #   before, after: task files to run before and after the upgrade of each node
 #   plan_report: report file for the plan
@@ -84,6 +85,7 @@
           take_over: false
           max_nodes: 0
           start_until: ""
+          check_from: ""
           parallel_nodes: "1"
           keep_stopped: false
           record: ""
@@ -120,6 +122,7 @@
         rolling_upgrade_state: "{{ variables.given.state }}"
         rolling_upgrade_take_over: "{{ variables.given.take_over }}"
         rolling_upgrade_max_nodes: "{{ variables.given.max_nodes }}"
+        rolling_upgrade_check_from: "{{ variables.given.check_from }}"
         rolling_upgrade_start_until: "{{ variables.given.start_until }}"
         rolling_upgrade_parallel_nodes: "{{ variables.given.parallel_nodes }}"
         rolling_upgrade_keep_stopped: "{{ variables.given.keep_stopped }}"

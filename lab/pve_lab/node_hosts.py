@@ -51,6 +51,7 @@ PROGRAMS = (
     "ssh",
     "systemctl",
     "tee",
+    "timeout",
     "uname",
     "zfs",
     "zpool",

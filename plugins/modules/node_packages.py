@@ -53,6 +53,11 @@ options:
     description: Upgrade from Proxmox VE 8.4 to 9. The node then always needs a restart.
     type: bool
     default: false
+  accept_checks:
+    description: V(pve8to9:WORD) accepts the failures and boot loader warnings of C(pve8to9) that contain the word.
+    type: list
+    elements: str
+    default: []
   reboot:
     description:
       - When RV(reboot) is true. With V(auto), if RV(restart_for) is not empty.
@@ -206,6 +211,7 @@ SPEC = spec(
     run_id={"type": "str"},
     goal={"type": "str"},
     major={"type": "bool", "default": False},
+    accept_checks={"type": "list", "elements": "str", "default": []},
     reboot={"type": "str", "choices": ["auto", "always", "never"], "default": "auto"},
     timeout={"type": "str", "default": "3h"},
 )

@@ -52,6 +52,9 @@ def test_a_check_says_that_its_window_starts_now(start):
     lab = start()
     assert "counts from now until 05:30" in job(lab, check=True, start_until="05:30").succeed().text
     assert "counts from now" not in job(lab, check=True, start_until="7h").succeed().text
+    tonight = job(lab, check=True, check_from="2030-01-01T23:59", start_until="00:00").succeed().text
+    assert "Started at 2030-01-01 23:59" in tonight and "no node starts after 2030-01-02 00:00" in tonight
+    assert "Left for a later run" in tonight and "counts from now" not in tonight
 
 
 @pytest.mark.parametrize("own_tasks", [False, True])

@@ -57,7 +57,7 @@ class Job(Report):
     def say(self, text, colour=None):
         self.text += f"{text}\n"
 
-    def show_plan(self, plan, _state, _policy):
+    def show_plan(self, plan, _state, _policy, _forecast):
         self.planned = plan
         for line in upgrade_lines(plan.as_dict()):
             self.say(*line)

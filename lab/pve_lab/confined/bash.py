@@ -22,7 +22,8 @@ for lab_program in "$PATH"/*; do
         eval "function $lab_folder/$lab_program { $lab_program \"\$@\"; }"
     done
 done
-command_not_found_handle() { lab-simulate "$@"; }
+command_not_found_handle() { unset -f command_not_found_handle; lab-simulate "$@"; }
+command() { if [[ $1 == -v ]]; then builtin command -v "$2" >&19 && echo "$2"; else builtin command "$@"; fi; }
 cd() { [[ $1 == / && $PWD == "$LAB_ROOT" ]] || { lab-refuse cd; exit 126; }; }
 readonly PATH SHELL ENV BASH_ENV ${!LAB_*}
 set -r

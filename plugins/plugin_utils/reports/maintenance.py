@@ -14,6 +14,7 @@ from typing import Any
 from ...module_utils.api.upid import Upid
 from ...module_utils.model.grouped import grouped
 from ...module_utils.model.quantity import count, duration, few
+from ...module_utils.model.record import utc
 from ...module_utils.work.report import label_of
 from ..terminal.progress import size
 from . import page
@@ -88,6 +89,7 @@ def _by_node(nodes: Iterable[Facts], steps: Iterable[Facts]) -> list[dict[str, A
             rows.append(
                 {
                     "name": _title(row["name"]),
+                    "when": _when(row),
                     "planned": (planned_at, row.get("planned_s", step["seconds"] + step["work"] if step else 0)),
                     "actual": list(zip(accumulate(times.values(), initial=at), times.values(), strict=False)),
                     "text": ", ".join(f"{what} {duration(seconds)}" for what, seconds in times.items())
@@ -97,6 +99,17 @@ def _by_node(nodes: Iterable[Facts], steps: Iterable[Facts]) -> list[dict[str, A
         planned_at = max(sum(row["planned"]) for row in rows)
         at += max(sum(row["times"].values()) for row in group)
     return rows
+
+
+def _when(row: Facts) -> str:
+    """Return when a node was worked on. The journals of earlier releases have only the end."""
+    if not row.get("at"):
+        return ""
+    end = utc(int(row["at"]))
+    if not row.get("began"):
+        return f"until {end}"
+    day, time, _zone = utc(int(row["began"])).split()
+    return f"{day} {time} to {end.removeprefix(f'{day} ')}"
 
 
 def _by_move(nodes: Iterable[Mapping[str, Any]]) -> list[dict[str, Any]]:
@@ -109,6 +122,7 @@ def _by_move(nodes: Iterable[Mapping[str, Any]]) -> list[dict[str, Any]]:
         rows.append(
             {
                 "name": label_of(move),
+                "when": utc(starts[move["task"]]) if move.get("task") else "",
                 "planned": (move.get("planned_start_s", 0), move.get("planned_s", 0)),
                 "actual": [(starts.get(move.get("task"), first) - first, took)] if took else [],
                 "text": f"{move['source']} → {move['target']}{how}",
@@ -168,7 +182,9 @@ def of_nodes(title: str, nodes: Iterable[Mapping[str, Any]], left: Iterable[Mapp
             "failed_moves": len(failed),
             "bytes": sum(move.get("bytes") or 0 for move in moved),
             "seconds": round(sum(max(row["seconds"] for row in group) for group in _rounds(rows)), 1),
-            "downtime_ms": max((move.get("downtime_ms") or 0 for move in moved), default=0),
+            "downtime_ms": max(
+                (move.get("downtime_ms") or 0 for move in moved if move.get("mode") != "restart"), default=0
+            ),
         },
     }
     return report | {"answer": answer(report), "good": all(row["state"] == "done" for row in rows)}

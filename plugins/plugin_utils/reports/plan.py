@@ -9,6 +9,7 @@ from typing import Any
 
 from ...module_utils.model.quantity import are, count, duration
 from ...module_utils.model.state import ClusterState
+from ...module_utils.planning.upgrade.window import WindowForecast
 from ..terminal.plan import interruptions, steps, title
 from ..terminal.progress import size
 from . import page, plan_picture
@@ -22,12 +23,16 @@ _HOW = {
 _FATES = {"stop": "is shut down during the upgrade", "holds": "blocks its node"}
 
 
-def values(plan: Mapping[str, Any], state: ClusterState, headroom: float) -> dict[str, Any]:
+def values(
+    plan: Mapping[str, Any], state: ClusterState, headroom: float, forecast: WindowForecast | None = None
+) -> dict[str, Any]:
     """Return what the page shows. :param headroom: percentage of a node's memory that must stay free."""
+    window = forecast.text if forecast and not plan["problems"] else ""
     return {
         "plan": plan,
         "title": title(plan),
-        "answer": answer(plan),
+        "answer": f"{answer(plan)} {window}".rstrip(),
+        "later": forecast.later if forecast else [],
         "mood": "block" if plan["problems"] else "",
         "about": page.about(state.name, state.version, state.collected_at),
         "steps": steps(plan),

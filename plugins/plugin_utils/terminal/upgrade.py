@@ -16,6 +16,7 @@ from ...module_utils.model.errors import Invalid
 from ...module_utils.model.state import ClusterState
 from ...module_utils.planning.placement.plan import Plan
 from ...module_utils.planning.placement.policy import Policy
+from ...module_utils.planning.upgrade.window import WindowForecast
 from ...module_utils.work.report import Report
 from ..reports import maintenance as work_report
 from ..reports import page
@@ -48,13 +49,14 @@ class UpgradeTerminal:
         if not self.variables["auto"] and _ask(f"\n{question} Type yes to start:") != b"yes":
             raise Invalid(f"Nothing was started: the answer was not yes. {_AUTO}")
 
-    def show_plan(self, plan: Plan, state: ClusterState, policy: Policy) -> None:
+    def show_plan(self, plan: Plan, state: ClusterState, policy: Policy, forecast: WindowForecast) -> None:
         plain = plan.as_dict()
         self.report.say("")
         for text, colour in plan_show.upgrade_lines(plain):
             self.report.say(text, colour)
         if path := self.variables["plan_report"]:
-            page.write(path, "plan", plan_page.values(plain, state, policy.judge.thresholds.memory_headroom), plain)
+            values = plan_page.values(plain, state, policy.judge.thresholds.memory_headroom, forecast)
+            page.write(path, "plan", values, plain)
         if not (plan.nodes or plan.moves or plan.problems or self.check):
             self._write(work_report.of_nodes(plan_show.title(plain), [], work_report.left_by(plain)), plain)
 

@@ -11,6 +11,7 @@ rolling_upgrade_take_over: false
 rolling_upgrade_record: ""
 rolling_upgrade_max_nodes: 0
 rolling_upgrade_start_until: ""
+rolling_upgrade_check_from: ""
 rolling_upgrade_parallel_nodes: "1"
 rolling_upgrade_policy: {}
 rolling_upgrade_max_down: {}

@@ -54,6 +54,10 @@ argument_specs:
         description: How many nodes this run upgrades; 0 means all. The next run continues.
         type: int
         default: 0
+      rolling_upgrade_check_from:
+        description: In check mode, when the window begins, in the forms of O(rolling_upgrade_start_until). Defaults to now.
+        type: str
+        default: ""
       rolling_upgrade_start_until:
         description: >-
           No node is started after this time; the next run continues. Give a time of day in the time zone of the cluster
@@ -150,6 +154,7 @@ argument_specs:
         description:
           - Checks of M(pve.mobility.cluster_ready) whose problems are ignored, such as V(replication) or V(storages), or single checks of
             Ceph, such as V(POOL_NEARFULL). V(guests) accepts that guests that ran before a round no longer run.
+          - V(pve8to9:WORD) accepts the failures and boot loader warnings of C(pve8to9) that contain the word.
         type: list
         elements: str
         default: []

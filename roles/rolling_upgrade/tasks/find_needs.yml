@@ -9,6 +9,7 @@
     state: "{{ rolling_upgrade_run.packages }}"
     goal: "{{ rolling_upgrade_run.goal or omit }}"
     major: "{{ rolling_upgrade_run.major }}"
+    accept_checks: "{{ rolling_upgrade_accept_checks }}"
     reboot: "{{ rolling_upgrade_run.reboot }}"
   delegate_to: "{{ rolling_upgrade_found.hosts[item] | default(item) }}"
   loop: "{{ rolling_upgrade_unknown }}"

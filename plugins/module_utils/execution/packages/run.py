@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import asdict, dataclass, replace
 from typing import Any
@@ -40,6 +41,7 @@ class PackageRequest:
     major: bool = False
     reboot: str = "auto"
     timeout: float = 3 * 3600.0
+    accept_checks: Sequence[str] = ()
 
 
 def run(
@@ -132,7 +134,7 @@ class NodePackages:
         # The operator may have switched the sources already.
         if installed.version.startswith("8.") and (self.request.major or not pending.version.startswith("8.")):
             self.notes += major.interface_notes(self.session, self.request.node)
-            self.notes += major.checklist(self.apt)
+            self.notes += major.checklist(self.apt, self.request.accept_checks)
         if not self._goes_to_nine(installed):
             self._require_goal(pending.version)
             return pending
@@ -213,7 +215,7 @@ class NodePackages:
             if upgrade_first and not any(uses(path, text, NEW) for path, text in sources.items()):
                 self._upgrade(waits=True)
                 sources = major.read_sources(self.apt)
-            major.checklist(self.apt)
+            major.checklist(self.apt, self.request.accept_checks)
             self.changed = True
         checked.forget(self.apt)
         major.switch(self.apt, sources)

@@ -94,6 +94,7 @@ def _packages(run: UpgradeRun, name: str, state: str) -> dict[str, Any]:
         run_id=progress.id,
         goal=progress.choices.goal,
         major=progress.is_major(name),
+        accept_checks=run.request.accept_checks,
         reboot=progress.nodes[name].reboot.value,
     )
     run.save(lease_s=PACKAGES_LEASE_S)

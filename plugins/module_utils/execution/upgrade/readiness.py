@@ -11,7 +11,7 @@ from datetime import datetime, timedelta, timezone, tzinfo
 from typing import Any
 from zoneinfo import ZoneInfo
 
-from ...api.errors import ApiError, Blocked, Conflict, TimedOut
+from ...api.errors import ApiError, Blocked, Conflict, Invalid, TimedOut
 from ...api.read import replication_on
 from ...model.propstring import natural
 from ...model.quantity import duration, few
@@ -19,6 +19,7 @@ from ...planning.upgrade.next_step import NodeSeen
 from ...planning.upgrade.window import Window, read_window
 from ...work.engine import wait
 from ..node import ready
+from ..packages.major import is_acceptance
 from ..replication.writes import run_soon
 from .request import GUESTS_CHECK
 from .run import KIND, UpgradeTask
@@ -30,7 +31,8 @@ ALL_BUT_CEPH = tuple(name for name in ready.CHECKS if name != "ceph")
 
 def require_ready(task: UpgradeTask, checks: Sequence[str] = ready.CHECKS, **options: Any) -> dict[str, Any]:
     """Return the result of ``cluster_ready`` with these options, without backups and what the user accepts."""
-    accept = [*(name for name in task.request.accept_checks if name != GUESTS_CHECK), "backups"]
+    accept = [name for name in task.request.accept_checks if name != GUESTS_CHECK and not is_acceptance(name)]
+    accept.append("backups")
     accept += options.get("accept", ())
     wanted = ready.from_options({**options, "checks": list(checks), "accept": accept})
     return ready.run(task.session, wanted, host=task.host)
@@ -119,10 +121,14 @@ def window_of(task: UpgradeTask, began: int) -> Window:
     """Return the window of a run that began at this Unix time. Times of day are those of the cluster."""
     request = task.request
     zone: tzinfo = timezone.utc
-    if request.start_until:
+    if request.start_until or request.check_from:
         time = task.session.insist(lambda: task.session.get("/nodes/localhost/time"))
         try:
             zone = ZoneInfo(time["timezone"])
         except (KeyError, ValueError):
             zone = timezone(timedelta(seconds=int(time["localtime"]) - int(time["time"])))
-    return read_window(request.max_nodes, request.start_until, datetime.fromtimestamp(began, zone))
+    if request.check_from and not task.check:
+        raise Invalid(
+            "check_from only tells --check when the window begins. Add --check, or leave it out to start now."
+        )
+    return read_window(request.max_nodes, request.start_until, datetime.fromtimestamp(began, zone), request.check_from)

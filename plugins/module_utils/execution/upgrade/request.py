@@ -19,6 +19,7 @@ from ...planning.upgrade.progress import Reboot, UpgradeChoices
 from ...work.stores import state_folder
 from ..accepting import check_minimum, requested
 from ..node.ready import CHECKS, NODE_CHECKS
+from ..packages.major import is_acceptance
 from .policy import upgrade_policy
 
 GUESTS_CHECK = "guests"
@@ -48,6 +49,7 @@ class UpgradeRequest:
     needs: Mapping[str, Any]
     max_nodes: int
     start_until: str
+    check_from: str
     maintenance_timeout: float
     back_timeout: float
     settle_timeout: float
@@ -96,10 +98,10 @@ def from_variables(variables: Mapping[str, Any], explicit: Collection[str] = ())
         raise Invalid("restart_only restarts nodes and installs nothing. Leave out goal, major and reboot=never.")
     known = (*CHECKS, *NODE_CHECKS, GUESTS_CHECK)
     for name in options["accept_checks"]:
-        if name not in known and not name.isupper():
+        if name not in known and not name.isupper() and not is_acceptance(name):
             raise Invalid(
-                f"accept_checks: unknown check {name}. Use {', '.join(known)}, or a check of Ceph in upper"
-                f" case.{meant(name, known)}"
+                f"accept_checks: unknown check {name}. Use {', '.join(known)}, pve8to9:WORD, or a check of Ceph in"
+                f" upper case.{meant(name, known)}"
             )
     request = requested(
         UpgradeRequest,

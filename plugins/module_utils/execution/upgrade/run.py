@@ -139,6 +139,7 @@ class UpgradeRun:
         for name in names:
             self.progress.nodes[name].step = step
             since = self.journal["nodes"].get(name, {}).get("at", now)
+            self.note(name, began=self.journal["nodes"].get(name, {}).get("began", since))
             self.note(name, at=now, times={spent_on: now - since} if spent_on else {})
         self.save()
 

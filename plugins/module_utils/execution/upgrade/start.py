@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import uuid
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 from typing import Any, Protocol
 
@@ -14,7 +14,7 @@ from ...api.errors import Blocked, Conflict
 from ...checks import old_code
 from ...checks.finding import Severity
 from ...model.propstring import natural
-from ...model.quantity import count, duration, few, joined, several
+from ...model.quantity import count, few, joined, several
 from ...model.record import utc
 from ...model.state import ClusterState
 from ...model.version import ordered
@@ -25,6 +25,7 @@ from ...planning.upgrade.next_step import may_be_released
 from ...planning.upgrade.onboot import with_onboot
 from ...planning.upgrade.planner import plan_upgrade
 from ...planning.upgrade.progress import NodeProgress, NodeStep, Reboot, UpgradeProgress
+from ...planning.upgrade.window import WindowForecast
 from ...work.stores import FileStore
 from ..controller import controller_warnings
 from ..locate import find_node
@@ -43,7 +44,7 @@ from .unfinished import ABANDON, UnfinishedUpgrade, acquire, find_unfinished
 class Operator(Protocol):
     """The person or job that runs the upgrade."""
 
-    def show_plan(self, plan: Plan, state: ClusterState, policy: Policy) -> None:
+    def show_plan(self, plan: Plan, state: ClusterState, policy: Policy, forecast: WindowForecast) -> None:
         """Print the plan, and write its report."""
 
     def confirm(self, question: str) -> None:
@@ -117,7 +118,7 @@ def checklist(task: UpgradeTask, name: str | None, needs: Mapping[str, Any]) -> 
     if task.session.get(f"/nodes/{name}/version")["version"].startswith("8."):
         task.host.prove(task.session, name)
         apt = Apt(task.host, name, task.session.clock)
-        for note in (*major.interface_notes(task.session, name), *major.checklist(apt)):
+        for note in (*major.interface_notes(task.session, name), *major.checklist(apt, task.request.accept_checks)):
             task.report.say(f"  {name}: {note}", "yellow")
 
 
@@ -140,21 +141,23 @@ def plan(task: UpgradeTask, operator: Operator, needs: Mapping[str, Any], began:
     owned = found is not None and task.owns(found.record)
     if found is not None and found.progress.open:
         raise Conflict("Another run has started an upgrade of this cluster meanwhile. Run this again to resume it.")
-    made = _make_plan(task, operator, found.progress if found else None, needs)
     started = len(task.attach().journal["started"]) if owned else 0
-    reached, why = window_of(task, began).reach(made.steps, started, task.records.now())
-    if why:
-        names = [step.node for step in reached]
-        seconds = max((step.start + step.seconds + step.work for step in reached), default=0)
-        now = f"Started now, this run upgrades {', '.join(names)} in about {duration(seconds)}"
-        rest = [name for name in made.nodes if name not in names]
-        task.report.say(f"{now if names else 'No node is started'}: {why}. Left for a later run: {few(rest, 10)}.")
-    if task.check and made.nodes and ":" in task.request.start_until:
+    window = window_of(task, began)
+
+    def forecast(made: Plan) -> WindowForecast:
+        return window.forecast(made.steps, started, task.records.now())
+
+    made = _make_plan(task, operator, found.progress if found else None, needs, forecast)
+    outlook = forecast(made)
+    reached = outlook.reached
+    if outlook.text:
+        task.report.say(outlook.text)
+    if task.check and made.nodes and ":" in task.request.start_until and window.begins is None:
         task.report.say(
             f"This check counts from now until {task.request.start_until.strip()}. To see how far tonight's window"
-            " reaches, give its length instead, such as start_until=7h."
+            " reaches, say when it begins, such as check_from=22:00."
         )
-    result = {"reach": [step.node for step in reached], "rounds": 0}
+    result = {"reach": reached, "rounds": 0}
     # An upgrade without waiting nodes may still have guests to move.
     only_moves = not made.nodes and bool(made.moves)
     if task.check or not (reached or only_moves or (found is not None and not made.nodes)):
@@ -167,7 +170,11 @@ def plan(task: UpgradeTask, operator: Operator, needs: Mapping[str, Any], began:
 
 
 def _make_plan(
-    task: UpgradeTask, operator: Operator, earlier: UpgradeProgress | None, needs: Mapping[str, Any]
+    task: UpgradeTask,
+    operator: Operator,
+    earlier: UpgradeProgress | None,
+    needs: Mapping[str, Any],
+    forecast: Callable[[Plan], WindowForecast],
 ) -> Plan:
     choices = earlier.choices if earlier else task.request.choices
     state = collect(task.session, SnapshotParts(EVERYTHING | {"history", "ceph"}))
@@ -189,7 +196,7 @@ def _make_plan(
         left=tuple(item for item in made.left if item.node not in done),
     )
     if made.nodes or made.moves or made.problems or earlier is None:
-        operator.show_plan(made, state, policy)
+        operator.show_plan(made, state, policy, forecast(made))
     if any(row.get("refreshed") is False for row in needs.values()):
         task.report.say(
             "Check mode has not asked the repositories: the real run may find more updates, or one that fails to"

@@ -5,13 +5,13 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
 from ...model.errors import Invalid
-from ...model.quantity import seconds
+from ...model.quantity import duration, few, seconds
 from ..placement.plan import Step
 
 JUST_PASSED = timedelta(hours=6)
@@ -19,12 +19,26 @@ JUST_PASSED = timedelta(hours=6)
 
 
 @dataclass(frozen=True, slots=True)
+class WindowForecast:
+    """The nodes that a run reaches, those that it leaves for later, and that as text; empty without a limit."""
+
+    reached: list[str]
+    later: list[str]
+    text: str
+
+
+@dataclass(frozen=True, slots=True)
 class Window:
-    """:ivar max_nodes: 0 for no limit. :ivar until: Unix time in the cluster, and ``until_text`` for people."""
+    """:ivar max_nodes: 0 for no limit. :ivar until: Unix time in the cluster, and ``until_text`` for people.
+
+    :ivar begins: Unix time from which a check counts instead of now, and ``begins_text`` for people.
+    """
 
     max_nodes: int = 0
     until: int | None = None
     until_text: str = ""
+    begins: int | None = None
+    begins_text: str = ""
 
     def nodes_left(self, started: int) -> int | None:
         return max(0, self.max_nodes - started) if self.max_nodes else None
@@ -37,8 +51,27 @@ class Window:
             return f"no node starts after {self.until_text} (start_until)"
         return ""
 
+    def forecast(self, steps: Sequence[Step], started: int, now: float) -> WindowForecast:
+        """Return how far a run gets."""
+        reached, why = self.reach(steps, started, now)
+        names = [step.node for step in reached if step.node]
+        later = [step.node for step in steps if step.node and not step.skipped and step.node not in names]
+        if not why:
+            fits = f"{self._started}, all nodes start before {self.until_text}." if self.until and names else ""
+            return WindowForecast(names, later, fits)
+        took = duration(max((step.start + step.seconds + step.work for step in reached), default=0))
+        run = (
+            f"{self._started}, this run upgrades {', '.join(names)} in about {took}" if names else "No node is started"
+        )
+        return WindowForecast(names, later, f"{run}: {why}. Left for a later run: {few(later, 10)}.")
+
+    @property
+    def _started(self) -> str:
+        return f"Started at {self.begins_text}" if self.begins_text else "Started now"
+
     def reach(self, steps: Iterable[Step], started: int, now: float) -> tuple[list[Step], str]:
-        """Return the steps that would start by the estimates of a plan that starts now, and why the others do not."""
+        """Return the steps that would start by the estimates of the plan, and why the others do not."""
+        now = now if self.begins is None else self.begins
         reached: list[Step] = []
         starts: dict[int, float] = {}
         for step in steps:
@@ -49,23 +82,41 @@ class Window:
         return reached, ""
 
 
-def read_window(max_nodes: int, start_until: str, now: datetime) -> Window:
-    """:param now: in the time zone of the cluster. :raises Invalid: ``start_until`` cannot be understood."""
-    text = start_until.strip()
-    if not text:
+def read_window(max_nodes: int, start_until: str, now: datetime, check_from: str = "") -> Window:
+    """:param now: in the time zone of the cluster. :raises Invalid: a time cannot be understood."""
+    if not check_from.strip():
+        return _window_from(max_nodes, start_until, now)
+    begins = _read_moment("check_from", check_from.strip(), now, passed=timedelta())
+    window = _window_from(max_nodes, start_until, begins)
+    return replace(window, begins=int(begins.timestamp()), begins_text=_shown(begins))
+
+
+def _window_from(max_nodes: int, start_until: str, now: datetime) -> Window:
+    if not start_until.strip():
         return Window(max_nodes)
+    end = _read_moment("start_until", start_until.strip(), now, JUST_PASSED)
+    return Window(max_nodes, int(end.timestamp()), _shown(end))
+
+
+def _shown(moment: datetime) -> str:
+    return f"{moment:%Y-%m-%d %H:%M} {moment.tzname()}"
+
+
+def _read_moment(option: str, text: str, now: datetime, passed: timedelta) -> datetime:
+    """:param passed: how long ago a time of day may be, and still be today's."""
     with suppress(ValueError, OverflowError, OSError):
-        end = _moment(text, now)
-        return Window(max_nodes, int(end.timestamp()), f"{end:%Y-%m-%d %H:%M} {end.tzname()}")
+        moment = _moment(text, now, passed)
+        moment.timestamp()
+        return moment
     raise Invalid(
-        f"start_until is {text}. Give a time of day (05:30, in quotes in YAML), a date and time (2027-03-01T05:30) or"
+        f"{option} is {text}. Give a time of day (05:30, in quotes in YAML), a date and time (2027-03-01T05:30) or"
         " a duration with its unit (4h)."
     )
 
 
-def _moment(text: str, now: datetime) -> datetime:
+def _moment(text: str, now: datetime, passed: timedelta) -> datetime:
     if clock := re.fullmatch(r"(\d\d?):(\d\d)(?::(\d\d))?", text):
-        earliest = now - JUST_PASSED
+        earliest = now - passed
         end = earliest.replace(hour=int(clock[1]), minute=int(clock[2]), second=int(clock[3] or 0))
         return end if end > earliest else end + timedelta(days=1)
     if re.match(r"\d{4}-\d\d-\d\d[T ]\d", text):
