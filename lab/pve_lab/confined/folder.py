@@ -13,6 +13,7 @@ ROOT = os.environ.get("LAB_ROOT", "")
 HOME = os.environ.get("LAB_HOME", "")
 NULL = ">&19"
 """Stands for ``>/dev/null`` in a line: a restricted bash would refuse that like any other file."""
+_HOME_ON_NODE = os.path.join(os.sep, "root")
 _SHARED_KEYS = os.path.join(os.path.dirname(HOME), "authorized_keys")
 
 
@@ -43,8 +44,8 @@ def is_below(path: str, folder: str) -> bool:
 def inside(path: str) -> str:
     """Return where a path of the node is on this machine. :raises Refused: a link leads out of the node's folder."""
     whole = "/" + os.path.abspath(path).lstrip("/")
-    if is_below(whole, "/root"):
-        whole = HOME + whole.removeprefix("/root")
+    if is_below(whole, _HOME_ON_NODE):
+        whole = HOME + whole.removeprefix(_HOME_ON_NODE)
     elif not is_below(whole, ROOT) and not is_below(whole, HOME):
         whole = ROOT + whole.rstrip("/")
     if not any(is_below(os.path.realpath(whole), own) for own in (ROOT, HOME, _SHARED_KEYS)):
@@ -54,7 +55,7 @@ def inside(path: str) -> str:
 
 def outside(text: str) -> str:
     """Return a text with the paths that the node knows."""
-    return text.replace(f"{ROOT}/", "/").replace(HOME, "/root")
+    return text.replace(f"{ROOT}/", "/").replace(HOME, _HOME_ON_NODE)
 
 
 def for_writing(path: str) -> str:
