@@ -22,6 +22,8 @@ from pve_lab.guests.replication.run import Run
 from pve_lab.pve.storage import Storages
 from tests.zfs import replication
 
+SETTLE = "until udevadm settle; do sleep 0.1; done"
+"""udev opens each new volume for a moment. On a busy machine, asking it may fail."""
 MOST_DATA = 32 * 2**20
 _READS = frozenset({"get", "holds", "list", "status", "version"})
 
@@ -116,7 +118,7 @@ class RealPools:
             reach = f"data=/{name}/data; mountpoint -q /{name} || {{ zfs mount {name}; trap 'umount /{name}' EXIT; }}"
         else:
             wait = "for attempt in {1..600}; do [ -b $data ] && break; sleep 0.1; done; [ -b $data ]"
-            reach = f"data=/dev/zvol/{name}; udevadm settle; {wait}"
+            reach = f"data=/dev/zvol/{name}; {SETTLE}; {wait}"
         read = "dd if=$data iflag=direct,noatime bs=1M status=none | md5sum"
         return self.machine.sh(f"{reach}; {command}; {read}").split()[0]
 

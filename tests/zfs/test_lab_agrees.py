@@ -15,7 +15,7 @@ import pytest
 
 from pve_lab.control import Control, execute
 from tests.conformance.client import Lab
-from tests.zfs.pools import Vdev, create_pool
+from tests.zfs.pools import SETTLE, Vdev, create_pool
 
 STEPS, LOOK_EVERY = 48, 8
 LOOK = "zfs list -Hp -r -t all -o name,type,guid,origin,userrefs,refreservation,refquota,written tank"
@@ -121,8 +121,7 @@ def test_the_lab_and_openzfs_agree(machine, seed):
         for line in (sequence.draw(), *([LOOK] if number % LOOK_EVERY == 0 else [])):
             steps.append((line, *sequence.run(line)))
     create_pool(machine, "tank", Vdev(options="-O atime=off"))
-    # udev opens each new volume for a moment.
-    lines = (f'udevadm settle; {line} 2>&1 && echo "=== 0" || echo "=== 1"' for line, _ok, _said in steps)
+    lines = (f'{SETTLE}; {line} 2>&1 && echo "=== 0" || echo "=== 1"' for line, _ok, _said in steps)
     parts = re.split(r"=== (\d)\n", machine.sh("\n".join([ON_THE_MACHINE, *lines])))
     story = []
     for (line, ok, said), real, failed in zip(steps, parts[:-1:2], parts[1::2], strict=True):

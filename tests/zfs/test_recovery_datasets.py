@@ -14,7 +14,7 @@ from tests.integration.as_user import call
 from tests.integration.lab_host import LabHost
 from tests.integration.recovery_case import alive, bring_back, copies, kill, recover, running
 from tests.zfs import replication
-from tests.zfs.pools import Vdev
+from tests.zfs.pools import SETTLE, Vdev
 
 MIB = 2**20
 STORAGES = {"tank": {"type": "zfspool", "pool": "tank", "content": "images,rootdir", "nodes": ["pve1", "pve2"]}}
@@ -189,7 +189,7 @@ def test_holds_and_clones_are_in_the_plan_and_leave_no_second_copy(real_pools):
     zfs = real_pools(lab)
     replicated, newer = [zfs.checksum("pve2", disk) for disk in (FIRST, SECOND)], send_only(zfs, FIRST)
     zfs.sh("pve2", f"zfs snapshot {FIRST}@backup {SECOND}@backup; zfs hold keep {FIRST}@backup {SECOND}@backup")
-    zfs.sh("pve2", f"zfs clone {FIRST}@backup tank/look; udevadm settle")
+    zfs.sh("pve2", f"zfs clone {FIRST}@backup tank/look; {SETTLE}")
     plan = recover(kill(lab), check=True)
     assert states(plan) == states(recover(lab)) == {100: "blocked"}
     follow_advice(zfs, plan)
@@ -208,7 +208,7 @@ def test_an_encrypted_replica_needs_its_key_and_keeps_foreign_snapshots(machine,
     replicated, hourly = zfs.checksum("pve2", FIRST), zfs.write("pve1", FIRST)
     zfs.sh("pve1", f"zfs snapshot {FIRST}@autosnap")
     newer = send_only(zfs, FIRST)
-    zfs.sh("pve2", "udevadm settle; zfs unmount tank; zfs unload-key tank")
+    zfs.sh("pve2", f"{SETTLE}; zfs unmount tank; zfs unload-key tank")
     plan = recover(kill(lab), check=True)
     assert states(plan) == {100: "blocked"}
     follow_advice(zfs, plan)
