@@ -8,11 +8,14 @@ requires_ansible: ">=2.19.0"
 action_groups:
   api:
     - api_access
+    - apply
     - cluster_info
     - cluster_options
     - cluster_ready
     - drain
     - drain_storage
+    - drift_info
+    - export_info
     - failover_drill
     - failover_info
     - follow

@@ -14,7 +14,7 @@ from pve_lab.pve.node import Node
 from pve_lab.pve.pmxcfs import Pmxcfs
 
 ETC = "/etc/pve/"
-_EDIT = re.compile(r"/(?P<drop>[^/]+)/d|1,/(?P<end>[^/]+)/s/(?P<old>[^/]+)/(?P<new>[^/]*)/")
+_EDIT = re.compile(r"/(?P<drop>[^/]+)/d|(?:1,/(?P<end>[^/]+)/)?s/(?P<old>[^/]+)/(?P<new>[^/]*)/")
 
 
 @shell_command("ping")
@@ -72,14 +72,15 @@ def move_shared(cluster: Cluster, node: Node, source: str, target: str, *, copy:
 
 
 def edit_shared(cluster: Cluster, node: Node, words: list[str]) -> None:
-    """``sed -i -E`` with the scripts ``-e /OLD/d`` and ``-e 1,/END/s/OLD/NEW/``."""
+    """``sed -i -E`` with the scripts ``-e /OLD/d``, ``-e s/OLD/NEW/`` and ``-e 1,/END/s/OLD/NEW/``."""
     lines = _text(cluster, "sed", words[-1]).splitlines(keepends=True)
     for script in (_EDIT.fullmatch(after) for word, after in pairwise(words) if word == "-e"):
         if script is None:
-            raise Die("In /etc/pve, the lab's sed only knows -e /OLD/d and -e 1,/END/s/OLD/NEW/")
+            raise Die("In /etc/pve, the lab's sed only knows -e /OLD/d, -e s/OLD/NEW/ and -e 1,/END/s/OLD/NEW/")
         if script["drop"]:
             lines = [line for line in lines if not re.search(script["drop"], line)]
             continue
-        end = next((n for n, line in enumerate(lines[1:], 2) if re.search(script["end"], line)), len(lines))
+        ends = (n for n, line in enumerate(lines[1:], 2) if script["end"] and re.search(script["end"], line))
+        end = next(ends, len(lines))
         lines[:end] = [re.sub(script["old"], script["new"], line, count=1) for line in lines[:end]]
     cluster.write(node, words[-1].removeprefix(ETC), "".join(lines))

@@ -39,6 +39,12 @@ def with_options(cluster: Cluster, node: Node, words: list[str]) -> str:
     return _run(cluster, node, list(itertools.dropwhile(lambda word: word.startswith("-") or "=" in word, words)))
 
 
+@shell_command("flock -w")
+def flock(cluster: Cluster, node: Node, words: list[str]) -> str:
+    """``flock -w SECONDS FILE COMMAND…``. No time passes in a shell, so nothing else can hold the file meanwhile."""
+    return _run(cluster, node, words[2:])
+
+
 @shell_command("timeout")
 def timeout(cluster: Cluster, node: Node, words: list[str]) -> str:
     return _run(cluster, node, words[1:])

@@ -14,11 +14,11 @@ from typing import Any
 from ansible import context
 from ansible.constants import LOCALHOST
 from ansible.module_utils.common.validation import check_type_bool, check_type_dict, check_type_int, check_type_list
-from ansible.parsing.dataloader import DataLoader
 from ansible.plugins.loader import lookup_loader
 from ansible.utils.display import Display
 from ansible.utils.vars import load_extra_vars
 
+from ..module_utils.execution.drift.wanted import VARIABLES
 from ..module_utils.execution.policy import POLICY, WHOLE
 from ..module_utils.inputs.files import read_text
 from ..module_utils.inputs.guests import SELECTING, as_conditions
@@ -32,6 +32,7 @@ from ..plugin_utils.extra_vars import (
     refuse_dry_run,
     refuse_ignored,
     refuse_misspelt,
+    role_variables,
     spelled_as,
     uncut,
     unused,
@@ -39,9 +40,13 @@ from ..plugin_utils.extra_vars import (
 from ..plugin_utils.stats import STATS
 
 _COMMON = frozenset(
-    {STATS, *(f"pve_{name}" for name in ("hosts", "notify_url", "notify_fields", "placement", *CONNECTION_SPEC))}
+    {
+        STATS,
+        *VARIABLES,
+        *(f"pve_{name}" for name in ("hosts", "notify_url", "notify_fields", "placement", *CONNECTION_SPEC)),
+    }
 )
-_READING = ("audit", "failover_check", "replication_audit", "status")
+_READING = ("audit", "export", "failover_check", "replication_audit", "status")
 """Playbooks that change nothing: a variable that they ignore does no harm."""
 _CHOICES = ("state", "fail_on")
 """Playbooks compare these themselves, before a module can correct their letter case."""
@@ -85,7 +90,7 @@ class ActionModule(Action):
             **of_policy,
         }
         given = load_extra_vars(self._loader)
-        roles = _role_variables(self._loader)
+        roles = role_variables(self._loader, ROLES)
         of_role = roles.get(options["role"], {})
         prefix = options["role"] or self.playbook.stem
         whole = self._checked(given, takes, roles, prefix)
@@ -209,17 +214,6 @@ def _as(name: str, default: Any, value: Any) -> Any:
             except (TypeError, ValueError):
                 raise Invalid(f"{name} is {value!r}: give {example}.") from None
     return value
-
-
-def _role_variables(loader: DataLoader) -> dict[str, dict[str, Any]]:
-    return {
-        file.parents[1].name: {
-            name: row
-            for entry in loader.load_from_file(str(file))["argument_specs"].values()
-            for name, row in entry["options"].items()
-        }
-        for file in ROLES.glob("*/meta/argument_specs.yml")
-    }
 
 
 def _playbook_text(path: str) -> str:

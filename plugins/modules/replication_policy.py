@@ -112,6 +112,23 @@ options:
         description: Whether the jobs are enabled.
         type: bool
         default: true
+      skip_freeze:
+        description: Whether to take snapshots without freezing the file systems of the guest. By default, existing jobs
+          keep their setting.
+        type: bool
+      per_replica:
+        description:
+          - Other settings for the jobs to some nodes. Leave out the node that the guests usually run on.
+          - A job keeps its settings when a move reverses it. So any job of the guest may have them.
+        type: list
+        elements: dict
+        suboptions:
+          node: {description: The target of the job., type: str, required: true}
+          schedule: {description: Instead of that of the rule., type: str}
+          rate: {description: "In MB/s, instead of that of the rule.", type: str}
+          comment: {description: Instead of that of the rule., type: str}
+          enabled: {description: Instead of that of the rule., type: bool}
+          skip_freeze: {description: Instead of that of the rule., type: bool}
   ha:
     description:
       - V(propose) lists the rules that would keep guests under HA on the nodes with their data, V(create) creates them,
@@ -241,6 +258,13 @@ from ..module_utils.execution.replication.policy import run as enforce
 from ..module_utils.execution.replication.policy_request import answered, from_options
 from ..module_utils.surface import GUESTS, Call, main, spec
 
+_JOB = {
+    "schedule": {"type": "str"},
+    "rate": {"type": "str"},
+    "comment": {"type": "str"},
+    "enabled": {"type": "bool"},
+    "skip_freeze": {"type": "bool"},
+}
 SPEC = spec(
     rules={
         "type": "list",
@@ -252,11 +276,14 @@ SPEC = spec(
             "query": {"type": "str"},
             "replicas": {"type": "list", "elements": "str"},
             "sets": {"type": "list", "elements": "list"},
-            "schedule": {"type": "str"},
-            "spread": {"type": "bool", "default": True},
-            "rate": {"type": "str"},
-            "comment": {"type": "str"},
+            **_JOB,
             "enabled": {"type": "bool", "default": True},
+            "spread": {"type": "bool", "default": True},
+            "per_replica": {
+                "type": "list",
+                "elements": "dict",
+                "options": {"node": {"type": "str", "required": True}, **_JOB},
+            },
         },
     },
     report={"type": "path"},

@@ -5,9 +5,11 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Container, Iterable, Mapping
+from pathlib import Path
 from typing import Any
 
 from ansible.module_utils.parsing.convert_bool import BOOLEANS_FALSE
+from ansible.parsing.dataloader import DataLoader
 from ansible.parsing.splitter import parse_kv, split_args
 
 from ..module_utils.execution.policy import WHOLE
@@ -103,3 +105,15 @@ def refuse_misspelt(names: Iterable[str], known: Collection[str], there: Collect
                 f"This playbook has no variable {name}. Did you mean {meant}? If {name} is for something else, set"
                 f" {meant} too."
             )
+
+
+def role_variables(loader: DataLoader, roles: Path) -> dict[str, dict[str, Any]]:
+    """Return the specification of each variable, by role."""
+    return {
+        file.parents[1].name: {
+            name: row
+            for entry in loader.load_from_file(str(file))["argument_specs"].values()
+            for name, row in entry["options"].items()
+        }
+        for file in roles.glob("*/meta/argument_specs.yml")
+    }

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from ..api.errors import Invalid
-from ..inputs.guests import matching_names, parse_guests, select_guests, words_of
+from ..inputs.guests import GuestIndex, matching_names, parse_guests, words_of
 from ..model.cluster import Guest
 from ..model.meant import spelled
 
@@ -57,17 +57,21 @@ class Selector:
             and (not self.nodes or guest.node in self.nodes)
         )
 
-    def resolved(self, guests: Collection[Guest]) -> Selector:
-        """Return it in the cluster's letter case, and with IDs for ``listed``. :raises Invalid: one matches nothing."""
+    def resolved(self, guests: Collection[Guest], index: GuestIndex | None = None) -> Selector:
+        """Return it in the cluster's letter case, and with IDs for ``listed``.
+
+        :param index: of the same guests, if there are many selectors. :raises Invalid: one matches nothing.
+        """
 
         def known(key: str) -> set[str]:
             return {word for guest in guests for word in words_of(guest, key)}
 
         def respelled(key: str) -> frozenset[str]:
-            return frozenset(spelled(value, known(key)) for value in getattr(self, key))
+            words = known(key) if getattr(self, key) else set()
+            return frozenset(spelled(value, words) for value in getattr(self, key))
 
         names = known("names") if self.names else set()
-        listed = select_guests({"listed": self.listed}, guests) if self.listed else ()
+        listed = (index or GuestIndex(guests)).select({"listed": self.listed}) if self.listed else ()
         both = [guest.vmid for guest in listed if not self.vmids or guest.vmid in self.vmids]
         return Selector(
             # No guest has the number 0; an empty set would choose all.

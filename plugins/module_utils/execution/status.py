@@ -40,6 +40,7 @@ _PLAYBOOKS = {
     "drain": "evacuate_node -e node={}",
     "upgrade": "rolling_upgrade",
     "recovery": "recover_node -e node={}",
+    "apply": "apply -e @FILE -e allow=moves,stops,removals",
     "remote": "remote_migrate -e guests=GUESTS -e target_cluster=INVENTORY_HOST",
 }
 _FLAGS = {

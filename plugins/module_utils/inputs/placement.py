@@ -16,10 +16,10 @@ from ..model.meant import meant, spelled
 from ..model.placement import APART, TOGETHER, Placement, PlacementRule, WantedRule
 from ..model.quantity import count, few
 from .guests import GuestIndex, parse_guests
+from .values import yes_or_no
 
 _KEYS = ("name", "guests", "keep", "nodes", "strict")
 _SINGULAR = {"guest": "guests", "node": "nodes"}
-_TRUTH = {"true": True, "yes": True, "1": True, "false": False, "no": False, "0": False}
 _PROXLB = {"plb_anti_affinity_": APART, "plb_affinity_": TOGETHER}
 _PROXLB_PIN = "plb_pin_"
 
@@ -52,9 +52,7 @@ def _rule(row: Any, number: int) -> WantedRule:
     nodes = " ".join(map(str, nodes if isinstance(nodes, list | tuple) else [nodes])).replace(",", " ").split()
     if not keep and not nodes:
         raise Invalid(f"{about} asks for nothing. Add keep: {APART}, keep: {TOGETHER}, or nodes.")
-    strict = _TRUTH.get(str(values.get("strict", False)).lower())
-    if strict is None:
-        raise Invalid(f"{about}: strict must be true or false.")
+    strict = yes_or_no(values.get("strict", False), f"{about}: strict")
     return WantedRule(name, guests, keep, nodes=tuple(nodes), strict=strict)
 
 
@@ -69,10 +67,12 @@ def placement_of(
     nodes: Collection[str],
     *,
     lenient: bool = False,
+    with_tags: bool = True,
 ) -> Placement:
     """Return all rules with their guests. Templates have no place.
 
     :param lenient: for work that must not wait for a tidy file. Guests and nodes that are gone are left out.
+    :param with_tags: add the rules that tags stand for.
     :raises Invalid: a rule selects nobody, names a node that is gone, or can never hold.
     """
     # Some minutes after a node has gone off, the names of its guests are unknown.
@@ -80,7 +80,7 @@ def placement_of(
     own = [_resolved(rule, index, nodes, lenient) for rule in wanted]
     if not lenient:
         _refuse_contradictions(own, nodes)
-    real = [guest for guest in guests if not guest.template]
+    real = [guest for guest in guests if with_tags and not guest.template]
     rules = [*own, *_of_tags(real, max_down, nodes)]
     return Placement(tuple(_attainable(rule, nodes) for rule in rules if len(rule.guests) > (0 if rule.nodes else 1)))
 

@@ -241,6 +241,13 @@ USES: tuple[Use, ...] = (
     Use("zfs_storage_info", "datasets", "checking whether the datasets exist on the nodes", needs=(
         _unknown("Datastore.Allocate", STORAGES),
     )),
+    Use("export_info", needs=(SEE_ALL, CLUSTER, Need("Datastore.Audit", STORAGES))),
+    Use("drift_info", needs=(
+        _unknown("VM.Audit", GUESTS),
+        _unknown("Sys.Audit", "/"),
+        _unknown("Datastore.Audit", STORAGES),
+    )),
+    Use("apply", like=("export_info",)),
     Use("api_access", needs=(
         Need("Sys.Audit", "/access"),
         Need("Sys.Modify", "/access"),
@@ -260,6 +267,7 @@ _ZFS_INFO = ("zfs_storage_info", "zfs_storage_info.recent")
 FEATURES: dict[str, tuple[str, ...]] = {
     "audit": (
         "cluster_info", "preflight", "upgrade_plan", "failover_info", "replication_info", "status",
+        "export_info", "drift_info",
         *_FOLLOW, *_READY, *_ZFS_INFO, *_NETWORK_INFO,
     ),
     "migrate": _MOVE,
@@ -281,7 +289,7 @@ FEATURES: dict[str, tuple[str, ...]] = {
     "remote_backup": ("remote.backup",),
     "standards": (
         "zfs_storage", "zfs_storage.gain", "zfs_storage.lose", *_ZFS_INFO, "zfs_storage_info.datasets",
-        "cluster_options", "cluster_options.network", *_NETWORK_INFO,
+        "cluster_options", "cluster_options.network", *_NETWORK_INFO, "apply",
     ),
     "upgrade": (
         "upgrade_plan", "preflight", "cluster_info", *_READY, "drain", *_MOVE, "record",

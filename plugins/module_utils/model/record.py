@@ -31,6 +31,7 @@ TITLES = {
     "upgrade": "rolling upgrade",
     "recovery": "recovery of",
     "remote": "move to another cluster",
+    "apply": "repair of drift",
     REMINDER: "reminder",
 }
 """The kinds of work, as people call them. The subject follows."""

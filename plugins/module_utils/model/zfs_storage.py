@@ -39,7 +39,8 @@ class Fixed(ValueError):
 class ZfsDefinition:
     """A definition as it should be; None: as it is.
 
-    :ivar nodes: empty: on every node. :ivar bwlimit: KiB/s by class, merged with those that are there.
+    :ivar nodes: empty: on every node. :ivar bwlimit: KiB/s by class, merged with those that are there; None
+        removes one.
     """
 
     id: str
@@ -50,7 +51,7 @@ class ZfsDefinition:
     blocksize: str | None = None
     mountpoint: str | None = None
     disable: bool | None = None
-    bwlimit: Mapping[str, float] = field(default_factory=dict)
+    bwlimit: Mapping[str, float | None] = field(default_factory=dict)
 
 
 def wanted(options: Mapping[str, Any]) -> ZfsDefinition:
@@ -82,6 +83,12 @@ def wanted(options: Mapping[str, Any]) -> ZfsDefinition:
         disable=options.get("disable"),
         bwlimit=given,
     )
+
+
+def distance(want: ZfsDefinition, dataset: str) -> tuple[bool, bool, str]:
+    """Sort storages as targets for disks on a dataset: the same dataset first, then the same pool."""
+    own = want.pool or ""
+    return own != dataset, own.partition("/")[0] != dataset.partition("/")[0], want.id
 
 
 def block_bytes(text: str | None) -> int | None:
@@ -188,9 +195,10 @@ def _volumes(content: Iterable[str]) -> set[str]:
     return set().union(*(_PARTS.get(item, {item}) for item in content))
 
 
-def _limit(after: dict[str, str], wished: Mapping[str, float]) -> None:
+def _limit(after: dict[str, str], wished: Mapping[str, float | None]) -> None:
     there = properties(after.get("bwlimit", ""), "default")
-    if all(limits(after.get("bwlimit")).get(name) == float(value) for name, value in wished.items()):
+    if all(limits(after.get("bwlimit")).get(name) == value for name, value in wished.items()):
         return
-    there |= {name: f"{value:g}" if value != int(value) else str(int(value)) for name, value in wished.items()}
+    there = {name: value for name, value in there.items() if name not in wished}
+    there |= {name: f"{value:.15g}" for name, value in wished.items() if value is not None}
     after["bwlimit"] = ",".join(f"{name}={there[name]}" for name in sorted(there))

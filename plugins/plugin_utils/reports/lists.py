@@ -21,7 +21,7 @@ def write_storage(path: str, result: Mapping[str, Any]) -> None:
         for row in done
         for move in row["moves"]
     ]
-    _write(
+    write_lists(
         path,
         f"{result['storage']} is {'empty' if result.get('empty') else 'not empty'}",
         f"{count(len(moved), 'disk')} moved, {count(len(stays), 'volume')} left, {count(len(files), 'other file')}.",
@@ -50,7 +50,7 @@ def write_policy(path: str, result: Mapping[str, Any]) -> None:
     ]
     ha = result.get("ha") or {}
     jobs = ", ".join(f"{len(result.get(key) or ())} {key}" for key in ("created", "updated", "removed"))
-    _write(
+    write_lists(
         path,
         f"{count(len(guests), 'guest')} replicated",
         f"Replication jobs: {jobs}.",
@@ -83,7 +83,7 @@ def write_copies(path: str, result: Mapping[str, Any]) -> None:
         }
         for job in jobs
     ]
-    _write(
+    write_lists(
         path,
         "Copies of guests",
         f"{count(len(copies), 'copy').replace('copys', 'copies')}: "
@@ -125,7 +125,7 @@ def write_failover(path: str, result: Mapping[str, Any]) -> None:
         }
         for row in sorted(result.get("guests") or (), key=lambda row: row["ok"])
     ]
-    _write(
+    write_lists(
         path,
         f"If {result.get('node') or 'a node'} failed now",
         result.get("summary") or "",
@@ -157,7 +157,7 @@ def write_drill(path: str, result: Mapping[str, Any]) -> None:
         }
         for row in result.get("guests") or ()
     ]
-    _write(
+    write_lists(
         path,
         "Failover drill",
         result.get("summary", ""),
@@ -188,7 +188,7 @@ def write_wave(path: str, result: Mapping[str, Any]) -> None:
         for row in sorted(result.get("vms") or (), key=lambda row: order.index(row["state"]))
     ]
     advice = [{**item, "label": row["label"], "finding": item["id"]} for row in vms for item in row["findings"]]
-    _write(
+    write_lists(
         path,
         "Imported VMs",
         result.get("summary", ""),
@@ -220,7 +220,7 @@ def write_remote(path: str, result: Mapping[str, Any]) -> None:
     findings = [{**item, "finding": item["id"]} for item in result.get("findings") or ()]
     # The tables have the other lines of the message.
     headline = {"msg": result["msg"].partition("\n")[0]} if "msg" in result else {}
-    _write(
+    write_lists(
         path,
         f"Move to {result.get('target_cluster') or 'another cluster'}",
         "" if headline else result["summary"],
@@ -243,7 +243,7 @@ def _texts(key: str, texts: Sequence[str] | None) -> tuple[Sequence[str], Rows]:
     return (key,), [{key: text} for text in texts or ()]
 
 
-def _write(
+def write_lists(
     path: str,
     title: str,
     answer: str,

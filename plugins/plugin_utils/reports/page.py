@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime, timezone
 from functools import cache
@@ -23,6 +23,7 @@ from ...module_utils.model.quantity import duration
 from ..terminal.progress import size
 from .markdown import markdown
 
+TYPES = (".html", ".md", ".json")
 _PAGES = Path(__file__).parent / "pages"
 _FINDINGS = re.compile(r"^``(\S+)``\n~+\n\n((?:.*\n)+?)\n\* Severity: .+(?:\n\* Why: (.+(?:\n  .+)*))?", re.MULTILINE)
 _PUBLIC = frozenset("auto fail_on goal homing node nodes pinned report rpo state storage targets".split())
@@ -30,11 +31,11 @@ _PUBLIC = frozenset("auto fail_on goal homing node nodes pinned report rpo state
 _UNIT = re.compile(r"(?<=\d) (?=(?:[KMGTP]?i?B|ms|s|min|h|%)(?!\w))")
 
 
-def ready(path: str) -> None:
+def ready(path: str, types: Sequence[str] = TYPES) -> None:
     """:raises Invalid: the type of the file is unknown, or it cannot be written."""
-    if Path(path).suffix.lower() not in (".html", ".md", ".json"):
-        raise Invalid(f"Unknown report type: {path}. Use .html, .md or .json.")
-    _write(path, None)
+    if Path(path).suffix.lower() not in types:
+        raise Invalid(f"Unknown report type: {path}. Use {', '.join(types[:-1])} or {types[-1]}.")
+    write_text(path, None)
 
 
 def write(path: str, page: str, values: Mapping[str, Any], facts: Mapping[str, Any]) -> None:
@@ -44,13 +45,13 @@ def write(path: str, page: str, values: Mapping[str, Any], facts: Mapping[str, A
     :raises Invalid: it cannot be written.
     """
     if path.lower().endswith(".json"):
-        _write(path, json.dumps(dict(facts), indent=2, ensure_ascii=False, sort_keys=True) + "\n")
+        write_text(path, json.dumps(dict(facts), indent=2, ensure_ascii=False, sort_keys=True) + "\n")
     else:
         html = render(page, values)
-        _write(path, html if path.lower().endswith(".html") else markdown(html))
+        write_text(path, html if path.lower().endswith(".html") else markdown(html))
 
 
-def _write(path: str, text: str | None) -> None:
+def write_text(path: str, text: str | None) -> None:
     """:param text: None to leave everything as it was, and only see whether it could be written."""
     file = Path(path)
     there = file.exists()

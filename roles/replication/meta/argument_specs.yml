@@ -55,6 +55,23 @@ argument_specs:
           enabled:
             description: Whether the jobs are enabled.
             type: bool
+          skip_freeze:
+            description: Whether to take snapshots without freezing the file systems of the guest. By default, existing
+              jobs keep their setting.
+            type: bool
+          per_replica:
+            description:
+              - Other settings for the jobs to some nodes. Leave out the node that the guests usually run on.
+              - A job keeps its settings when a move reverses it. So any job of the guest may have them.
+            type: list
+            elements: dict
+            options:
+              node: {description: The target of the job., type: str, required: true}
+              schedule: {description: Instead of that of the rule., type: str}
+              rate: {description: "In MB/s, instead of that of the rule.", type: str}
+              comment: {description: Instead of that of the rule., type: str}
+              enabled: {description: Instead of that of the rule., type: bool}
+              skip_freeze: {description: Instead of that of the rule., type: bool}
       replication_ha:
         description: >-
           V(propose) lists the HA rules that would keep guests on the nodes with their data, V(create) creates them,

@@ -218,21 +218,21 @@ class Run:
             self._remote(reason)
 
     def _delete_stale(self, volumes: list[str], scan: list[str], last_sync: int) -> None:
-        """Delete old snapshots where the last one exists, and then volumes that the guest no longer has.
+        """Delete old snapshots where the last one exists, and volumes of the job that the guest no longer has.
 
-        Volumes that only have the last snapshot stay.
+        Volumes are told by their IDs, so a replica goes when its storage has got another ID and still has the old one.
         """
         cluster, target = self.steps.cluster, self.way.target.name
         wanted = snapshot_name(self.job.id, last_sync)
         for storage in sorted({*scan, *(volid.partition(":")[0] for volid in volumes)}):
             for volume in cluster.storages.volumes(storage, target):
                 volid = f"{storage}:{volume.name}"
-                if volume.vmid != self.job.guest or not volume.has_snapshot(wanted):
+                if volume.vmid != self.job.guest:
                     continue
-                old = self._stale(volid, target, wanted)
-                for name in old:
+                of_job = volume.has_snapshot(wanted) or self._stale(volid, target, wanted)
+                for name in self._stale(volid, target, wanted) if volume.has_snapshot(wanted) else ():
                     self._drop_there(volid, name, "remote_prepare_local_job")
-                if volid not in volumes and set(old) - set(self._stale(volid, target, wanted)):
+                if of_job and volid not in volumes:
                     self._remote(f"{self.job.id}: delete stale volume '{volid}'")
                     cluster.storages.free(volid, target)
 
@@ -271,7 +271,8 @@ class Run:
         prefix = f"__replicate_{job.id}_"
         if mode == "full" and target is not steps.node:
             yield from steps.pause(0.6)
-            stores = sorted({volid.partition(":")[0] for volid in volumes} | set(state.get("storeid_list", [])))
+            earlier = set(state.get("storeid_list", [])) & set(cluster.storages.definitions())
+            stores = sorted({volid.partition(":")[0] for volid in volumes} | earlier)
             if not target.up:
                 yield from steps.pause(NO_ROUTE)
                 self._remote(f"ssh: connect to host {self.way.address} port 22: No route to host")

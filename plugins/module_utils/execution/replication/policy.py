@@ -9,7 +9,7 @@ configurations and the storages of their nodes, because the obstacle may be gone
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, dataclass
 from functools import partial
 from typing import Any
 
@@ -19,7 +19,7 @@ from ...api.session import Session
 from ...checks.finding import Finding
 from ...checks.replication_jobs import UNSUPPORTED, obstacles
 from ...compat.ha_groups import GROUPS, create_groups
-from ...model.cluster import Guest, Resources, unnamed
+from ...model.cluster import Resources, unnamed
 from ...model.ha_config import HaResource, HaRule, group_rules, ha_resource, ha_rule
 from ...model.quantity import count
 from ...planning.replication.ha_rules import HaJudgement, judge
@@ -28,7 +28,6 @@ from ...planning.replication.replica_set import GuestPlan, JobChange, diff, list
 from ..datacenter.newest_node import newest_first
 from ..locate import find_node, read_resources
 from ..rights import Rights, read_rights, require
-from ..selector import Selector
 from ..snapshot.reader import Reader
 from .policy_request import PolicyRequest
 from .read import check_rights, check_schedule, read_disks, with_gaps, without_space
@@ -106,8 +105,7 @@ def _plan(session: Session, request: PolicyRequest) -> PolicyPlan:
     for name in request.nodes:
         find_node(resources, name)
     nodes = {node.name: node for node in resources.nodes}
-    request = replace(request, rules=tuple((guests.resolved(resources.guests), rule) for guests, rule in request.rules))
-    rules = {guest.vmid: rule for guest in resources.guests if (rule := _rule_of(request, guest)) is not None}
+    rules = {vmid: rule for vmid, rule in request.by_guest(resources.guests).items() if rule is not None}
     jobs = read.replication_jobs(session)
     plans = plan_policy(resources.guests, rules, jobs, {}, nodes)
     cannot = [
@@ -140,12 +138,6 @@ def _plan(session: Session, request: PolicyRequest) -> PolicyPlan:
     return PolicyPlan(resources, rules=rules, plans=plans, cannot=cannot)
 
 
-def _rule_of(request: PolicyRequest, guest: Guest) -> PolicyRule | None:
-    """Return the first rule that matches; None also if that depends on the name, which is unknown."""
-    selector, rule = next((item for item in request.rules if item[0].matches(guest)), (Selector(), None))
-    return None if selector.names and not guest.name else rule
-
-
 def _check(session: Session, todo: PolicyPlan) -> None:
     """Check before the first write what is needed for it.
 
@@ -156,7 +148,8 @@ def _check(session: Session, todo: PolicyPlan) -> None:
     if not changing:
         return
     check_rights(session, [plan.guest for plan in changing])
-    schedules = {todo.rules[item.guest.vmid].settings.schedule for item in changing}
+    rules = [todo.rules[item.guest.vmid] for item in changing]
+    schedules = {settings.schedule for rule in rules for settings in (rule.settings, *rule.per_replica.values())}
     for schedule in sorted(filter(None, schedules)):
         check_schedule(session, schedule)
     guest = next((item.guest for item in changing if item.online(item.guest.node)), None)

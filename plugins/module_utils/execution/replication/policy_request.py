@@ -4,12 +4,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
 from ...api.errors import Invalid
 from ...api.session import Session
+from ...inputs.guests import GuestIndex, parse_guests
+from ...model.cluster import Guest
 from ...model.snapshot import to_plain
 from ...planning.replication.policy import PolicyRule
 from ..selector import Selector
@@ -23,6 +25,24 @@ class PolicyRequest:
 
     rules: tuple[tuple[Selector, PolicyRule], ...]
     ha: str = "propose"
+
+    def by_guest(self, guests: Collection[Guest], *, lenient: bool = False) -> dict[int, PolicyRule | None]:
+        """Return the first rule that matches each guest; None if that depends on its name, which is unknown.
+
+        :param lenient: a listed guest may be missing. :raises Invalid: it is, with the name of the rule.
+        """
+        index = GuestIndex(guests, lenient=lenient)
+        by_vmid = {guest.vmid: guest for guest in guests}
+        found: dict[int, PolicyRule | None] = {}
+        for typed, rule in self.rules:
+            try:
+                selector = typed.resolved(guests, index)
+            except Invalid as wrong:
+                raise Invalid(f"{rule.name} of the policy: {wrong.message}") from None
+            for guest in filter(None, map(by_vmid.get, selector.vmids or by_vmid)):
+                if guest.vmid not in found and selector.matches(guest):
+                    found[guest.vmid] = None if selector.names and not guest.name else rule
+        return found
 
     @property
     def nodes(self) -> list[str]:
@@ -56,13 +76,31 @@ def _rule(number: int, row: Mapping[str, Any]) -> tuple[Selector, PolicyRule]:
     if len(set(listed)) < len(listed):
         twice = next(node for node in listed if listed.count(node) > 1)
         raise Invalid(f"{name} of the policy has {twice} in two sets. A node can only be in one set.")
+    own = {str(item["node"]): item for item in row.get("per_replica") or ()}
+    _check_per_replica(name, own, nodes)
+    usual = {"enabled": True} | _given(row)
     try:
-        settings = settings_from({"enabled": True} | {key: value for key, value in row.items() if value is not None})
+        settings = settings_from(usual)
+        per_replica = {node: settings_from(usual | _given(item)) for node, item in own.items()}
         selector = Selector.from_options(row.get("guests"))
     except Invalid as wrong:
         raise Invalid(f"{name} of the policy: {wrong.message}") from None
-    spread = row.get("spread")
-    return selector, PolicyRule(name, sets=nodes, settings=settings, spread=spread is None or bool(spread))
+    spread = bool(usual.get("spread", True))
+    return selector, PolicyRule(name, sets=nodes, settings=settings, spread=spread, per_replica=per_replica)
+
+
+def _given(row: Mapping[str, Any]) -> dict[str, Any]:
+    return {key: value for key, value in row.items() if value is not None}
+
+
+def _check_per_replica(name: str, own: Collection[str], sets: Sequence[Sequence[str]]) -> None:
+    for node in own:
+        if not any(node in group for group in sets):
+            raise Invalid(f"{name} of the policy has {node} in per_replica, but not among its replicas.")
+    if any(all(node in own for node in group) for group in sets):
+        raise Invalid(
+            f"{name} of the policy has all its nodes in per_replica. Leave out the one that the guests usually run on."
+        )
 
 
 def answered(session: Session, rules: list[dict[str, Any]]) -> list[dict[str, Any]]:
@@ -80,7 +118,7 @@ def answered(session: Session, rules: list[dict[str, Any]]) -> list[dict[str, An
     guests = to_plain(collect(session, SnapshotParts(frozenset({"guests"}))))["guests"]
     found = []
     for number, rule in enumerate(rules, 1):
-        chosen = rule.get("guests") or {}
+        chosen: dict[str, Any] = parse_guests(rule.get("guests"))
         if rule.get("query"):
             try:
                 vmids = {guest["vmid"] for guest in guests if jmespath.search(rule["query"], guest)}
@@ -89,7 +127,7 @@ def answered(session: Session, rules: list[dict[str, Any]]) -> list[dict[str, An
                 name = rule.get("name") or f"rule {number}"
                 raise Invalid(f"The query of {name} of the policy is not valid: {words}.") from None
             # No guest has the number 0; an empty list would choose all.
-            vmids = vmids & set(chosen.get("vmids") or vmids) or {0}
+            vmids = vmids & {int(vmid) for vmid in chosen.get("vmids") or vmids} or {0}
             chosen = {**chosen, "vmids": sorted(vmids)}
         found.append({**rule, "guests": chosen})
     return found

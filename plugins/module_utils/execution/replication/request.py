@@ -91,4 +91,5 @@ def settings_from(options: Mapping[str, Any]) -> Settings:
         # Proxmox VE does not store blanks around it.
         comment=None if comment is None else str(comment).strip(),
         enabled=options.get("enabled"),
+        skip_freeze=options.get("skip_freeze"),
     )

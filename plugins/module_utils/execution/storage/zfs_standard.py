@@ -16,11 +16,13 @@ from ...api.errors import Invalid
 from ...api.session import Session
 from ...api.tasks import unstamped
 from ...checks.finding import Finding, Severity, finding, warn
+from ...inputs.values import names_in, options_in, yes_or_no
 from ...model.cluster import Guest, Resources
 from ...model.codec import plain
+from ...model.datacenter import PROPERTIES
 from ...model.disk import Disk, DiskKind
 from ...model.guest_config import GuestConfig
-from ...model.propstring import natural, words
+from ...model.propstring import natural
 from ...model.quantity import count
 from ...model.storage import storage
 from ...model.storage_types import ZFS
@@ -39,36 +41,32 @@ _DEFAULTS = {"nodes": [], "disable": False}
 _RENAMED = re.compile(r"^volume '([^:']+):[^']*' is '([^:']+):[^']*' on the target")
 
 
-def standards(options: Mapping[str, Any]) -> tuple[ZfsDefinition, ...]:
-    """Read the wanted storages: ID → dataset and other options.
+def standards(options: Mapping[str, Any], option: str = "storages") -> tuple[ZfsDefinition, ...]:
+    """Read the wanted storages: ID → dataset and other options. Two IDs of one dataset are a finding, not an error.
 
     :raises Invalid: it makes no sense.
     """
-    found: list[ZfsDefinition] = []
-    seen: dict[str, str] = {}
     if not options:
-        raise Invalid("storages: name at least one storage with its dataset, such as {tank: {pool: tank/vm}}.")
-    for name, given in sorted(options.items()):
-        if str(name).lower() in ("true", "false", "none"):
-            raise Invalid(f"storages.{name}: YAML reads on, off, yes, no and null as values: put the ID in quotes.")
-        if not isinstance(given, Mapping):
-            raise Invalid(f"storages.{name}: give its options, at least the dataset: {{pool: rpool/data}}.")
-        unknown = sorted(set(given) - set(_KEYS))
-        if unknown:
-            raise Invalid(f"storages.{name}: unknown option {unknown[0]}. Use {', '.join(_KEYS)}.")
-        if not given.get("pool"):
-            raise Invalid(f"storages.{name}: pool is missing. Set it to the dataset (pool: rpool/data).")
-        try:
-            # Lists may be written as text with commas.
-            lists = {key: words(given[key]) for key in ("nodes", "content") if key in given}
-            item = wanted({**_DEFAULTS, "storage": name, **given, **lists})
-        except Invalid as bad:
-            raise Invalid(f"storages.{name}: {bad}") from None
-        if item.pool in seen:
-            raise Invalid(f"storages: {seen[item.pool]} and {name} are both on {item.pool}: a dataset has one ID.")
-        seen[str(item.pool)] = name
-        found.append(item)
-    return tuple(found)
+        raise Invalid(f"{option}: name at least one storage with its dataset, such as {{tank: {{pool: tank/vm}}}}.")
+    return tuple(_standard(name, options[name], f"{option}.{name}") for name in sorted(options, key=str))
+
+
+def _standard(name: Any, typed: Any, where: str) -> ZfsDefinition:
+    if str(name).lower() in ("true", "false", "none"):
+        raise Invalid(f"{where}: YAML reads on, off, yes, no and null as values: put the ID in quotes.")
+    if not isinstance(typed, Mapping):
+        raise Invalid(f"{where}: give its options, at least the dataset: {{pool: rpool/data}}.")
+    given = options_in(typed, _KEYS, where)
+    if not given.get("pool"):
+        raise Invalid(f"{where}: pool is missing. Set it to the dataset (pool: rpool/data).")
+    given |= {key: str(given[key]) for key in ("pool", "blocksize", "mountpoint") if key in given}
+    given |= {key: names_in(given[key], f"{where}.{key}") for key in ("nodes", "content") if key in given}
+    given |= {key: yes_or_no(given[key], f"{where}.{key}") for key in ("sparse", "disable") if key in given}
+    given["bwlimit"] = options_in(given.get("bwlimit", {}), PROPERTIES["bwlimit"].subs, f"{where}.bwlimit")
+    try:
+        return wanted({**_DEFAULTS, "storage": name, **given})
+    except Invalid as bad:
+        raise Invalid(f"{where}: {bad}") from None
 
 
 def run(
@@ -104,10 +102,10 @@ def run(
         held = _held(wishes, rows, answers)
         missing = audit(held, (), (), capacity).create
         commands = []
-        for item in missing:
-            if creating is not None and item["node"] in facts:
-                commands.append({**item, "argv": create_command(item["dataset"], creating)})
-                _count_as_created(answers[item["node"]], item["storage"], item["dataset"])
+        for row in missing:
+            if creating is not None and row["node"] in facts:
+                commands.append({**row, "argv": create_command(row["dataset"], creating)})
+                _count_as_created(answers[row["node"]], row["storage"], row["dataset"])
         held = _held(wishes, rows, answers)
         others = sorted(rows.keys() - {item.id for item in wishes})
         strays = [

@@ -4,14 +4,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from ...model.cluster import Guest, Node
 from ...model.grouped import grouped
 from ...model.replication import ReplicationJob
-from ...model.schedule import DEFAULT
-from .replica_set import GuestPlan, Settings, plan
+from ...model.schedule import DEFAULT, normal_form
+from .replica_set import GuestPlan, Settings, effective, plan
 from .schedule_spread import Key, WantedJob, spread
 
 
@@ -21,16 +21,64 @@ class PolicyRule:
 
     :ivar sets: sets of nodes. A guest uses the set with its node; if there is only one set, it always uses that.
     :ivar spread: shift the schedule so that the jobs of a node do not all start in the same minute.
+    :ivar per_replica: settings of the jobs to some nodes, instead of ``settings``.
+    :ivar removes: jobs to other nodes are removed.
     """
 
     name: str
     sets: tuple[tuple[str, ...], ...]
     settings: Settings = field(default_factory=Settings)
     spread: bool = True
+    per_replica: Mapping[str, Settings] = field(default_factory=dict)
+    removes: bool = True
 
     def replicas(self, node: str) -> tuple[str, ...]:
         """Return the nodes that should have the data of a guest on ``node``; none if it is in no set."""
         return self.sets[0] if len(self.sets) == 1 else next((nodes for nodes in self.sets if node in nodes), ())
+
+    def is_met(self, settings: Settings, job: ReplicationJob) -> bool:
+        """Return whether a job has the settings. If the rule spreads, its schedule may be shifted."""
+        if self.spread and settings.schedule is not None:
+            wanted, found = normal_form(settings.schedule), normal_form(job.schedule)
+            if wanted is not None and found is not None and found.shift_from(wanted) is not None:
+                settings = replace(settings, schedule=None)
+        return settings.applied(job) == job
+
+    def by_target(self, node: str, jobs: Iterable[ReplicationJob]) -> dict[str, Settings]:
+        """Return the settings for each target of a guest on ``node``.
+
+        A job keeps its settings when a move reverses it, so after some moves any target can have any of them.
+        """
+        replicas = self.replicas(node)
+        found = {name: self.per_replica.get(name, self.settings) for name in replicas if name != node}
+        if not self.per_replica:
+            return found
+        if node in replicas and node in self.per_replica:
+            usual = next(name for name in found if name not in self.per_replica)
+            found[usual] = self.per_replica[node]
+        taken = self._matched(found, [job for job in jobs if job.target in found])
+        free = [name for name in found if name not in taken]
+        waiting = [name for name in found if name not in taken.values()]
+        taken |= {name: name for name in free if name in waiting}
+        taken |= zip(sorted({*free} - {*waiting}), sorted({*waiting} - {*free}), strict=True)
+        return {target: found[name] for name, target in taken.items()}
+
+    def _matched(self, offered: Mapping[str, Settings], jobs: Sequence[ReplicationJob]) -> dict[str, str]:
+        """Return, for as many of the settings as possible, the target of a job that has them."""
+        holders: dict[str, ReplicationJob] = {}
+
+        def place(job: ReplicationJob, tried: set[str]) -> bool:
+            for name in sorted(offered, key=lambda name: name != job.target):
+                if name not in tried and self.is_met(offered[name], job):
+                    tried.add(name)
+                    if name not in holders or place(holders[name], tried):
+                        holders[name] = job
+                        return True
+            return False
+
+        for job in jobs:
+            place(job, set())
+        return {name: job.target for name, job in holders.items()}
 
 
 def plan_policy(
@@ -46,46 +94,51 @@ def plan_policy(
     """
     of_guest = grouped((job.guest, job) for job in jobs)
     plans = []
+    wanted: dict[Key, Settings] = {}
     for guest in guests:
         rule = rules.get(guest.vmid)
         if rule is not None:
             replicas, own = rule.replicas(guest.node), of_guest.get(guest.vmid, ())
-            settings = replace(rule.settings, schedule=None)
             never = refused.get(guest.vmid, frozenset())
-            remove = None if replicas else ()
-            plans.append(plan(guest, replicas, own, settings, nodes, remove=remove, refused=never))
-    schedules = _schedules(rules, plans, of_guest)
+            remove = None if replicas and rule.removes else ()
+            item = plan(guest, replicas, own, Settings(enabled=None), nodes, remove=remove, refused=never)
+            plans.append(item)
+            held = {job.target for job in item.held}
+            for target, settings in rule.by_target(guest.node, effective(own, guest.node)).items():
+                if target not in held:
+                    wanted[guest.vmid, target] = settings
+    schedules = _schedules(rules, plans, of_guest, wanted)
 
-    def scheduled(job: ReplicationJob) -> ReplicationJob:
-        schedule = schedules.get((job.guest, job.target), rules[job.guest].settings.schedule)
-        return Settings(schedule, enabled=None).applied(job)
+    def settled(job: ReplicationJob) -> ReplicationJob:
+        key = (job.guest, job.target)
+        if key not in wanted:
+            return job
+        return replace(wanted[key], schedule=schedules.get(key, wanted[key].schedule)).applied(job)
 
-    return [
-        replace(item, after={id: scheduled(job) for id, job in item.after.items()}) if item.replicas else item
-        for item in plans
-    ]
+    return [replace(item, after={id: settled(job) for id, job in item.after.items()}) for item in plans]
 
 
 def _schedules(
-    rules: Mapping[int, PolicyRule], plans: Collection[GuestPlan], of_guest: Mapping[int, Iterable[ReplicationJob]]
+    rules: Mapping[int, PolicyRule],
+    plans: Collection[GuestPlan],
+    of_guest: Mapping[int, Iterable[ReplicationJob]],
+    settings: Mapping[Key, Settings],
 ) -> dict[Key, str]:
     """Return the schedules of the jobs whose rule spreads them."""
     wanted: dict[str, WantedJob] = {}
     planned = {item.guest.vmid for item in plans}
     others = [job for vmid, jobs in of_guest.items() if vmid not in planned for job in jobs]
     for item in plans:
-        rule = rules[item.guest.vmid]
         for job in item.after.values():
-            present = item.before.get(job.id)
+            key, present = (job.guest, job.target), item.before.get(job.id)
+            own = settings.get(key, Settings(enabled=None))
             # Without a schedule in the rule, existing jobs keep theirs.
-            schedule = rule.settings.schedule or (None if present else DEFAULT)
-            if rule.spread and item.replicas and schedule is not None:
-                key = (job.guest, job.target)
+            schedule = own.schedule or (None if present else DEFAULT)
+            if rules[job.guest].spread and schedule is not None:
                 wanted[job.id] = WantedJob(
                     key, node=item.guest.node, schedule=schedule, present=present.schedule if present else None
                 )
             else:
-                own = rule.settings.schedule if item.replicas else None
-                others.append(replace(job, source=item.guest.node, schedule=own or job.schedule))
+                others.append(replace(own.applied(job), source=item.guest.node, removing=job.removing))
     fixed = [(job.source, job.schedule) for job in others if not job.disabled and job.removing is None]
     return spread(wanted.values(), fixed)

@@ -30,6 +30,7 @@ class Settings:
     rate: float | None = None
     comment: str | None = None
     enabled: bool | None = True
+    skip_freeze: bool | None = None
 
     def applied(self, job: ReplicationJob) -> ReplicationJob:
         """Return the job as it should be. A schedule that means the same keeps its spelling."""
@@ -39,6 +40,7 @@ class Settings:
             rate=job.rate if self.rate is None else self.rate or None,
             comment=job.comment if self.comment is None else self.comment or None,
             disabled=job.disabled if self.enabled is None else not self.enabled,
+            skip_freeze=job.skip_freeze if self.skip_freeze is None else self.skip_freeze,
             removing=None,
         )
 
@@ -180,7 +182,7 @@ def plan(
             job = ReplicationJob(
                 f"{guest.vmid}-{next(free)}", guest=guest.vmid, source=guest.node, target=target, seen=False
             )
-            after[job.id] = replace(settings.applied(job), skip_freeze=skip_freeze)
+            after[job.id] = settings.applied(replace(job, skip_freeze=skip_freeze))
     return replace(found, after=after)
 
 

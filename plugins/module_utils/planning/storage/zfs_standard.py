@@ -17,7 +17,7 @@ from ...model.codec import plain
 from ...model.propstring import natural, words
 from ...model.quantity import count
 from ...model.storage import DISK_CONTENT, DISKS, Storage, takes_disks
-from ...model.zfs_storage import CONTENT, Fixed, StorageChange, ZfsDefinition, plan
+from ...model.zfs_storage import CONTENT, Fixed, StorageChange, ZfsDefinition, distance, plan
 from .zfs_storage import StorageOnNode, check_node
 
 UNSET = "not set"
@@ -358,9 +358,4 @@ def _target(standards: Sequence[Standard], disk: DiskOn, dataset: str) -> Standa
         if content in takes_disks(item.wanted.content or CONTENT)
         and any(node.node == disk.guest.node and node.active for node in item.nodes)
     )
-
-    def distance(item: Standard) -> tuple[bool, bool, str]:
-        same_pool = item.dataset.partition("/")[0] == dataset.partition("/")[0]
-        return (item.dataset != dataset, not same_pool, item.wanted.id)
-
-    return min(fit, key=distance, default=None)
+    return min(fit, key=lambda item: distance(item.wanted, dataset), default=None)

@@ -1,0 +1,68 @@
+---
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+#
+# Compare a cluster with its file. Fails on drift, and on what is unknown. Nothing is changed in the cluster.
+#
+#   ansible-playbook pve.mobility.drift -e @cluster.yml
+#   ansible-playbook pve.mobility.drift -e @cluster.yml -e report=drift.html,drift.xml
+#
+# The token needs the feature audit.
+#
+# Set the connection in PROXMOX_HOST, PROXMOX_USER, PROXMOX_TOKEN_ID, PROXMOX_TOKEN_SECRET and PROXMOX_CA_PATH, or
+# in the variables pve_api_host, pve_api_user, pve_api_token_id, pve_api_token_secret and pve_ca_path, for example in
+# an inventory with one host per cluster.
+#
+# Variables, with defaults in parentheses (lists can be separated by commas):
+#   file: the cluster file, instead of -e @FILE or the variables of the inventory; it may also be UTF-16
+#   report: files, .html, .md, .json, .xml (JUnit) or .prom (Prometheus) (list)
+#   link_nodes (the group pve_nodes, if it exists): inventory hosts to ask for the speed of links, over SSH as root, if
+#     migration_network_min_speed is set
+#   pve_notify_url: webhook for a message about drift (Slack, Mattermost, Gotify, ntfy and others)
+#   pve_notify_fields: more fields for it, such as the topic of ntfy or the chat_id of Telegram (dictionary)
+#   pve_hosts (localhost): inventory hosts that represent clusters
+- name: Check a cluster for drift
+  hosts: "{{ pve_hosts | default('localhost') if query('ansible.builtin.inventory_hostnames', pve_hosts | default('localhost')) else 'localhost' }}"
+  gather_facts: false
+  tasks:
+    - name: Read the variables
+      pve.mobility.variables:
+        takes:
+          file: ""
+          report: []
+          link_nodes: "{{ groups['pve_nodes'] | default([]) }}"
+      register: variables
+
+    - name: Read the speed of links on the nodes
+      pve.mobility.node_identity_info:
+        links: true
+      delegate_to: "{{ item }}"
+      loop: "{{ variables.given.link_nodes if variables.given.file or migration_network_min_speed | default(0) else [] }}"
+      register: drift_hosts
+      failed_when: false
+
+    - name: Compare the cluster with its variables
+      pve.mobility.drift_info:
+        file: "{{ variables.given.file or omit }}"
+        host_facts: "{{ drift_hosts.results }}"
+        report: "{{ variables.given.report }}"
+      register: drift
+      # The last task fails, after the notification.
+      failed_when: drift.state is not defined
+
+    - name: Show the paths of the reports
+      ansible.builtin.debug:
+        msg: "Report: {{ drift.report | join(', ') }}"
+      when: drift.report | length > 0
+
+    - name: Send a notification about drift
+      ansible.builtin.import_tasks: tasks/notify.yml
+      vars:
+        notify_text: "Drift check: {{ drift.summary }}"
+      when: drift.state != 'ok'
+
+    - name: Make sure that everything is in order
+      ansible.builtin.assert:
+        that: drift.state == 'ok'
+        fail_msg: "{{ drift.summary }}"
+        quiet: true

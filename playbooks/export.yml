@@ -1,0 +1,39 @@
+---
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+#
+# Write the ZFS storages, migration options, replicas and placement of a cluster to a file of variables. Nothing is
+# changed in the cluster.
+#
+#   ansible-playbook pve.mobility.export -e dest=cluster.yml
+#
+# The token needs the feature audit.
+#
+# Set the connection in PROXMOX_HOST, PROXMOX_USER, PROXMOX_TOKEN_ID, PROXMOX_TOKEN_SECRET and PROXMOX_CA_PATH, or
+# in the variables pve_api_host, pve_api_user, pve_api_token_id, pve_api_token_secret and pve_ca_path, for example in
+# an inventory with one host per cluster.
+#
+# Variables, with defaults in parentheses (lists can be separated by commas):
+#   dest (cluster.yml): the file. A folder such as host_vars gets HOST.yml for each cluster.
+#   overwrite (false): replace a file that differs
+#   pve_hosts (localhost): inventory hosts that represent clusters
+- name: Export a cluster
+  hosts: "{{ pve_hosts | default('localhost') if query('ansible.builtin.inventory_hostnames', pve_hosts | default('localhost')) else 'localhost' }}"
+  gather_facts: false
+  tasks:
+    - name: Read the variables
+      pve.mobility.variables:
+        takes:
+          dest: cluster.yml
+          overwrite: false
+      register: variables
+
+    - name: Write the cluster to a file
+      pve.mobility.export_info:
+        dest: "{{ variables.given.dest }}"
+        overwrite: "{{ variables.given.overwrite }}"
+      register: exported
+
+    - name: Show the file, and what could be standardised
+      ansible.builtin.debug:
+        msg: "{{ ['Cluster file: ' ~ exported.dest] + exported.notes }}"

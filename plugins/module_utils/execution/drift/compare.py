@@ -1,0 +1,87 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""``drift_info``: each item with what is wanted and what was found."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from typing import Any
+
+from ...api.session import Session
+from ...checks.links import PortSpeeds
+from ...model.codec import plain
+from ...model.quantity import count, few
+from ...planning.drift.found import DRIFTED, NETWORK, OK, PLACEMENT, REPLICAS, STORAGES, UNKNOWN, Item
+from ...planning.drift.network import link_items, network_items
+from ...planning.drift.placement import placement_items
+from ...planning.drift.replicas import ha_items, ha_judgement, replica_items, uncovered
+from ...planning.drift.storages import storage_items
+from .debts import unfinished
+from .read import why_unknown
+from .resolve import Comparison, look
+from .wanted import Wanted
+
+
+def run(session: Session, wanted: Wanted, speeds: PortSpeeds) -> dict[str, Any]:
+    """Return the module's result."""
+    seen = look(session, wanted)
+    state = seen.found.state
+    return {
+        "changed": False,
+        "cluster": {"name": state.name, "version": state.version, "collected_at": state.collected_at},
+        **verdict(list(items_of(seen, speeds))),
+        "uncovered": uncovered(seen.found, seen.rules) if wanted.rules is not None else [],
+        "not_compared": [area for area, said in _areas(wanted).items() if not said],
+    }
+
+
+def _areas(wanted: Wanted) -> dict[str, bool]:
+    """Return whether something is wanted of each area."""
+    return {
+        STORAGES: wanted.storages is not None,
+        NETWORK: bool(wanted.options or wanted.links.min_link_mbit or wanted.links.min_link_mtu),
+        REPLICAS: wanted.rules is not None,
+        PLACEMENT: bool(wanted.placement),
+    }
+
+
+def items_of(seen: Comparison, speeds: PortSpeeds) -> Iterator[Item]:
+    wanted, found = seen.wanted, seen.found
+    for area, said in _areas(wanted).items():
+        if said and area in found.hidden:
+            yield Item(area, "all", UNKNOWN, wanted="as the variables say", found=found.hidden[area])
+    if wanted.storages is not None:
+        yield from storage_items(found, seen.storages)
+    yield from network_items(found, wanted.options)
+    yield from link_items(found, wanted.options, wanted.links, speeds)
+    if wanted.rules is not None:
+        yield from replica_items(found, seen.rules, wanted.exact)
+    if wanted.ha and (why := why_unknown(found.state, "ha")):
+        yield Item(REPLICAS, "HA rules", UNKNOWN, wanted="rules for the nodes with the data", found=why)
+    elif wanted.ha:
+        yield from ha_items(ha_judgement(found, seen.rules))
+    if PLACEMENT not in found.hidden:
+        yield from placement_items(found, seen.placement)
+    for debt in unfinished(found):
+        yield Item(STORAGES, "an earlier apply", DRIFTED, wanted="finished", found=debt)
+
+
+def verdict(items: list[Item]) -> dict[str, Any]:
+    """Return the items, the worst first, and what they come to. Drift counts more than what is unknown."""
+    order = (DRIFTED, UNKNOWN, OK)
+    items = sorted(items, key=lambda item: order.index(item.state))
+    counts = Counter(item.state for item in items)
+    parts = [
+        f"{counts[state]} {words} ({few([item.subject for item in items if item.state == state], 3)})"
+        for state, words in ((DRIFTED, "drifted"), (UNKNOWN, "unknown"))
+        if counts[state]
+    ]
+    total = count(len(items), "item")
+    return {
+        "state": items[0].state if items else OK,
+        "summary": f"Of {total}: {', '.join(parts)}." if parts else f"No drift: {total} in order.",
+        "counts": {state: counts[state] for state in order},
+        # Jinja would take "items" for the method of a dictionary.
+        "compared": plain(items),
+    }

@@ -1,0 +1,44 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What ``apply`` owes while it changes a storage ID: guests to start again, and replication jobs to enable again.
+
+A node deletes each replica whose volume ID the guest no longer has, on the storages that the job has used before. With
+two IDs for one dataset, that is the guest's only replica. So its jobs rest from the change until the old ID is gone.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from ...model.quantity import few
+from ...model.record import RecordFlag, WorkRecord
+from ...model.recovery import HELD
+from ...model.replication import ReplicationJob
+from ...planning.drift.found import FoundCluster
+
+KIND = "apply"
+_BETWEEN = " for "
+
+
+def record_in(found: FoundCluster) -> WorkRecord:
+    return next((record for record in found.records if record.kind == KIND), WorkRecord(KIND))
+
+
+def pause_flag(job: ReplicationJob, storage: str) -> RecordFlag:
+    return RecordFlag(HELD, f"{job.id}{_BETWEEN}{storage}")
+
+
+def paused_jobs(record: WorkRecord) -> dict[RecordFlag, tuple[str, str]]:
+    """Return the ID of each job that was disabled, and the storage ID that has to go first."""
+    parts = {flag: flag.subject.partition(_BETWEEN) for flag in record.flags if flag.kind == HELD}
+    return {flag: (job, storage) for flag, (job, _between, storage) in parts.items()}
+
+
+def unfinished(found: FoundCluster) -> Iterator[str]:
+    record = record_in(found)
+    if record.problem:
+        yield f"its record cannot be read: {record.problem}"
+    if record.stopped:
+        yield f"it has shut down {few([str(guest.vmid) for guest in record.stopped])}"
+    if paused := paused_jobs(record):
+        yield f"it has disabled the replication jobs {few([job for job, _storage in paused.values()])}"

@@ -1,0 +1,60 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Reads what an export or a comparison needs. The privileges of an auditor are enough.
+
+Requests: about 20 for the cluster and 3 for each node. Guests are read one by one only if a storage has to be emptied.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from typing import Any
+
+from ...api.errors import NoQuorum, PermissionDenied
+from ...api.read import datacenter_options
+from ...api.session import Session
+from ...model.state import ClusterState
+from ...model.storage_types import ZFS
+from ...planning.drift.found import NETWORK, PLACEMENT, REPLICAS, STORAGES, FoundCluster
+from ...work.record import Records
+from ..datacenter.network_info import node_networks
+from ..datacenter.newest_node import newest_host
+from ..rights import hidden_guests_path
+from ..snapshot.collect import SnapshotParts, collect
+
+_PARTS = frozenset({"nodes", "guests", "cluster", "storages", "replication", "ha"})
+_NEEDS = {STORAGES: ("storages",), REPLICAS: ("guests", "replication"), PLACEMENT: ("guests",)}
+
+
+def read_found(session: Session, storages: Collection[str] | None = None) -> FoundCluster:
+    """:param storages: the IDs that are wanted, to see which guests use others.
+
+    :raises NoQuorum: what the API host knows may be out of date.
+    """
+    # An older node does not show options that it does not know.
+    session = newest_host(session).session
+    definitions = {str(row["storage"]): row for row in session.get("/storage") or ()}
+    zfs = {name for name, row in definitions.items() if row.get("type") == ZFS}
+    more = {"guest_configs"} if storages is not None and zfs - set(storages) else set()
+    state = collect(session, SnapshotParts(_PARTS | more))
+    if state.quorate is False:
+        raise NoQuorum(f"{session.host} has no quorum, so what it knows may be out of date. Bring the nodes back.")
+    hidden = {area: why for area, parts in _NEEDS.items() if (why := why_unknown(state, *parts))}
+    if path := hidden_guests_path(session):
+        hidden |= dict.fromkeys((REPLICAS, PLACEMENT), f"This account has NoAccess on {path}.")
+    options: dict[str, Any] = {}
+    try:
+        options = datacenter_options(session)
+        networks = node_networks(session)
+    except PermissionDenied as refusal:
+        hidden[NETWORK], networks = refusal.message, ()
+    records = tuple(Records(session).all())
+    return FoundCluster(
+        state=state, definitions=definitions, options=options, networks=networks, records=records, hidden=hidden
+    )
+
+
+def why_unknown(state: ClusterState, *parts: str) -> str:
+    """Return why one of these parts could not be read for the cluster as a whole; empty if all could."""
+    whole = (item for item in state.unknown if item.node is None and item.vmid is None)
+    return next((item.why for item in whole if item.part in parts), "")

@@ -1,0 +1,135 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""One run of ``apply``: what it may do, its steps, and its record."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+from ...api.errors import Blocked, Invalid, MobilityError, TransientError
+from ...api.session import Session
+from ...inputs.values import names_in
+from ...model.meant import meant
+from ...planning.placement.policy import Policy
+from ...work.owner import NotOwner
+from ...work.record import Lease, Records
+from ...work.report import Report, Row
+from ..proofs import Proofs
+from ..status import HostOf
+from .debts import KIND
+from .resolve import Comparison
+
+MOVES, STOPS, REMOVALS = ALLOWANCES = ("moves", "stops", "removals")
+PLANNED, DONE, FAILED, NOT_ALLOWED, IMPOSSIBLE = "planned", "done", "failed", "not allowed", "impossible"
+
+
+def allowances(typed: Any) -> frozenset[str]:
+    """Read the option ``allow``. :raises Invalid: a word is unknown."""
+    found = {f"{word.lower().removesuffix('s')}s": word for word in names_in(typed or (), "allow")}
+    for word in found.keys() - set(ALLOWANCES):
+        raise Invalid(f"allow takes {', '.join(ALLOWANCES)}, not {found[word]}.{meant(word, ALLOWANCES)}")
+    return frozenset(found)
+
+
+@dataclass(slots=True)
+class ApplyStep:
+    """A change, as it is listed. :ivar needs: of ``allow``. :ivar why: it failed, or is impossible.
+
+    :ivar bytes: that it copies, and the ``seconds`` that it takes: both estimates.
+    """
+
+    area: str
+    what: str
+    action: Callable[[], Any] = field(repr=False)
+    needs: frozenset[str] = field(default=frozenset(), kw_only=True)
+    why: str = field(default="", kw_only=True)
+    bytes: int = field(default=0, kw_only=True)
+    seconds: float = field(default=0.0, kw_only=True)
+    state: str = field(default=PLANNED, kw_only=True)
+
+    def as_dict(self) -> dict[str, Any]:
+        needs = [word for word in ALLOWANCES if word in self.needs]
+        facts = {name: getattr(self, name) for name in ("area", "what", "state", "why", "bytes")}
+        return facts | {"needs": needs, "duration_s": round(self.seconds)}
+
+
+def impossible(area: str, what: str, why: str) -> ApplyStep:
+    def refuse() -> None:
+        raise Blocked(why)
+
+    return ApplyStep(area, what, refuse, why=why)
+
+
+@dataclass(kw_only=True)
+class ApplyRun(Report):
+    """As a report, it shows the progress of a step and keeps the lease meanwhile.
+
+    :ivar options: of the module. :ivar seen: the cluster before the current stage.
+    """
+
+    session: Session
+    options: Mapping[str, Any]
+    allow: frozenset[str]
+    policy: Policy
+    seen: Comparison
+    report: Report
+    host_of: HostOf | None
+    exits: contextlib.ExitStack
+    warnings: list[str] = field(default_factory=list)
+    lease: Lease | None = None
+
+    @property
+    def proofs(self) -> Proofs:
+        return Proofs.from_options(self.options)
+
+    @property
+    def deadline(self) -> float | None:
+        """For a step that starts now."""
+        return self.session.clock.monotonic() + self.options["timeout"] if self.options["timeout"] else None
+
+    def own(self) -> Lease:
+        """Return the lease. Only a run that moves something needs a record."""
+        if self.lease is None:
+            records = Records(self.session, place=self.options.get("record"))
+            take_over = bool(self.options.get("take_over"))
+            self.lease = self.exits.enter_context(records.acquire(KIND, take_over=take_over, discard=take_over))
+            self.warnings += self.lease.warnings
+        self.session.insist(self.lease.check)
+        return self.lease
+
+    def judged(self, steps: Iterable[ApplyStep]) -> list[ApplyStep]:
+        """Return the steps, with those marked that cannot or may not be taken."""
+        found = list(steps)
+        for step in found:
+            step.state = IMPOSSIBLE if step.why else PLANNED if step.needs <= self.allow else NOT_ALLOWED
+        return found
+
+    def take(self, steps: Sequence[ApplyStep]) -> None:
+        """Take the steps that are planned. One that fails stops no other."""
+        for step in (step for step in steps if step.state == PLANNED):
+            self.say(step.what)
+            try:
+                result = step.action()
+            except NotOwner:
+                raise
+            except MobilityError as error:
+                step.state, step.why = FAILED, error.message
+                self.say(f"  {error.message}", "red")
+            else:
+                step.state = DONE
+                self.warnings += result.get("warnings", ()) if isinstance(result, Mapping) else ()
+
+    def say(self, text: str, colour: str | None = None) -> None:
+        self.report.say(text, colour)
+
+    def findings(self, findings: Iterable[Mapping[str, Any]]) -> None:
+        self.report.findings(findings)
+
+    def show(self, rows: Iterable[Row]) -> None:
+        self.report.show(rows)
+        if self.lease is not None:
+            with contextlib.suppress(TransientError):
+                self.lease.keep_alive()

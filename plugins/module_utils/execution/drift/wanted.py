@@ -1,0 +1,177 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Reads the variables that say how a cluster should be: those of the roles, ``pve_placement`` and ``pve_exact``."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from ...api.errors import Invalid
+from ...inputs.placement import parse_placement
+from ...inputs.values import names_in, options_in, yes_or_no
+from ...model.datacenter import PROPERTIES, check_network
+from ...model.meant import meant
+from ...model.placement import WantedRule
+from ...model.quantity import kib, megabytes
+from ...model.schedule import DEFAULT
+from ...model.thresholds import Thresholds
+from ...model.zfs_storage import ZfsDefinition
+from ...planning.drift.network import KEYS, NETWORKS, Options
+from ..storage.zfs_standard import standards
+
+_NETWORK = "migration_network_"
+VARIABLES = (
+    "pve_exact",
+    "zfs_storage_standard",
+    "zfs_storage_accept",
+    *(_NETWORK + name for name in "network type isolated replication bwlimit min_speed min_mtu accept".split()),
+    "replication_rules",
+    "replication_ha",
+    "pve_placement",
+)
+WANTED_OPTIONS: dict[str, dict[str, Any]] = {
+    "wanted": {"type": "dict"},
+    "file": {"type": "path"},
+    "host_facts": {"type": "list", "elements": "dict", "default": []},
+}
+"""The action of a module reads ``file``, or else the variables of the host, into ``wanted``."""
+_JOB = ("schedule", "rate", "comment", "enabled", "skip_freeze")
+_RULE = ("name", "guests", "replicas", "sets", "query", *_JOB, "spread", "per_replica")
+_JOB_DEFAULTS = {"schedule": DEFAULT, "rate": 0, "comment": "", "skip_freeze": False}
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Wanted:
+    """None stands for a part about which nothing is said.
+
+    :ivar exact: what is left out has to be at its default. :ivar rules: as ``replication_policy`` takes them.
+    :ivar ha: HA rules have to keep guests on the nodes with their data. :ivar links: their minimum speed and MTU.
+    """
+
+    exact: bool
+    storages: tuple[ZfsDefinition, ...] | None
+    storage_accept: frozenset[str]
+    options: Options
+    isolated: bool
+    links: Thresholds
+    network_accept: frozenset[str]
+    rules: list[dict[str, Any]] | None
+    ha: bool
+    placement: tuple[WantedRule, ...]
+
+
+def read_wanted(variables: Any) -> Wanted:
+    """:raises Invalid: with the name of the variable or the rule."""
+    given = options_in(variables or {}, VARIABLES, "wanted")
+    exact = yes_or_no(given.get("pve_exact", False), "pve_exact")
+    unsaid: dict[str, Any] = {"zfs_storage_standard": {}, "replication_rules": []} if exact else {}
+    given = unsaid | given
+    links = {name: _number(given.get(_NETWORK + name, 0), float, _NETWORK + name) for name in ("min_speed", "min_mtu")}
+    wanted = Wanted(
+        exact=exact,
+        storages=_storages(given.get("zfs_storage_standard")),
+        storage_accept=frozenset(names_in(given.get("zfs_storage_accept", ()), "zfs_storage_accept")),
+        options=_options(given, exact),
+        isolated=yes_or_no(given.get(f"{_NETWORK}isolated", False), f"{_NETWORK}isolated"),
+        links=Thresholds(min_link_mbit=links["min_speed"], min_link_mtu=links["min_mtu"]),
+        network_accept=frozenset(names_in(given.get(f"{_NETWORK}accept", ()), f"{_NETWORK}accept")),
+        rules=_rules(given.get("replication_rules"), exact),
+        ha=_choice(given.get("replication_ha", "propose"), ("ignore", "propose", "create"), "replication_ha")
+        == "create",
+        placement=parse_placement(given.get("pve_placement")),
+    )
+    if wanted.storages is None and not (wanted.options or wanted.rules or wanted.placement):
+        raise Invalid(
+            "No variable says how the cluster should be. Write a file with the playbook pve.mobility.export, and add it"
+            " with -e @cluster.yml."
+        )
+    return wanted
+
+
+def _storages(value: Any) -> tuple[ZfsDefinition, ...] | None:
+    if value is None:
+        return None
+    if not isinstance(value, Mapping):
+        raise Invalid("zfs_storage_standard must be a dictionary, such as {tank: {pool: tank/vm}}.")
+    return standards(value, "zfs_storage_standard") if value else ()
+
+
+def _options(given: Mapping[str, Any], exact: bool) -> Options:
+    found: dict[str, str | None] = dict.fromkeys(KEYS if exact else ())
+    own = {sub: given[_NETWORK + sub] for sub in ("type", "network") if _NETWORK + sub in given}
+    if own or exact:
+        found |= _way({"type": "secure"} | own, "migration", _NETWORK)
+    name = f"{_NETWORK}replication"
+    replication = options_in(given.get(name, {}), PROPERTIES["replication"].subs, name)
+    if replication and exact:
+        replication.setdefault("type", found["migration.type"])
+    found |= _way(replication, "replication", f"{name}.")
+    name = f"{_NETWORK}bwlimit"
+    for sub, value in options_in(given.get(name, {}), PROPERTIES["bwlimit"].subs, name).items():
+        found[f"bwlimit.{sub}"] = f"{_number(value, kib, f'{name}.{sub}'):.15g}"
+    return found
+
+
+def _way(given: Mapping[str, Any], key: str, prefix: str) -> dict[str, str]:
+    """Return the type and the network of migrations or of replication, as far as they are given."""
+    found = {f"{key}.{sub}": str(value) for sub, value in given.items()}
+    if "type" in given:
+        found[f"{key}.type"] = _choice(given["type"], ("secure", "insecure"), f"{prefix}type")
+    for name in found.keys() & set(NETWORKS):
+        check_network(f"{prefix}network", found[name])
+    return found
+
+
+def _rules(value: Any, exact: bool) -> list[dict[str, Any]] | None:
+    if value is None:
+        return None
+    if not isinstance(value, list | tuple):
+        raise Invalid("replication_rules must be a list of rules, such as [{guests: 100, replicas: [pve1, pve2]}].")
+    return [(_JOB_DEFAULTS if exact else {}) | _rule(row, number) for number, row in enumerate(value, 1)]
+
+
+def _rule(row: Any, number: int) -> dict[str, Any]:
+    name = " ".join(str((isinstance(row, Mapping) and row.get("name")) or f"rule {number}").split())
+    about = f"Replication rule '{name}'"
+    rule = _job(options_in(row, _RULE, about), about) | {"name": name}
+    if "guests" in row and not rule.get("guests"):
+        raise Invalid(f"{about} has no guests. Name them, or write guests: all.")
+    if "query" in rule:
+        rule["query"] = str(rule["query"])
+    if "spread" in rule:
+        rule["spread"] = yes_or_no(rule["spread"], f"{about}: spread")
+    if "replicas" in rule:
+        rule["replicas"] = names_in(rule["replicas"], f"{about}: replicas")
+    for key in ("sets", "per_replica"):
+        if not isinstance(rule.setdefault(key, []), list | tuple):
+            raise Invalid(f"{about}: {key} must be a list.")
+    rule["sets"] = [names_in(nodes, f"{about}: each of its sets") for nodes in rule["sets"]]
+    where = f"{about}: per_replica"
+    rule["per_replica"] = [_job(options_in(item, ("node", *_JOB), where), where) for item in rule["per_replica"]]
+    if not all("node" in item for item in rule["per_replica"]):
+        raise Invalid(f"{where} has an entry without node.")
+    return rule
+
+
+def _job(given: dict[str, Any], about: str) -> dict[str, Any]:
+    if not isinstance(given.get("schedule", ""), str):
+        raise Invalid(f'{about}: put the schedule in quotes, such as "22:30". YAML reads it as a number otherwise.')
+    found = {key: yes_or_no(given[key], f"{about}: {key}") for key in ("enabled", "skip_freeze") if key in given}
+    rate = {"rate": _number(given["rate"], megabytes, f"{about}: rate")} if "rate" in given else {}
+    return given | found | rate
+
+
+def _number(value: Any, convert: Callable[[Any], float], where: str) -> float:
+    try:
+        return convert(value)
+    except (TypeError, ValueError) as problem:
+        raise Invalid(f"{where}: {str(problem).rstrip('.')}.") from None
+
+
+def _choice(value: Any, choices: tuple[str, ...], where: str) -> str:
+    word = str(value).lower()
+    if word not in choices:
+        raise Invalid(f"{where} must be {' or '.join(choices)}, not {value}.{meant(word, choices)}")
+    return word

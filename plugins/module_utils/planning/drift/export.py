@@ -1,0 +1,228 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The variables that describe a cluster as it is, with notes on what could be standardised."""
+
+from __future__ import annotations
+
+import ipaddress
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+from ...checks.migration_network import COROSYNC, prove
+from ...model.grouped import grouped
+from ...model.ha_config import HaRule
+from ...model.placement import APART, TOGETHER, PlacementRule
+from ...model.propstring import natural, words
+from ...model.quantity import few, joined
+from ...model.replication import ReplicationJob
+from ...model.storage import limits
+from ...model.zfs_storage import CONTENT, values_of
+from ..replication.ha_rules import PREFIX
+from .found import FoundCluster
+from .network import NETWORKS, options_of
+from .placement import holds
+from .replicas import ha_judgement
+
+_JOB_DEFAULTS = {"rate": 0, "comment": "", "enabled": True, "skip_freeze": False}
+_JobSettings = tuple[tuple[str, Any], ...]
+
+
+@dataclass(frozen=True, slots=True)
+class Section:
+    """A part of the file: a heading, notes, and the variables that are not at their default."""
+
+    heading: str
+    variables: dict[str, Any] = field(default_factory=dict)
+    notes: list[str] = field(default_factory=list)
+
+
+def sections(found: FoundCluster) -> list[Section]:
+    exact = Section("What this file leaves out must be at its default. Remove this to check only what it names.")
+    exact.variables["pve_exact"] = True
+    return [exact, _storages(found), _network(found), _replication(found), _placement(found)]
+
+
+# ---------------------------------------------------------------- storages
+
+
+def _storages(found: FoundCluster) -> Section:
+    section = Section("ZFS storages")
+    if found.zfs:
+        section.variables["zfs_storage_standard"] = {name: _storage(values_of(row)) for name, row in found.zfs.items()}
+    for dataset, names in sorted(grouped((str(row.get("pool")), name) for name, row in found.zfs.items()).items()):
+        if names[1:]:
+            section.notes.append(
+                f"{dataset} has several IDs: {joined(names)}. Keep one of them here, for all their nodes, and"
+                " pve.mobility.apply moves the disks to it without copying."
+            )
+    members = {node.name for node in found.state.nodes}
+    for name, row in found.zfs.items():
+        if gone := sorted(set(words(row.get("nodes"))) - members):
+            section.notes.append(f"{name} is meant for {few(gone)}, which the cluster does not have any more.")
+        statuses = (found.state.storage_on(name, node.name) for node in found.state.nodes)
+        if inactive := [status.node for status in statuses if status and status.enabled and not status.active]:
+            section.notes.append(
+                f"{name} is not active on {few(inactive)}, which counts as drift. Limit it with nodes."
+            )
+    return section
+
+
+def _storage(values: Mapping[str, str]) -> dict[str, Any]:
+    pool = values.get("pool", "")
+    found: dict[str, Any] = {"pool": pool}
+    if (content := sorted(words(values.get("content"))) or ["none"]) != sorted(CONTENT):
+        found["content"] = content
+    if "nodes" in values:
+        found["nodes"] = sorted(words(values["nodes"]), key=natural)
+    if values.get("sparse") == "1":
+        found["sparse"] = True
+    if "blocksize" in values:
+        found["blocksize"] = values["blocksize"]
+    if values.get("mountpoint", f"/{pool}") != f"/{pool}":
+        found["mountpoint"] = values["mountpoint"]
+    if bwlimit := limits(values.get("bwlimit")):
+        found["bwlimit"] = {name: _number(value) for name, value in bwlimit.items()}
+    if "disable" in values:
+        found["disable"] = True
+    return found
+
+
+def _number(value: float | str) -> float | int:
+    return int(float(value)) if float(value).is_integer() else float(value)
+
+
+# ---------------------------------------------------------------- migrations
+
+
+def _network(found: FoundCluster) -> Section:
+    section = Section("Migrations")
+    options = {key: value for key, value in options_of(found.options).items() if value is not None}
+    # The web interface writes the address of a node where the network is meant.
+    options |= {key: str(ipaddress.ip_network(options[key], strict=False)) for key in NETWORKS if key in options}
+    of = {key: _below(options, key) for key in ("migration", "replication", "bwlimit")}
+    if "network" in of["migration"]:
+        section.variables["migration_network_network"] = of["migration"]["network"]
+    elif found.state.nodes[1:]:
+        section.notes.append(
+            "Migrations have no network of their own, so they use the nodes' own addresses, as corosync often does."
+            " Set migration_network_network."
+        )
+    if of["migration"]["type"] != "secure":
+        section.variables["migration_network_type"] = of["migration"]["type"]
+    if of["replication"]:
+        section.variables["migration_network_replication"] = of["replication"]
+    if of["bwlimit"]:
+        section.variables["migration_network_bwlimit"] = {key: _number(value) for key, value in of["bwlimit"].items()}
+    if "insecure" in options.values():
+        section.notes.append(
+            "insecure sends memory and disks unencrypted. If nobody else can listen to the network, add"
+            " migration_network_isolated: true. Otherwise use secure."
+        )
+    for network in sorted({options[key] for key in NETWORKS if key in options}):
+        if any(item.id == COROSYNC.id for item in prove(network, found.networks).findings):
+            section.variables["migration_network_accept"] = [COROSYNC.id]
+            section.notes.append(f"Corosync uses {network} too, and a large move can disturb it. Use another network.")
+    return section
+
+
+def _below(options: Mapping[str, str], key: str) -> dict[str, str]:
+    return {name.partition(".")[2]: value for name, value in options.items() if name.startswith(f"{key}.")}
+
+
+# ---------------------------------------------------------------- replication
+
+
+def _replication(found: FoundCluster) -> Section:
+    section = Section("Replication")
+    members = {node.name for node in found.state.nodes}
+    alike: dict[tuple[tuple[str, ...], _JobSettings, tuple[tuple[str, _JobSettings], ...]], list[int]] = {}
+    for guest in found.state.guests:
+        jobs = sorted(found.jobs_of(guest), key=lambda job: natural(job.target))
+        for job in (job for job in jobs if job.target not in members):
+            section.notes.append(f"Job {job.id} leads to {job.target}, which is gone. It counts as drift.")
+        if settings := {job.target: _settings(job) for job in jobs if job.target in members}:
+            usual = Counter(settings.values()).most_common(1)[0][0]
+            nodes = tuple(sorted({found.replica_node(guest), *settings}, key=natural))
+            others = tuple((target, own) for target, own in settings.items() if own != usual)
+            alike.setdefault((nodes, usual, others), []).append(guest.vmid)
+    rules = [_rule(*key, vmids) for key, vmids in alike.items()]
+    rules.sort(key=lambda rule: (natural(rule["name"]), rule["guests"]))
+    if rules:
+        section.variables["replication_rules"] = list(_with_unique_names(rules))
+    judgement = ha_judgement(found, (vmid for vmids in alike.values() for vmid in vmids))
+    if unguarded := [sid for proposal in judgement.proposals for sid in proposal.added]:
+        section.notes.append(f"HA may start {few(unguarded)} on a node without a copy. Add replication_ha: create.")
+    elif not judgement.contradictions and any(rule.id.startswith(PREFIX) for rule in found.state.ha_rules):
+        section.variables["replication_ha"] = "create"
+    return section
+
+
+def _settings(job: ReplicationJob) -> _JobSettings:
+    return (
+        ("schedule", job.schedule),
+        ("rate", _number(job.rate or 0)),
+        ("comment", job.comment or ""),
+        ("enabled", not job.disabled),
+        ("skip_freeze", job.skip_freeze),
+    )
+
+
+def _rule(
+    nodes: Sequence[str], usual: _JobSettings, others: Sequence[tuple[str, _JobSettings]], vmids: list[int]
+) -> dict[str, Any]:
+    rule: dict[str, Any] = {
+        "name": f"{joined(nodes)} at {dict(usual)['schedule']}",
+        "guests": vmids,
+        "replicas": list(nodes),
+    }
+    rule |= dict(item for item in usual if item not in _JOB_DEFAULTS.items())
+    # Otherwise the role would shift the schedules.
+    rule["spread"] = False
+    if others:
+        rule["per_replica"] = [
+            {"node": node, **dict(item for item in own if item not in usual)} for node, own in others
+        ]
+    return rule
+
+
+def _with_unique_names(rules: Sequence[dict[str, Any]]) -> Iterator[dict[str, Any]]:
+    times = Counter(rule["name"] for rule in rules)
+    for rule in rules:
+        yield rule | {"name": f"{rule['name']} ({rule['guests'][0]})"} if times[rule["name"]] > 1 else rule
+
+
+# ---------------------------------------------------------------- placement
+
+
+def _placement(found: FoundCluster) -> Section:
+    section = Section(
+        "Placement, from the HA rules. Add your own, such as {name: dns, guests: {tags: [dns]}, keep: apart}"
+    )
+    rules = []
+    for of_ha in found.state.ha_rules:
+        rule = _of_ha(found, of_ha)
+        if rule is None or of_ha.id.startswith(PREFIX):
+            continue
+        if not holds(found, rule):
+            section.notes.append(f"The HA rule {of_ha.id} does not hold at the moment, so it is left out.")
+            continue
+        row: dict[str, Any] = {"name": rule.name, "guests": sorted(rule.guests), "keep": rule.keep}
+        row |= {"nodes": sorted(rule.nodes, key=natural), "strict": rule.strict}
+        rules.append({key: value for key, value in row.items() if value})
+    if rules:
+        section.variables["pve_placement"] = rules
+    return section
+
+
+def _of_ha(found: FoundCluster, rule: HaRule) -> PlacementRule | None:
+    """Return what an HA rule means for the place of its guests; None if it means nothing."""
+    guests = frozenset(guest.vmid for guest in map(found.state.guest_of, rule.sids) if guest and not guest.template)
+    if not rule.active or not guests:
+        return None
+    if rule.type != "node-affinity":
+        return PlacementRule(rule.id, guests, TOGETHER if rule.positive else APART, strict=True)
+    members = {node.name for node in found.state.nodes}
+    nodes = members & rule.nodes.keys() if rule.positive else members - rule.nodes.keys()
+    return PlacementRule(rule.id, guests, nodes=frozenset(nodes), strict=rule.strict) if nodes else None

@@ -1,0 +1,85 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What was read of a cluster for an export or a comparison, and the items that a comparison consists of."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from functools import cached_property
+from typing import Any
+
+from ...checks.migration_network import NodeNetwork
+from ...model.cluster import Guest
+from ...model.record import EMPTIED, RESTORED, WorkRecord, cordons
+from ...model.replication import ReplicationJob
+from ...model.state import ClusterState
+from ...model.storage_types import ZFS
+from ..replication.replica_set import effective
+
+OK, DRIFTED, UNKNOWN = "ok", "drifted", "unknown"
+STORAGES, NETWORK, REPLICAS, PLACEMENT = "storages", "network", "replicas", "placement"
+NOT_SET = "not set"
+MAINTENANCE = "recorded maintenance"
+_MAINTENANCE_KINDS = ("drain", "upgrade", "recovery")
+
+
+@dataclass(frozen=True, slots=True)
+class Item:
+    """One thing that is compared. :ivar state: ``ok``, ``drifted`` or ``unknown``."""
+
+    area: str
+    subject: str
+    state: str
+    wanted: str = field(kw_only=True)
+    found: str = field(kw_only=True)
+
+
+def compared(area: str, subject: str, *, wanted: str, found: str, same: bool) -> Item:
+    return Item(area, subject, OK if same else DRIFTED, wanted=wanted, found=found)
+
+
+@dataclass(frozen=True, kw_only=True)
+class FoundCluster:
+    """:ivar definitions: rows of ``GET /storage`` by ID. :ivar options: the answer of ``GET /cluster/options``.
+
+    :ivar hidden: why an area cannot be seen in full, by area.
+    """
+
+    state: ClusterState
+    definitions: Mapping[str, Mapping[str, Any]]
+    options: Mapping[str, Any]
+    networks: tuple[NodeNetwork, ...]
+    records: tuple[WorkRecord, ...]
+    hidden: Mapping[str, str]
+
+    @cached_property
+    def zfs(self) -> dict[str, Mapping[str, Any]]:
+        return {name: row for name, row in sorted(self.definitions.items()) if row.get("type") == ZFS}
+
+    @cached_property
+    def maintenance(self) -> list[WorkRecord]:
+        """Recorded work that will bring guests home. After a drain, users may choose to leave them where they are."""
+        work = (record for record in self.records if record.kind in _MAINTENANCE_KINDS)
+        return [record for record in work if (record.kind, record.step) != ("drain", RESTORED)]
+
+    @cached_property
+    def resting(self) -> frozenset[str]:
+        """Nodes that may be off, because work on them is recorded."""
+        emptied = (flag.subject for record in self.maintenance for flag in record.flags if flag.kind == EMPTIED)
+        recovered = (record.subject for record in self.maintenance if record.kind == "recovery")
+        return frozenset({*cordons(self.maintenance), *emptied, *recovered})
+
+    @cached_property
+    def homes(self) -> dict[int, str]:
+        """The nodes to which recorded maintenance will bring guests back."""
+        return {item.vmid: item.home or item.node for record in self.maintenance for item in record.away}
+
+    def jobs_of(self, guest: Guest) -> list[ReplicationJob]:
+        """Return its jobs, without those that are being removed."""
+        return [job for job in effective(self.state.jobs_of(guest.vmid), guest.node) if job.removing is None]
+
+    def replica_node(self, guest: Guest) -> str:
+        """Return its node, or its home if maintenance has taken it to a node without a replica."""
+        home = self.homes.get(guest.vmid, guest.node)
+        return guest.node if any(job.target == home for job in self.jobs_of(guest)) else home

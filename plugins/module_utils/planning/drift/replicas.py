@@ -1,0 +1,146 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The replication jobs of each guest against its rule."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, replace
+
+from ...model.cluster import Guest
+from ...model.propstring import natural
+from ...model.recovery import holder
+from ...model.replication import ReplicationJob
+from ..replication.ha_rules import HaJudgement, judge
+from ..replication.policy import PolicyRule
+from ..replication.replica_set import Settings
+from .found import DRIFTED, MAINTENANCE, OK, REPLICAS, UNKNOWN, FoundCluster, Item, compared
+
+Rules = Mapping[int, "PolicyRule | None"]
+"""By VMID; None if the rule depends on the name of the guest, which is unknown."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Replicas:
+    """The jobs of a guest by target. :ivar rule: None if it should have none.
+
+    :ivar wanted: the settings for each target; empty if the guest is in none of the sets of its rule.
+    """
+
+    guest: Guest
+    rule: PolicyRule | None
+    wanted: Mapping[str, Settings]
+    jobs: Mapping[str, ReplicationJob]
+
+    @property
+    def missing(self) -> list[str]:
+        return [target for target in self.wanted if target not in self.jobs]
+
+    @property
+    def changed(self) -> list[str]:
+        rule, jobs = self.rule, self.jobs
+        both = (target for target in self.wanted if target in jobs and not holder(jobs[target]))
+        return [target for target in both if rule is not None and not rule.is_met(self.wanted[target], jobs[target])]
+
+    @property
+    def extra(self) -> list[str]:
+        if self.outside:
+            return []
+        return [target for target, job in self.jobs.items() if target not in self.wanted and not holder(job)]
+
+    @property
+    def outside(self) -> bool:
+        return self.rule is not None and not self.wanted
+
+    @property
+    def drifted(self) -> bool:
+        return bool(self.outside or self.missing or self.changed or self.extra)
+
+
+def replicas(found: FoundCluster, rules: Rules, exact: bool) -> Iterator[Replicas]:
+    """Yield the guests that have a rule. :param exact: also those that have jobs without one."""
+    for guest in found.state.guests:
+        rule = rules.get(guest.vmid)
+        jobs = found.jobs_of(guest)
+        if rule is not None or (exact and jobs and guest.vmid not in rules):
+            wanted = rule.by_target(_node(found, guest, rule), jobs) if rule is not None else {}
+            yield Replicas(guest=guest, rule=rule, wanted=wanted, jobs={job.target: job for job in jobs})
+
+
+def _node(found: FoundCluster, guest: Guest, rule: PolicyRule) -> str:
+    """Return the node for which the jobs are judged. Maintenance may have taken the guest out of its set."""
+    if guest.vmid not in found.homes:
+        return guest.node
+    nodes = rule.replicas(found.homes[guest.vmid])
+    targets = {job.target for job in found.jobs_of(guest)}
+    return guest.node if guest.node in nodes else next((name for name in nodes if name not in targets), guest.node)
+
+
+def replica_items(found: FoundCluster, rules: Rules, exact: bool) -> Iterator[Item]:
+    for item in replicas(found, rules, exact):
+        yield _item(item)
+    for guest in (guest for guest in found.state.guests if guest.vmid in rules and rules[guest.vmid] is None):
+        why = f"{guest.node} does not report its name"
+        yield Item(REPLICAS, guest.label, UNKNOWN, wanted="as the rule for its name says", found=why)
+
+
+def _item(item: Replicas) -> Item:
+    guest, rule = item.guest, item.rule
+    if rule is not None and item.outside:
+        wanted = f"on a node of the sets of '{rule.name}'"
+        return Item(REPLICAS, guest.label, DRIFTED, wanted=wanted, found=f"on {guest.node}")
+    wanted_jobs = []
+    for target, settings in item.wanted.items():
+        job = item.jobs.get(target) or ReplicationJob("", guest=guest.vmid, source=guest.node, target=target)
+        wanted_jobs.append(settings.applied(job) if target in (*item.missing, *item.changed) else job)
+    return compared(
+        REPLICAS, guest.label, wanted=described(wanted_jobs), found=described(item.jobs.values()), same=not item.drifted
+    )
+
+
+def described(jobs: Iterable[ReplicationJob]) -> str:
+    return "; ".join(map(_job, sorted(jobs, key=lambda job: natural(job.target)))) or "no replicas"
+
+
+def _job(job: ReplicationJob) -> str:
+    parts = [f"to {job.target} at {job.schedule}"]
+    if job.rate:
+        parts.append(f"{job.rate:g} MB/s")
+    if job.skip_freeze:
+        parts.append("without freezing")
+    if holder(job):
+        parts.append(f"paused ({MAINTENANCE})")
+    elif job.disabled:
+        parts.append("disabled")
+    if job.comment and not holder(job):
+        parts.append(f"'{job.comment}'")
+    return ", ".join(parts)
+
+
+def uncovered(found: FoundCluster, rules: Rules) -> list[dict[str, object]]:
+    """Return the guests that no rule covers, with the nodes to which they are replicated all the same."""
+    return [
+        {"vmid": guest.vmid, "name": guest.name, "node": guest.node, "replicas": sorted(found.state.replicas_of(guest))}
+        for guest in found.state.guests
+        if guest.vmid not in rules
+    ]
+
+
+def ha_judgement(found: FoundCluster, vmids: Iterable[int]) -> HaJudgement:
+    """Judge whether HA keeps these guests on the nodes that their jobs lead to."""
+    holders = {}
+    for guest in filter(None, map(found.state.guest, vmids)):
+        if targets := [job.target for job in found.jobs_of(guest)]:
+            holders[guest.sid] = tuple(sorted({found.replica_node(guest), *targets}))
+    return judge(holders, found.state.ha_resources, found.state.ha_rules)
+
+
+def ha_items(judgement: HaJudgement) -> Iterator[Item]:
+    usual = Item(REPLICAS, "", OK, wanted="an HA rule for the nodes with its data", found="such a rule")
+    for sid in judgement.fine:
+        yield replace(usual, subject=f"HA of {sid}")
+    for proposal in judgement.proposals:
+        for sid in proposal.added:
+            yield replace(usual, subject=f"HA of {sid}", state=DRIFTED, found="none")
+    for other in judgement.contradictions:
+        yield replace(usual, subject=f"HA of {other.resource}", state=DRIFTED, found=other.why)

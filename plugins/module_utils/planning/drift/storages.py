@@ -1,0 +1,182 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The ZFS storages against those that are wanted, and the disks that are on others."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Any
+
+from ...model.cluster import Guest
+from ...model.disk import Disk, DiskKind
+from ...model.disk_move import places
+from ...model.guest_config import GuestConfig
+from ...model.propstring import words
+from ...model.quantity import count, few
+from ...model.storage import DISK_CONTENT, DISKS, limits, takes_disks
+from ...model.storage_types import ZFS
+from ...model.zfs_storage import CONTENT, Fixed, ZfsDefinition, distance, plan, values_of
+from .found import DRIFTED, MAINTENANCE, NOT_SET, OK, STORAGES, UNKNOWN, FoundCluster, Item, compared
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class GuestOnStorage:
+    """A guest that has to leave a storage.
+
+    :ivar target: empty if no wanted storage can take its disks. :ivar renamed: only the storage ID changes.
+    :ivar keys: the disks for ``move_disk``. :ivar rest: what the API cannot move, such as the disks of snapshots.
+    """
+
+    guest: Guest
+    source: str
+    target: str
+    renamed: bool
+    keys: tuple[str, ...]
+    rest: tuple[str, ...]
+    bytes: int
+
+
+def completed(want: ZfsDefinition, row: Mapping[str, Any] | None, exact: bool) -> ZfsDefinition:
+    """Return the definition with what goes without saying. :param exact: what it leaves out has its default."""
+    there = values_of(row or {})
+    if want.content is None and (exact or takes_disks(words(there.get("content"))) != DISKS):
+        want = replace(want, content=CONTENT)
+    if not exact:
+        return want
+    usual = f"/{want.pool}"
+    return replace(
+        want,
+        sparse=bool(want.sparse),
+        blocksize=want.blocksize or "",
+        mountpoint=want.mountpoint or (None if there.get("mountpoint", usual) == usual else usual),
+        bwlimit={**dict.fromkeys(limits(there.get("bwlimit"))), **want.bwlimit},
+    )
+
+
+def unwanted(found: FoundCluster, wishes: Sequence[ZfsDefinition]) -> list[str]:
+    return sorted(found.zfs.keys() - {want.id for want in wishes})
+
+
+def storage_items(found: FoundCluster, wishes: Sequence[ZfsDefinition]) -> Iterator[Item]:
+    """:param wishes: see :func:`completed`."""
+    for want in wishes:
+        row = found.definitions.get(want.id)
+        if row is None and STORAGES in found.hidden:
+            continue
+        yield definition_item(want, row)
+        if row is not None and not want.disable:
+            yield from _on_nodes(found, want.id)
+    for name in unwanted(found, wishes):
+        users = count(len(list(_users(found, name))), "guest")
+        text = f"on {found.zfs[name].get('pool')}, used by {users}"
+        yield Item(STORAGES, name, DRIFTED, wanted="not defined", found=text)
+
+
+def definition_item(want: ZfsDefinition, row: Mapping[str, Any] | None) -> Item:
+    try:
+        change = plan(row, want)
+    except Fixed as fixed:
+        wanted, found = f"{fixed.key} {fixed.wanted}", f"{fixed.key} {fixed.found}"
+        return Item(STORAGES, want.id, DRIFTED, wanted=wanted, found=found)
+    keys = sorted({*change.put, *change.delete}) if change.changed and not change.creates else ["pool"]
+    wanted, found = _described(change.after, keys), _described(change.before, keys)
+    return compared(STORAGES, want.id, wanted=wanted, found=found, same=not change.changed)
+
+
+def _described(values: Mapping[str, str] | None, keys: Sequence[str]) -> str:
+    if values is None:
+        return "not defined"
+    return "; ".join(f"{key} {values.get(key, 'all' if key == 'nodes' else NOT_SET)}" for key in keys)
+
+
+def _on_nodes(found: FoundCluster, name: str) -> Iterator[Item]:
+    """A definition says nothing about whether the nodes have the pool."""
+    storage = found.state.storage(name)
+    nodes = [node.name for node in found.state.nodes if storage is not None and storage.on(node.name)]
+    active = {node: status.active for node in nodes if (status := found.state.storage_on(name, node)) is not None}
+    resting = [node for node in nodes if node in found.resting and not active.get(node)]
+    subject, wanted = f"{name} on its nodes", "active"
+    if inactive := [node for node in active if not active[node] and node not in resting]:
+        yield Item(STORAGES, subject, DRIFTED, wanted=wanted, found=f"not active on {few(inactive)}")
+    elif silent := [node for node in nodes if node not in active and node not in resting]:
+        yield Item(STORAGES, subject, UNKNOWN, wanted=wanted, found=f"no answer from {few(silent)}")
+    elif nodes:
+        but = f", except on {few(resting)} ({MAINTENANCE})" if resting else ""
+        yield Item(STORAGES, subject, OK, wanted=wanted, found=f"active{but}")
+
+
+def _users(found: FoundCluster, storage: str) -> Iterator[tuple[Guest, GuestConfig]]:
+    for config in found.state.guest_configs:
+        guest = found.state.guest(config.vmid)
+        if guest is not None and any(disk.storage == storage for disk in config.all_disks):
+            yield guest, config
+
+
+def unread_guests(found: FoundCluster, storage: str) -> list[Guest]:
+    """Return the guests that could have disks on a storage without it being known."""
+    nodes = words(found.zfs[storage].get("nodes"))
+    configs = ((guest, found.state.config(guest.vmid)) for guest in found.state.guests)
+    return [
+        guest
+        for guest, config in configs
+        if (config is None and guest.node in (nodes or [guest.node]))
+        or (config is not None and config.snapshot is not None and config.snapshot_disks is None)
+    ]
+
+
+def departures(found: FoundCluster, wishes: Sequence[ZfsDefinition], source: str) -> list[GuestOnStorage]:
+    """Return the guests that use a storage, those with replicas last."""
+    rows = [_departure(found, wishes, source, guest, config) for guest, config in _users(found, source)]
+    return sorted(rows, key=lambda item: (bool(found.state.jobs_of(item.guest.vmid)), item.guest.vmid))
+
+
+def _departure(
+    found: FoundCluster, wishes: Sequence[ZfsDefinition], source: str, guest: Guest, config: GuestConfig
+) -> GuestOnStorage:
+    fit = (
+        want
+        for want in wishes
+        if not want.disable
+        and guest.node in (want.nodes or [guest.node])
+        and DISK_CONTENT[guest.type] in takes_disks(want.content or CONTENT)
+    )
+    target = min(fit, key=lambda want: distance(want, str(found.zfs[source].get("pool"))), default=None)
+    renamed = target is not None and is_other_id(found, source, target)
+    keys, rest = [], []
+    for disk in (disk for disk in config.disks if disk.storage == source):
+        if twin := _twin(config, disk, target.id if target is not None and renamed else ""):
+            keys.append(twin)
+        elif disk.attached or (disk.kind is DiskKind.UNUSED and guest.type == "qemu"):
+            keys.append(disk.key)
+        else:
+            rest.append(disk.key)
+    held = (item for item in config.snapshot_disks or () if item.disk.storage == source)
+    rest += sorted({f"snapshot {name}" for item in held for name in item.snapshots})
+    rest += ["a pending change"] if any(disk.storage == source for disk in config.pending_disks) else []
+    return GuestOnStorage(
+        guest=guest,
+        source=source,
+        target=target.id if target is not None else "",
+        renamed=renamed,
+        keys=tuple(dict.fromkeys(keys)),
+        rest=tuple(rest),
+        bytes=0 if renamed else sum(disk.size or 0 for disk in config.disks if disk.storage == source),
+    )
+
+
+def _twin(config: GuestConfig, disk: Disk, target: str) -> str:
+    """Return the disk that an unused one names by its old ID, after an interrupted change of the ID."""
+    volid = f"{target}:{disk.volid.partition(':')[2]}"
+    return next((other.key for other in config.disks if other.volid == volid and disk.kind is DiskKind.UNUSED), "")
+
+
+def is_other_id(found: FoundCluster, source: str, want: ZfsDefinition) -> bool:
+    """Return whether ``move_disk`` would only change the ID, once the wanted storage is defined."""
+    try:
+        values = plan(found.definitions.get(want.id), want).after or {}
+    except Fixed:
+        return False
+    rows = [found.zfs[source], {"storage": want.id, "type": ZFS, **values}]
+    known = places(rows, rows)
+    return known[source].same_as(known[want.id])

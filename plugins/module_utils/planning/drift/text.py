@@ -1,0 +1,92 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Writes exported variables as a person would: short values on one line, and the names of guests beside their IDs."""
+
+from __future__ import annotations
+
+import re
+import textwrap
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
+
+from ...model.record import printable
+from .export import Section
+
+WIDTH = 120
+_GUESTS_PER_LINE = 5
+_PLAIN = re.compile(r"[A-Za-z][\w./-]*(?: [\w./-]+)*|\d+(?:\.\d+){3}/\d+|\d+[kKM]|/[\w./-]+", re.ASCII)
+_KEYWORDS = frozenset({"y", "n", "yes", "no", "on", "off", "true", "false", "null"})
+_TEMPLATE = re.compile(r"\{[{%#]|^#jinja2:")
+
+
+def file_text(cluster: str, sections: Sequence[Section], names: Mapping[int, str]) -> str:
+    """:param names: of guests, by VMID."""
+    lines = ["---", *_comment(f"The cluster {cluster}. pve.mobility.drift compares it with this file.")]
+    for section in sections:
+        lines += ["", *_comment(section.heading + ("" if section.variables else " (none)"))]
+        for note in section.notes:
+            lines += _comment(f"Note: {note}")
+        for name, value in section.variables.items():
+            lines += _variable(name, value, names)
+    return "\n".join(lines) + "\n"
+
+
+def _comment(text: str) -> list[str]:
+    text = "".join(char if char.isprintable() else " " for char in text)
+    return textwrap.wrap(text, WIDTH, initial_indent="# ", subsequent_indent="# ", break_on_hyphens=False)
+
+
+def _variable(name: str, value: Any, names: Mapping[int, str]) -> Iterator[str]:
+    if isinstance(value, dict) and all(isinstance(item, dict) for item in value.values()):
+        yield f"{name}:"
+        yield from (f"  {_flow(key)}: {_flow(item)}" for key, item in value.items())
+    elif isinstance(value, list) and isinstance(value[0], dict):
+        yield f"{name}:"
+        for rule in value:
+            first, *others = _rule(rule, names)
+            yield f"  - {first}"
+            yield from (f"    {line}" for line in others)
+    else:
+        yield f"{name}: {_flow(value)}"
+
+
+def _rule(rule: Mapping[str, Any], names: Mapping[int, str]) -> Iterator[str]:
+    for key, value in rule.items():
+        if key == "guests":
+            yield from _guests(value, names)
+        elif key == "per_replica":
+            yield f"{key}:"
+            yield from (f"  - {_flow(item)}" for item in value)
+        else:
+            yield f"{key}: {_flow(value)}"
+
+
+def _guests(vmids: Sequence[int], names: Mapping[int, str]) -> Iterator[str]:
+    def named(some: Sequence[int]) -> str:
+        return "  # " + ", ".join(printable(names.get(vmid) or "?") for vmid in some)
+
+    if len(vmids) <= _GUESTS_PER_LINE:
+        yield f"guests: {_flow(list(vmids))}{named(vmids)}"
+        return
+    yield "guests: ["
+    for start in range(0, len(vmids), _GUESTS_PER_LINE):
+        some = vmids[start : start + _GUESTS_PER_LINE]
+        yield f"  {', '.join(map(str, some))},{named(some)}"
+    yield "]"
+
+
+def _flow(value: Any) -> str:
+    if isinstance(value, dict):
+        return "{" + ", ".join(f"{_flow(key)}: {_flow(item)}" for key, item in value.items()) + "}"
+    if isinstance(value, list):
+        return "[" + ", ".join(map(_flow, value)) + "]"
+    return _text(value) if isinstance(value, str) else str(value).lower()
+
+
+def _text(value: str) -> str:
+    """Return text so that YAML reads it as text, and Ansible does not take it for a template."""
+    if _PLAIN.fullmatch(value) and value.lower() not in _KEYWORDS:
+        return value
+    escaped = value.replace("\\", "\\\\").replace('"', '\\"')
+    quoted = '"' + "".join(char if char.isprintable() else f"\\U{ord(char):08x}" for char in escaped) + '"'
+    return f"!unsafe {quoted}" if _TEMPLATE.search(value) else quoted

@@ -1,0 +1,133 @@
+#!/usr/bin/python
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+# GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
+"""A cluster is as its variables say."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: apply
+short_description: Repair the drift of a cluster
+version_added: 1.0.0
+author: pve.mobility contributors (@pve-mobility)
+description:
+  - Repairs what M(pve.mobility.drift_info) finds, in the order storages, network, disks, replicas, placement. It does
+    so as the modules C(zfs_storage), C(cluster_options), C(move_disk), C(replication_policy) and C(drain) would.
+  - It prints its steps with an estimate first. A step that is not allowed, is not possible or fails stops no other one.
+    The task fails unless a new comparison at the end finds no drift.
+  - Disks on a ZFS storage that is not wanted move to a wanted one, and its ID is removed. If both are IDs of one
+    dataset, nothing is copied, replicas included. Guests are shut down for a moment then, and their replication rests
+    until the old ID is gone. Snapshots need the node in the inventory, with SSH as root.
+  - After an interruption, run it again. Guests that it has shut down and jobs that it has disabled are recorded.
+notes:
+  - "Privileges: C(VM.Audit) on C(/vms), C(Sys.Audit) on C(/), C(Datastore.Audit) on C(/storage), and those of the
+    modules whose work a step does."
+extends_documentation_fragment:
+  - pve.mobility.api
+  - pve.mobility.attributes
+  - pve.mobility.wanted
+  - pve.mobility.policy
+  - pve.mobility.policy.placement
+  - pve.mobility.record
+attributes:
+  diff_mode:
+    details:
+      - Shows the drifted items as they were and as they are wanted.
+options:
+  allow:
+    description:
+      - V(moves) of guests and disks, V(stops) of guests, which a move of a container or a change of a storage ID needs,
+        and V(removals) of replicas, storage IDs and the sources of copied disks.
+    type: list
+    elements: str
+    default: []
+  accept:
+    description: IDs of findings that do not stop a move.
+    type: list
+    elements: str
+    default: []
+  timeout:
+    description: Maximum time for each step in seconds; V(0) means no limit.
+    type: str
+    default: 1h
+seealso:
+  - module: pve.mobility.drift_info
+  - module: pve.mobility.export_info
+"""
+
+EXAMPLES = r"""
+- name: Keep the name servers apart, and move them if need be
+  pve.mobility.apply:
+    wanted:
+      pve_placement:
+        - {name: name servers, guests: [dns1, dns2], keep: apart}
+    allow: [moves, stops]
+"""
+
+RETURN = r"""
+done: {description: Whether the cluster is as wanted now., returned: success, type: bool}
+summary: {description: The result in one line., returned: success, type: str, sample: "No drift: 9 items in order."}
+steps:
+  description:
+    - The steps. C(state) is V(planned) in check mode, V(done), V(failed), V(not allowed) or V(impossible), and C(why)
+      has the reason. C(needs) are the words of O(allow). C(bytes) and C(duration_s) are estimates.
+  returned: success
+  type: list
+  elements: dict
+  sample:
+    [{area: placement, what: Move 210 dns2 to pve2, state: done, why: "", needs: [moves, stops], bytes: 0,
+    duration_s: 6}]
+estimate:
+  description: What the allowed steps were expected to copy and to take. New replicas count with their boot disk.
+  returned: success
+  type: dict
+  sample: {bytes: 0, duration_s: 6}
+state: {description: "As in M(pve.mobility.drift_info), afterwards.", returned: success, type: str, sample: ok}
+counts:
+  description: As in M(pve.mobility.drift_info), afterwards.
+  returned: success
+  type: dict
+  sample: {drifted: 0, unknown: 0, ok: 9}
+compared:
+  description: As in M(pve.mobility.drift_info), afterwards.
+  returned: success
+  type: list
+  elements: dict
+  sample: [{area: storages, subject: tank, state: ok, wanted: pool tank/vm, found: pool tank/vm}]
+failure:
+  description:
+    - Details. C(kind) is one of R(these errors, ansible_collections.pve.mobility.docsite.errors). If drift is left,
+      it also has the other results.
+  returned: failure
+  type: dict
+  sample: {kind: blocked}
+"""
+
+from typing import Any
+
+from ..module_utils.execution.drift.apply import run as repair
+from ..module_utils.execution.drift.wanted import WANTED_OPTIONS
+from ..module_utils.execution.policy import WHOLE
+from ..module_utils.execution.status import HostOf
+from ..module_utils.inputs.host_facts import port_speeds
+from ..module_utils.surface import Call, main, spec
+from ..module_utils.work.record import RECORD_OPTIONS
+
+SPEC = spec(
+    **WANTED_OPTIONS,
+    allow={"type": "list", "elements": "str", "default": []},
+    accept={"type": "list", "elements": "str", "default": []},
+    timeout={"type": "str", "default": "1h"},
+    **WHOLE,
+    **RECORD_OPTIONS,
+)
+
+
+def work(call: Call, host_of: HostOf | None = None) -> dict[str, Any]:
+    speeds = port_speeds(call.params["host_facts"])
+    return repair(call.session, call.params, call.report, speeds=speeds, check=call.check, host_of=host_of)
+
+
+if __name__ == "__main__":
+    main(SPEC, work)

@@ -1,0 +1,53 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""``export_info``, ``drift_info`` and ``apply`` on a lab in this process."""
+
+from __future__ import annotations
+
+import importlib
+from functools import partial
+
+import yaml
+from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
+
+from ansible_collections.pve.mobility.plugins.module_utils.surface import result_of
+from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
+from tests.chaos.wire import ACCESS, connected
+from tests.integration.as_user import MODULES
+from tests.integration.lab_host import LabHost
+
+EVERYTHING = ["moves", "stops", "removals"]
+
+
+class Loader(yaml.SafeLoader):
+    """Reads what Ansible would not take for a template."""
+
+
+Loader.add_constructor("!unsafe", Loader.construct_scalar)
+
+
+def run(lab, name, *, check=False, step=lambda: None, shell=True, **options):
+    module = importlib.import_module(f"{MODULES}.{name}")
+    checked = ArgumentSpecValidator(module.SPEC).validate({**ACCESS, "api_host": list(lab.cluster.nodes), **options})
+    assert not checked.error_messages
+    work = module.work
+    if name == "apply" and shell:
+        work = partial(work, host_of=lambda _session, node: LabHost(lab.cluster, node))
+    with connected(lab, step):
+        return result_of(module.SPEC, work, checked.validated_parameters, check=check, report=SILENT)
+
+
+def exported(lab):
+    """Return the variables as they are read from the file."""
+    result = run(lab, "export_info")
+    assert not result.get("failed"), result.get("exception") or result["msg"]
+    variables = yaml.load(result["text"], Loader)
+    assert variables == result["variables"]
+    return variables
+
+
+def not_in_order(lab, wanted, **options):
+    """Return the state of each item that is not in order, by its area and subject."""
+    result = run(lab, "drift_info", wanted=wanted, **options)
+    assert not result.get("failed"), result.get("exception") or result["msg"]
+    return {(item["area"], item["subject"]): item["state"] for item in result["compared"] if item["state"] != "ok"}
