@@ -288,7 +288,7 @@ HARMLESS = {
         "execution/packages/job.py:begin rm",
         "execution/packages/job.py:forget rm",
         "execution/packages/major.py:trial rm",
-        "plugin_utils/reports/page.py:_write rm",
+        "plugin_utils/reports/page.py:write_text rm",
         "plugin_utils/terminal/printer.py:interruptible kill",
         "work/stores.py:delete DELETE rm",
     ),
