@@ -27,6 +27,7 @@
 #   node_host (the host with the name of the node): inventory host for maintenance mode, used if no API host runs
 #     pve-manager 9.2.33 or newer
 #   accept: IDs of findings to accept
+#   before_drain, after_drain: task files to run before the first guest leaves a node, and when its guests run again
 #   report: a file, .html, .md or .json
 #   journal: journal file
 #   state (drained): returned brings the guests back after the work on the node, restored only starts those that were
@@ -63,6 +64,8 @@
           accept: []
           maintenance: false
           node_host: ""
+          before_drain: ""
+          after_drain: ""
           report: ""
           journal: ""
           exclude: []
@@ -91,6 +94,8 @@
         drain_node_accept: "{{ variables.given.accept }}"
         drain_node_maintenance: "{{ variables.given.maintenance }}"
         drain_node_host: "{{ variables.given.node_host }}"
+        drain_node_before_drain: "{{ variables.given.before_drain and variables.given.before_drain | expanduser | realpath }}"
+        drain_node_after_drain: "{{ variables.given.after_drain and variables.given.after_drain | expanduser | realpath }}"
         drain_node_report: "{{ variables.given.report }}"
         drain_node_journal: "{{ variables.given.journal }}"
         drain_node_exclude: "{{ variables.given.exclude }}"

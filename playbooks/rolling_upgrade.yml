@@ -43,6 +43,7 @@
 #   accept_checks: checks of cluster_ready or of Ceph to accept, or pve8to9:WORD for its lines with that word
 #   node_hosts: inventory host of each node, if it is not found by its name or address
 #   before, after: task files to run before and after the upgrade of each node
+#   before_drain, after_drain: task files to run before the first guest leaves a node, and when its guests run again
 #   plan_report: report file for the plan
 #   report: files for the final report, .html, .md or .json
 #   pve_notify_url: webhook for a message at the end (Slack, Mattermost, Gotify, ntfy and others)
@@ -98,6 +99,8 @@
           node_hosts: {}
           before: ""
           after: ""
+          before_drain: ""
+          after_drain: ""
           plan_report: ""
           report: []
       register: variables
@@ -138,5 +141,7 @@
         rolling_upgrade_hosts: "{{ hosts | default({}) | combine(variables.given.node_hosts) }}"
         rolling_upgrade_before: "{{ variables.given.before and variables.given.before | expanduser | realpath }}"
         rolling_upgrade_after: "{{ variables.given.after and variables.given.after | expanduser | realpath }}"
+        rolling_upgrade_before_drain: "{{ variables.given.before_drain and variables.given.before_drain | expanduser | realpath }}"
+        rolling_upgrade_after_drain: "{{ variables.given.after_drain and variables.given.after_drain | expanduser | realpath }}"
         rolling_upgrade_plan_report: "{{ variables.given.plan_report }}"
         rolling_upgrade_reports: "{{ variables.given.report }}"

@@ -262,6 +262,7 @@ HARMLESS = {
         "execution/remote/settle.py:_go_back unlock",
         "execution/remote/settle.py:may_delete destroy",
         "execution/storage/orphans.py:orphan_warning destroy",
+        "execution/upgrade/service.py:_onboot_command unlock",
         "model/streams.py:end_command kill",
         "planning/recovery/datasets.py:unpin_commands destroy",
         "planning/recovery/leftovers.py:_membership votes",
@@ -269,6 +270,7 @@ HARMLESS = {
         "planning/recovery/leftovers.py:leftovers DELETE destroy",
         "planning/storage/storage_drain.py:_kept destroy",
         "planning/storage/zfs_standard.py:_moves delete=",
+        "planning/upgrade/onboot.py:with_onboot unlock",
         "work/record.py:problems DELETE",
     ),
     "A setting that the diff shows or the record keeps, so that it can be set again": (
@@ -279,6 +281,7 @@ HARMLESS = {
         "execution/remote/belongings.py:_leave_pool delete=",
         "execution/replication/policy.py:create_rules DELETE",
         "execution/replication/writes.py:_send delete=",
+        "execution/upgrade/service.py:_set_onboot unlock",
         "execution/packages/major.py:switch rm",
     ),
     "Our own files, records and process": (

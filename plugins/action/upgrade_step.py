@@ -29,7 +29,7 @@ from ..plugin_utils.terminal.upgrade import UpgradeTerminal
 from .upgrade_report import without_secrets
 
 PREFIX = "rolling_upgrade_"
-_TASK_FILES = ("before", "install", "restart", "after", "find_needs")
+_TASK_FILES = ("before", "install", "restart", "after", "before_drain", "after_drain", "find_needs")
 _NODE_LISTS = ("nodes", "to", "order", "last")
 
 

@@ -190,6 +190,12 @@ moves:
   sample:
     [{vmid: 104, name: billing-db, state: moved, source: pve1, target: pve3, planned: pve3, planned_start_s: 0.0,
     planned_s: 540.0, attempts: 1, msg: ""}]
+guests:
+  description: What happens to each guest. C(action) is V(live), V(restart), V(offline), V(shutdown) or V(stay).
+  returned: success
+  type: list
+  elements: dict
+  sample: [{vmid: 104, name: billing-db, type: qemu, tags: [db], node: pve1, action: live, target: pve3}]
 left:
   description:
     - Guests that are still on the node, with the reason and a remedy. C(fate) is V(stays), V(stop) or V(holds).
@@ -291,6 +297,7 @@ from typing import Any
 
 from ..module_utils.compat.short_calls import FOLLOW, FOR_SECONDS, WAIT, short_calls
 from ..module_utils.execution.drain.drain import run as drain
+from ..module_utils.execution.drain.fates import guests_of
 from ..module_utils.execution.drain.request import from_options
 from ..module_utils.execution.drain.restore import abandon, bring_back, restore
 from ..module_utils.execution.policy import WHOLE
@@ -329,9 +336,11 @@ def work(call: Call) -> dict[str, Any]:
     params = call.params
     request = from_options(params)
     if params["state"] == "drained":
-        return drain(call.session, request, call.report, check=call.check)
+        result = drain(call.session, request, call.report, check=call.check)
+        return result | {"guests": guests_of(call.session, result)}
     settle = {"restored": restore, "returned": bring_back, "abandoned": abandon}[params["state"]]
-    return settle(call.session, request, call.report, check=call.check)
+    result = settle(call.session, request, call.report, check=call.check)
+    return result | {"guests": guests_of(call.session, result)}
 
 
 if __name__ == "__main__":

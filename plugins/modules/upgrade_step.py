@@ -33,15 +33,16 @@ options:
     description: The step. The tasks of the role show their order.
     type: str
     required: true
-    choices: [look, abandon, resume, check, checklist, plan, begin_round, allow_hook, fail_hook, start_installation,
-      switch_sources, finish_installation, allow_restarts, restart, wait, end_round, complete, close]
+    choices: [look, abandon, resume, check, checklist, plan, begin_round, allow_hook, fail_hook, end_hook, empty,
+      start_installation, switch_sources, finish_installation, allow_restarts, restart, wait, release, end_round,
+      complete, close]
   node:
     description: The node, for steps that work on one.
     type: str
   hook:
     description: Which of the user's files of tasks V(allow_hook) and V(fail_hook) are about.
     type: str
-    choices: [before, install, restart, after]
+    choices: [before, install, restart, after, before_drain, after_drain]
   why:
     description: The message of the task that has failed, for V(fail_hook).
     type: str
@@ -75,6 +76,11 @@ answer:
   returned: by the steps close and abandon, if there was an upgrade
   type: str
   sample: "5 of 5 nodes done in 1 h 52 min: 212 moves, 318 GiB, 5 reboots."
+load:
+  description: Percentage of memory in use, by node.
+  returned: by the step close, if there was an upgrade
+  type: dict
+  sample: {pve1: 6, pve2: 58}
 outstanding:
   description: What still runs old code, as sentences.
   returned: by the step close, if there was an upgrade
@@ -106,12 +112,12 @@ from ..module_utils.surface import Call, main, spec
 
 _STEPS = """
     look abandon resume check checklist plan begin_round allow_hook fail_hook start_installation switch_sources
-    finish_installation allow_restarts restart wait end_round complete close
+    finish_installation allow_restarts restart wait end_round complete close end_hook empty release
 """
 SPEC = spec(
     step={"type": "str", "required": True, "choices": _STEPS.split()},
     node={"type": "str"},
-    hook={"type": "str", "choices": ["before", "install", "restart", "after"]},
+    hook={"type": "str", "choices": ["before", "install", "restart", "after", "before_drain", "after_drain"]},
     why={"type": "str"},
     needs={"type": "dict", "default": {}},
     began={"type": "int", "default": 0},

@@ -3,6 +3,7 @@
 """Each option of the policy through each command that moves guests: it is obeyed or refused, never ignored."""
 
 import itertools
+from contextlib import contextmanager, nullcontext
 from unittest import mock
 
 import pytest
@@ -69,6 +70,22 @@ def return_after_recovery(lab):
 COMMANDS = [each_guest, all_guests, drain, return_after_drain, upgrade, return_after_recovery]
 
 
+@contextmanager
+def serving_until_moved(lab):
+    """Let all connections succeed until the first move. Yield the hosts that were tried after that."""
+    tried = []
+
+    def connect(address, _seconds):
+        moves = [entry.path for entry in lab.gateway.log.since(0) if entry.write and entry.path.endswith("/migrate")]
+        if any(f"/{CT}/" in path or not address[0].startswith("dns") for path in moves):
+            tried.append(address[0])
+            raise ConnectionRefusedError
+        return nullcontext()
+
+    with mock.patch("socket.create_connection", connect):
+        yield tried
+
+
 class Seen:
     """What the cluster saw of a command."""
 
@@ -80,9 +97,8 @@ class Seen:
         lab.gateway.log.clear()
         if "boot_timeout" in policy:
             policy = {"proof_by_tag": OBEYED["proof_by_tag"][0], **policy}
-        with mock.patch("socket.create_connection", side_effect=ConnectionRefusedError) as connect:
+        with serving_until_moved(lab) as self.tried:
             run({name: value(homes) if callable(value) else value for name, value in policy.items()})
-        self.tried = [address[0] for (address, _seconds), _more in connect.call_args_list]
         self.writes = [entry for entry in lab.gateway.log.since(0) if entry.write]
         self.starts = {int(entry.path.split("/")[4]): entry for entry in self.writes if entry.path.endswith("/migrate")}
         lab.advance(30)
@@ -141,15 +157,26 @@ def test_a_command_obeys_each_option(command):
 
 def test_a_proof_that_cannot_run_in_a_container_is_refused_before_anything_moves():
     outcome = drain(cluster())({"proof": "53"})
-    assert (outcome.result["failure"]["kind"], outcome.writes) == ("unsupported", [])
+    writes = [request for request in outcome.writes if not request.endswith("/agent/exec")]
+    assert (outcome.result["failure"]["kind"], writes) == ("unsupported", [])
 
 
 def test_a_guest_that_does_not_serve_counts_against_its_budget():
     lab = recovery_case.alive({vmid: guest(type="ct", tags=["dns"]) for vmid in (200, 201)})
-    with mock.patch("socket.create_connection", side_effect=ConnectionRefusedError):
+    with serving_until_moved(lab):
         outcome = drain(lab)({"proof": "{name}:53", "max_down": {"dns": 1}})
     assert "has not proved that it serves" in outcome.result["msg"]
     assert sorted(node for _vmid, node in recovery_case.running(lab)) == ["pve1", "pve2"]
+
+
+@pytest.mark.parametrize("command", [all_guests, drain])
+def test_a_proof_that_failed_before_stops_nothing_but_counts_as_down(command):
+    lab = recovery_case.alive({vmid: guest(type="ct", tags=["dns"]) for vmid in (200, 201)})
+    with mock.patch("socket.create_connection", side_effect=ConnectionRefusedError):
+        assert "(already down)" in command(lab)({"proof": "{name}:53", "max_down": {"dns": 1}}).result["msg"]
+        outcome = command(lab)({"proof": "{name}:53"})
+    assert not outcome.failed
+    assert "The proof already failed before the work for 200" in outcome.result["warnings"][0]
 
 
 def test_no_option_is_left_out():

@@ -363,6 +363,17 @@ def test_a_window_ends_between_nodes(start, window):
     assert places(lab) == homes
 
 
+@pytest.mark.parametrize("first", [{"max_nodes": 1}, {"nodes": ["pve1"]}, {}])
+def test_homing_can_be_asked_for_by_a_later_run_and_afterwards(start, first):
+    lab = start(ceph=None)
+    homes = places(lab)
+    load, advice = job(lab, **first).succeed().report["balance"]
+    assert (load.count("%"), advice.endswith("rolling_upgrade -e homing=end"), places(lab) != homes) == (3, True, True)
+    assert "homing" in job(lab, homing="end").succeed().text
+    assert places(lab) == homes
+    assert "reminder" not in str(lab.get("/pools"))
+
+
 def test_giving_up_undoes_what_is_safe(start):
     lab = start()
     before = operator_state(lab)

@@ -8,6 +8,7 @@ The steps of a round and the defaults are read from the role. Use it inside ``te
 from __future__ import annotations
 
 import itertools
+import re
 import tempfile
 
 import yaml
@@ -131,15 +132,18 @@ class Job(Report):
             for node in nodes if "loop" in task else [None]:
                 if "vars" in task:
                     self._hook(task["vars"]["rolling_upgrade_hook"], node)
-                else:
+                elif "when" not in task or task["when"].split("'")[1] in self.looked["hooks"]:
                     self.step(task["pve.mobility.upgrade_step"]["step"], node)
 
     def _hook(self, hook, node):
-        if hook in self.looked["hooks"] and self.step("allow_hook", node, hook=hook)["due"]:
+        if hook in self.looked["hooks"] and (turn := self.step("allow_hook", node, hook=hook))["due"]:
             try:
-                self.variables[hook](node)
+                self.variables[hook](node, *([turn["guests"]] if "guests" in turn else []))
             except MobilityError as error:
                 self.step("fail_hook", node, hook=hook, why=error.message)
+            else:
+                if hook == "after_drain":
+                    self.step("end_hook", node)
 
 
 def operator_state(lab):
@@ -160,6 +164,8 @@ def records(lab):
     """Return the texts that stand for work: other pools, and what follows the first line in the pool of the records."""
     comments = {row["poolid"]: row.get("comment", "") for row in lab.get("/pools")}
     resting = comments.pop("pve-mobility", "").partition("\n")[2]
+    # The note of the homes of guests is no work.
+    resting = re.sub(r"\[reminder-upgrade-r\d+\] .*\n.*\n?", "", resting)
     return comments | ({"pve-mobility": resting} if resting else {})
 
 

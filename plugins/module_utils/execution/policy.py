@@ -8,15 +8,16 @@ from collections.abc import Collection, Mapping
 from dataclasses import replace
 from typing import Any
 
+from ..api.session import Session
 from ..checks.judge import kinds
 from ..inputs.placement import parse_placement, placement_of
 from ..model.cluster import Guest, Node
-from ..planning.placement.budgets import parse_max_down
+from ..planning.placement.budgets import budgets_of, parse_max_down
 from ..planning.placement.plan import ParallelLimits
 from ..planning.placement.policy import Pinned, Policy
 from .accepting import check_minimum, judging, names, requested
 from .move.request import MoveRequest
-from .proofs import Proofs
+from .proofs import Proofs, failed_before, is_address
 
 PLACEMENT: dict[str, dict[str, Any]] = {"placement": {"type": "raw"}}
 POLICY: dict[str, dict[str, Any]] = {
@@ -74,6 +75,28 @@ def each_move(options: Mapping[str, Any], policy: Policy) -> MoveRequest:
     return requested(
         MoveRequest, options, guest="", targets=(), storage_map=judge.storage_map, accept=judge.accept, proofs=proofs
     )
+
+
+def read_proofs(
+    session: Session,
+    request: MoveRequest,
+    policy: Policy,
+    *,
+    guests: Collection[Guest],
+    moving: Collection[int],
+    check: bool,
+) -> tuple[MoveRequest, Policy, list[str]]:
+    """Read the proofs of the guests that will move, and of those that share a budget, before any work.
+
+    Return request and policy with those that fail, and a warning about them. Check mode runs nothing in a guest.
+    """
+    proofs = request.proofs
+    concerned = set(moving).union(*(budget.members for budget in budgets_of(guests, policy.max_down)))
+    asked = [guest for guest in guests if guest.vmid in concerned and (not check or is_address(proofs.of(guest)))]
+    failing = proofs.read(session, asked)
+    vmids = frozenset(guest.vmid for guest in failing)
+    request = replace(request, proofs=replace(proofs, failing=vmids))
+    return request, replace(policy, failing=vmids), [failed_before(failing)] if failing else []
 
 
 def for_cluster(policy: Policy, guests: Collection[Guest], nodes: Collection[Node], *, lenient: bool = False) -> Policy:

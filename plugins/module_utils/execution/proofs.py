@@ -5,17 +5,22 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Collection, Iterable, Mapping
-from dataclasses import dataclass, field
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any
 
-from ..api.errors import PermissionDenied, TaskFailed, Unsupported
+from ..api.errors import Lost, PermissionDenied, TaskFailed, TransientError, Unsupported
+from ..api.session import Session
 from ..model.cluster import Guest
-from ..model.quantity import few
-from ..work.steps import ClusterSteps, Steps
+from ..model.quantity import are, few
+from ..work.engine import Group, wait
+from ..work.steps import ClusterSteps, Lane, Steps
 from .failover.boot import Boot
 
+FIRST_LOOK_S = 6.0
+"""Before the work, a guest gets a few attempts, so that one lost packet does not excuse it later."""
+AT_ONCE = 50
 Inside = Callable[[Guest, str], None]
 """Runs a command in a container, and raises an error if it fails."""
 
@@ -27,12 +32,16 @@ def is_address(proof: str) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class Proofs:
-    """:ivar timeout: seconds for each guest. :ivar inside: None for work that has no shell on the nodes."""
+    """:ivar timeout: seconds for each guest. :ivar inside: None for work that has no shell on the nodes.
+
+    :ivar failing: guests that did not pass before the work, and so have nothing to prove after it.
+    """
 
     usual: str = ""
     by_tag: Mapping[str, Any] = field(default_factory=dict)
     timeout: float = 300.0
     inside: Inside | None = None
+    failing: frozenset[int] = frozenset()
 
     @classmethod
     def from_options(cls, options: Mapping[str, Any]) -> Proofs:
@@ -46,6 +55,8 @@ class Proofs:
 
     def of(self, guest: Guest) -> str:
         """Return the proof for a guest; empty if there is none."""
+        if guest.vmid in self.failing:
+            return ""
         proof = self.for_tags(guest.tags)
         return proof.replace("{name}", guest.name) if is_address(proof) else proof
 
@@ -60,6 +71,42 @@ class Proofs:
                 f"The proof cannot be checked for {few(labels)}, because the API runs nothing in containers. Give"
                 " HOST:PORT, or use proof_by_tag."
             )
+
+    def provable(self, guests: Iterable[Guest]) -> list[Guest]:
+        """Return the guests whose proof can be read now."""
+        running = (guest for guest in guests if guest.status == "running" and guest.lock != "migrate")
+        return [guest for guest in running if self.of(guest) and self.is_possible(guest)]
+
+    def read(self, session: Session, guests: Iterable[Guest], *, patient: bool = False) -> list[Guest]:
+        """Return the guests that do not pass. :param patient: they may still be booting.
+
+        :raises PermissionDenied: this account may not run a proof in a VM.
+        """
+        proofs = self if patient else replace(self, timeout=min(self.timeout, FIRST_LOOK_S))
+        waiting, failing = self.provable(guests), []
+        group: Group[Guest, Lane] = Group(session.clock)
+
+        def look() -> bool:
+            while waiting and len(group.items) < AT_ONCE:
+                guest = waiting.pop()
+                group.add(guest, Lane(proofs.require(ClusterSteps(session), guest)))
+            for guest, _lane, error in group.poll():
+                if isinstance(error, TransientError):
+                    raise Lost(f"It is unknown whether {guest.label} serves: {error.message}")
+                if error is not None and error.details.get("privileges"):
+                    raise PermissionDenied(error.message, privileges=error.details["privileges"])
+                if error is not None:
+                    failing.append(guest)
+            return not (waiting or group.items)
+
+        if waiting:
+            # A proof in a VM is a POST, but changes nothing.
+            written = session.written.made
+            try:
+                wait(look, session.clock, None, 1.0, "the proofs of guests")
+            finally:
+                session.written.made = written
+        return sorted(failing, key=lambda guest: guest.vmid)
 
     def require(self, cluster: ClusterSteps, guest: Guest) -> Steps:
         """Wait for the proof of a running guest, if it has one. :raises TaskFailed: it does not serve."""
@@ -77,7 +124,11 @@ class Proofs:
         )
         try:
             problem = (yield from boot.watch(cluster.session.clock.monotonic())).problem
-        except (PermissionDenied, TaskFailed) as error:
+        except PermissionDenied as error:
+            message = f"The proof of {guest.label} cannot be read. {error.message}"
+            facts = {"guest": guest.vmid, "node": guest.node, "proof": proof, "retry": False}
+            raise TaskFailed(message, privileges=["VM.GuestAgent.Unrestricted"], **facts) from None
+        except TaskFailed as error:
             problem = error.message.rstrip(".")
         if problem:
             message = f"{guest.label} is on {guest.node}, but has not proved that it serves: {problem}."
@@ -85,3 +136,11 @@ class Proofs:
 
 
 NO_PROOFS = Proofs()
+
+
+def failed_before(guests: Sequence[Guest]) -> str:
+    """Return the warning about a result of :meth:`Proofs.read`."""
+    return (
+        f"The proof already failed before the work for {few([guest.label for guest in guests], 20)}. That stops"
+        f" nothing, but {are(guests, 'it counts', 'they count')} as down for max_down."
+    )

@@ -78,7 +78,7 @@ def judge_drain(state: ClusterState, node: str, policy: Policy) -> JudgedPlan:
         findings += causes
         if blocking and stay.fate is Fate.HOLDS and policy.pinned is not Pinned.SKIP:
             problems.append(f"{stay.label} cannot leave {node}: {stay.why}; {stay.remedy}.")
-    problems += budget_problems(state.guests, policy.max_down, found.moves, held)
+    problems += budget_problems(state.guests, policy, found.moves, held)
     problems += [
         f"{move.label} is excluded, but an HA rule moves it with its partners; exclude all of them, or none."
         for move in found.moves

@@ -12,6 +12,18 @@ from ...module_utils.model.quantity import count, joined
 from ...module_utils.model.version import ordered
 from .maintenance import figures, left_by, of_nodes
 
+_HOMING = "ansible-playbook pve.mobility.rolling_upgrade -e homing=end"
+
+
+def _balance(journal: Mapping[str, Any]) -> list[str]:
+    """Return sentences about the load of the nodes, and how to bring guests home."""
+    load = ", ".join(f"{name} {percent} %" for name, percent in journal.get("load", {}).items())
+    found = [f"Memory in use: {load}."] if load else []
+    if (away := journal.get("away")) and journal["plan"]["homing"] == "never" and not journal["stopped"]:
+        when = "To move guests back within 7 days" if journal["finished"] else "To move guests back at the end"
+        found.append(f"{count(away, 'guest')} changed nodes. {when}: {_HOMING}")
+    return found
+
 
 def of_journal(journal: Mapping[str, Any]) -> dict[str, Any]:
     """Return the report. ``figures`` is its ``answer`` without the reason why this run ended early."""
@@ -28,6 +40,8 @@ def of_journal(journal: Mapping[str, Any]) -> dict[str, Any]:
     sentences = [figures(report), *(["Not in effect:", *outstanding] if outstanding else [])]
     return report | {
         "outstanding": outstanding,
+        "load": journal.get("load", {}),
+        "balance": _balance(journal),
         "target_version": target,
         "figures": figures(report),
         "answer": " ".join([*sentences, journal["stopped"] or journal["paused"]]).rstrip(),

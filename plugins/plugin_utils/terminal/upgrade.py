@@ -69,10 +69,12 @@ class UpgradeTerminal:
             self.report.say(text)
         for text in report["outstanding"]:
             self.report.say(f"  Not in effect: {text}", "yellow")
+        for text in report["balance"]:
+            self.report.say(f"  {text}")
         if journal["paused"]:
             self.report.say(journal["paused"])
         self._write(report, journal["plan"])
-        return {key: report[key] for key in ("title", "answer", "totals", "good", "outstanding")}
+        return {key: report[key] for key in ("title", "answer", "totals", "good", "outstanding", "load")}
 
     def _write(self, report: Mapping[str, Any], plan: Mapping[str, Any]) -> None:
         for path in self.variables["reports"]:

@@ -83,6 +83,17 @@ argument_specs:
         description: Journal file; empty for one in the user's state folder.
         type: path
         default: ""
+      drain_node_before_drain:
+        description:
+          - File of tasks to run before the first guest leaves C(pve_node). C(pve_guests) lists its guests with C(vmid),
+            C(name), C(type), C(tags), C(node), C(target) and C(action), which is V(live), V(restart), V(offline),
+            V(shutdown) or V(stay).
+        type: str
+        default: ""
+      drain_node_after_drain:
+        description: File of tasks to run when those guests run again, with the same variables.
+        type: str
+        default: ""
       drain_node_report:
         description: Report file on the controller, C(.html), C(.md) or C(.json).
         type: path
@@ -144,6 +155,10 @@ argument_specs:
         type: str
         choices: [restored, returned, abandoned]
         default: restored
+      drain_node_after_drain:
+        description: File of tasks to run for C(pve_guests), the guests that were started or moved back.
+        type: str
+        default: ""
       drain_node_parallel:
         description: How many guests to move back at the same time; 0 means no limit.
         type: int

@@ -21,8 +21,11 @@
   changed_when: false
   when: drain_node_maintenance | bool
 
-- name: Empty the node
-  pve.mobility.drain:
+- name: Find out what will happen to the guests
+  when: drain_node_before_drain != '' and not ansible_check_mode
+  check_mode: true
+  changed_when: false
+  pve.mobility.drain: &drain
     node: "{{ drain_node_name }}"
     policy: "{{ drain_node_whole }}"
     pinned: "{{ drain_node_pinned }}"
@@ -40,6 +43,18 @@
     maintenance: "{{ drain_node_maintenance }}"
     journal: "{{ drain_node_journal or omit }}"
     report: "{{ drain_node_report or omit }}"
+  register: drain_node_foreseen
+
+- name: Run your tasks before the first guest leaves
+  ansible.builtin.include_tasks: own_tasks.yml
+  vars:
+    pve_tasks: "{{ drain_node_before_drain }}"
+    pve_node: "{{ drain_node_name }}"
+    pve_guests: "{{ drain_node_foreseen.guests }}"
+  when: drain_node_foreseen.guests | default([]) != []
+
+- name: Empty the node
+  pve.mobility.drain: *drain
   register: drain_node_result
 
 - name: Turn on HA maintenance mode
@@ -61,6 +76,14 @@
         msg: >-
           {{ drain_node_switched.msg | default(ansible_failed_result.msg | default('It failed')) }}
           Maintenance mode was switched off again.
+
+- name: Run your tasks for the guests that run again
+  ansible.builtin.include_tasks: own_tasks.yml
+  vars:
+    pve_tasks: "{{ drain_node_after_drain }}"
+    pve_node: "{{ drain_node_name }}"
+    pve_guests: "{{ drain_node_result.guests | rejectattr('action', 'eq', 'shutdown') }}"
+  when: drain_node_after_drain != '' and not ansible_check_mode
 
 - name: List the guests on the node
   pve.mobility.cluster_info:

@@ -43,6 +43,14 @@
     report: "{{ drain_node_report or omit }}"
   register: drain_node_result
 
+- name: Run your tasks for the guests that run again
+  ansible.builtin.include_tasks: own_tasks.yml
+  vars:
+    pve_tasks: "{{ drain_node_after_drain }}"
+    pve_node: "{{ drain_node_name }}"
+    pve_guests: "{{ drain_node_result.guests }}"
+  when: drain_node_after_drain != '' and not ansible_check_mode
+
 - name: Make sure that all guests have returned
   ansible.builtin.assert:
     that: drain_node_away | length == 0

@@ -42,6 +42,8 @@ rolling_upgrade_install: install.yml
 rolling_upgrade_restart: ""
 rolling_upgrade_before: ""
 rolling_upgrade_after: ""
+rolling_upgrade_before_drain: ""
+rolling_upgrade_after_drain: ""
 rolling_upgrade_stop_timeout: 3m
 rolling_upgrade_maintenance_timeout: 30m
 rolling_upgrade_back_timeout: 20m

@@ -204,6 +204,17 @@ argument_specs:
         description: File of tasks to run when C(rolling_upgrade_node) is back, before guests may return to it.
         type: str
         default: ""
+      rolling_upgrade_before_drain:
+        description:
+          - File of tasks to run before the first guest leaves C(pve_node). C(pve_guests) lists its guests with C(vmid),
+            C(name), C(type), C(tags), C(node), C(target) and C(action), which is V(live), V(restart), V(offline),
+            V(shutdown) or V(stay).
+        type: str
+        default: ""
+      rolling_upgrade_after_drain:
+        description: File of tasks to run when those guests run again, with the same variables.
+        type: str
+        default: ""
       rolling_upgrade_stop_timeout:
         description: Seconds to wait for a guest to shut down.
         type: str

@@ -12,7 +12,15 @@
   when: rolling_upgrade_turn.due
   block:
     - name: Run your tasks for {{ rolling_upgrade_node }}
-      ansible.builtin.include_tasks: "{{ lookup('ansible.builtin.vars', 'rolling_upgrade_' ~ rolling_upgrade_hook) }}"
+      ansible.builtin.include_tasks: "own_tasks.yml"
+      vars:
+        pve_tasks: "{{ lookup('ansible.builtin.vars', 'rolling_upgrade_' ~ rolling_upgrade_hook) }}"
+        pve_node: "{{ rolling_upgrade_node }}"
+        pve_guests: "{{ rolling_upgrade_turn.guests | default([]) }}"
+
+    - name: Record that your tasks have run
+      pve.mobility.upgrade_step: {step: end_hook, node: "{{ rolling_upgrade_node }}"}
+      when: rolling_upgrade_hook == 'after_drain'
 
     - name: Switch the package sources to Proxmox VE 9
       pve.mobility.upgrade_step: {step: switch_sources, node: "{{ rolling_upgrade_node }}"}
@@ -21,7 +29,8 @@
       when: rolling_upgrade_hook == 'install' and rolling_upgrade_leaps
 
     - name: Install Proxmox VE 9 with your tasks
-      ansible.builtin.include_tasks: "{{ rolling_upgrade_install }}"
+      ansible.builtin.include_tasks: own_tasks.yml
+      vars: {pve_tasks: "{{ rolling_upgrade_install }}"}
       when: rolling_upgrade_switched.due | default(false)
   rescue:
     - name: Keep the node out of service

@@ -11,12 +11,22 @@
 - name: Upgrade them
   when: rolling_upgrade_round.steps != []
   block:
-    - name: Run your tasks before the upgrade
+    - name: Run your tasks before the first guest leaves
       ansible.builtin.include_tasks: upgrade_hook.yml
-      vars: {rolling_upgrade_hook: before}
+      vars: {rolling_upgrade_hook: before_drain}
       when: &given rolling_upgrade_hook in rolling_upgrade_run.hooks
       loop: &steps "{{ rolling_upgrade_round.steps }}"
       loop_control: &step {loop_var: rolling_upgrade_step, label: "{{ rolling_upgrade_node }}"}
+    - name: Empty the nodes after your tasks
+      pve.mobility.upgrade_step: {step: empty}
+      delegate_to: "{{ rolling_upgrade_shell }}"
+      when: "'before_drain' in rolling_upgrade_run.hooks"
+    - name: Run your tasks before the upgrade
+      ansible.builtin.include_tasks: upgrade_hook.yml
+      vars: {rolling_upgrade_hook: before}
+      when: *given
+      loop: *steps
+      loop_control: *step
     - name: Start the installation
       pve.mobility.upgrade_step: {step: start_installation, node: "{{ item }}"}
       delegate_to: &node "{{ rolling_upgrade_found.hosts[item] | default(item) }}"
@@ -51,6 +61,16 @@
     - name: Run your tasks after the upgrade
       ansible.builtin.include_tasks: upgrade_hook.yml
       vars: {rolling_upgrade_hook: after}
+      when: *given
+      loop: *steps
+      loop_control: *step
+    - name: Let the guests run again before your tasks
+      pve.mobility.upgrade_step: {step: release}
+      delegate_to: "{{ rolling_upgrade_shell }}"
+      when: "'after_drain' in rolling_upgrade_run.hooks"
+    - name: Run your tasks after the guests run again
+      ansible.builtin.include_tasks: upgrade_hook.yml
+      vars: {rolling_upgrade_hook: after_drain}
       when: *given
       loop: *steps
       loop_control: *step

@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -19,13 +20,14 @@ from ...work.engine import wait
 from ...work.record import Lease
 from ...work.report import SILENT, Report, label_of
 from ..locate import read_resources
+from ..policy import read_proofs
 from ..rights import hidden_guests_path
 from .arrivals import Arrivals
 from .earlier_moves import EarlierMoves
 from .journal import Journal
 from .other_runs import OtherRuns
 from .prepare import PreparedDrain, prepare, resolve_guests
-from .record import DrainRecord, OpenMoves, open_moves, union
+from .record import UNPROVEN, DrainRecord, OpenMoves, open_moves, union
 from .request import DrainRequest
 from .result import check_mode_result, closing_line, failure, summarize_plan
 from .state import DrainState
@@ -86,6 +88,25 @@ class DrainRun:
         self.interrupted = bool(work.record.data) and not work.borrowed
 
     def run(self, check: bool) -> dict[str, Any]:
+        warnings = self._read_proofs(check)
+        result = self._run(check)
+        return result | {"warnings": [*warnings, *result.get("warnings", ())]}
+
+    def _read_proofs(self, check: bool) -> list[str]:
+        request, proofs = self.request, self.request.move.proofs
+        if not (proofs.usual or proofs.by_tag):
+            return []
+        guests = self.view.guests()
+        moving = {guest.vmid for guest in guests if guest.node in self.nodes}
+        if request.plan is not None:
+            moving |= {move.guest for move in request.plan.moves_of(request.step_of(request.plan))}
+        move, policy, warnings = read_proofs(
+            self.session, request.move, request.policy, guests=guests, moving=moving, check=check
+        )
+        self.request, self.view.policy = replace(request, move=move, policy=policy), policy
+        return warnings
+
+    def _run(self, check: bool) -> dict[str, Any]:
         work = self.work
         state = work.resumable(self.path)
         same_work = self._is_same_work(state)
@@ -241,6 +262,8 @@ class DrainRun:
         error = failure(state, result)
         if not work.borrowed and self.nodes:
             flags = [flag for flag in self.session.insist(self._flags) if error is None or flag.kind == EMPTIED]
+            excused = self.request.policy.failing.intersection(item.vmid for item in lease.record.stopped)
+            flags += [RecordFlag(UNPROVEN, str(vmid)) for vmid in sorted(excused)]
             all_flags = tuple(dict.fromkeys([*lease.record.flags, *flags]))
             lease.release(step="partly drained" if error else "drained", cordoned=(), data={}, flags=all_flags)
         elif not work.borrowed:

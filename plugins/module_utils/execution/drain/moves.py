@@ -342,8 +342,12 @@ class StepMoves:
         ours |= {item.move.guest for item in entries if item.stage == ALONG and item.move.along in ours}
         moving = containers & (ours | {item.vmid for item in guests if not is_calm(item)})
         moving |= {item.move.guest for item in entries if item.error is not None and "proof" in item.error.details}
-        for budget in budgets_of(guests, self.view.policy.max_down):
-            if why := budget.excess(stopping, moving):
+        # A VM with a proof may lose its service by a live move, so it counts from the start of that until it passes.
+        proofs, policy = self.request.proofs, self.view.policy
+        moving |= {item.moving.vmid for item in self.followers.values() if item.moving.proof}
+        for budget in budgets_of(guests, policy.max_down, policy.failing):
+            at_risk = guest.running and proofs.of(guest) and budget.members.keys() & (moving - {guest.vmid})
+            if why := budget.excess(stopping | ({guest.vmid} if at_risk else set()), moving):
                 if budget.members.keys() & {item.moving.vmid for item in self.followers.values()}:
                     # It waits for its turn, however long the queue is.
                     entry.resting_since = None

@@ -161,7 +161,7 @@ def _require_policy_kept(work: DrainRecord, request: DrainRequest, plan: Plan, s
     ]
     if policy.max_down:
         guests = read_resources(work.session).guests
-        problems += budget_problems(guests if step.node else work.as_started(guests), policy.max_down, moves, stays)
+        problems += budget_problems(guests if step.node else work.as_started(guests), policy, moves, stays)
     if problems:
         raise Blocked(f"{problems[0]} No guest was moved.")
 

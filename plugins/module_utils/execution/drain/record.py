@@ -24,6 +24,8 @@ from .request import DrainRequest
 from .state import DrainState
 
 KIND = "drain"
+UNPROVEN = "failed-proof"
+"""The flag of a guest that was shut down, and had failed its proof before."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,6 +77,8 @@ class DrainRecord(ExitStack):
             self.others = [item for item in records if item is not self.found]
             self.records.require_available(self.found, take_over=request.take_over, discard=discard)
             self._read_journal()
+            flags = (flag.subject for flag in self.record.flags if flag.kind == UNPROVEN)
+            self.proofs = replace(self.proofs, failing=frozenset(map(int, filter(str.isdecimal, flags))))
 
     @property
     def record(self) -> WorkRecord:

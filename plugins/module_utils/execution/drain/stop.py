@@ -87,7 +87,8 @@ class Shutdowns:
         return found
 
     def _budget_excess(self, guests: list[Guest]) -> list[str]:
-        budgets = budgets_of(self.view.guests(), self.view.policy.max_down) if guests else ()
+        policy = self.view.policy
+        budgets = budgets_of(self.view.guests(), policy.max_down, policy.failing) if guests else ()
         return [budget.excess(guest.vmid for guest in guests) for budget in budgets]
 
     def _shut_down(self, guest: Guest) -> None:

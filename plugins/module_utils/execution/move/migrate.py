@@ -16,9 +16,9 @@ from ...planning.placement.budgets import budget_refusals
 from ...planning.placement.policy import Policy
 from ...work.engine import drive
 from ...work.report import SILENT, Report
-from ..locate import read_resources
+from ..locate import find_guest, read_resources
 from ..node.cordon import require_in_service
-from ..policy import for_cluster
+from ..policy import for_cluster, read_proofs
 from ..replication.read import check_rights
 from ..rights import read_rights, require
 from . import outcome
@@ -50,14 +50,21 @@ def run(
     :param around: what is known of other moves of the same work. :param policy: for a move that has no such work.
     :raises MobilityError: with where the guest is now.
     """
+    warnings: list[str] = []
     if around is None:
         seen = read_resources(session)
         policy = for_cluster(policy or Policy(), seen.guests, seen.nodes)
         around = Around(None, seen, judge=policy.judge)
+        if (guest := find_guest(seen, request.guest)).node not in request.targets:
+            request, policy, warnings = read_proofs(
+                session, request, policy, guests=seen.guests, moving=[guest.vmid], check=check
+            )
     decision = decide(session, request, around)
     if decision.start and policy is not None:
         require_budgets(around.seen, policy, decision.guest, Mode(decision.mode))
     result = outcome.result(decision)
+    if warnings:
+        result["warnings"] = [*result.get("warnings", ()), *warnings]
     report.findings(result["findings"])
     moving = decision.moving
     if check and decision.facts is not None:
@@ -93,13 +100,14 @@ def run(
         if SECOND not in failure.message:
             raise
         return run(session, request, report, policy=policy)
-    return result | outcome.moved(follower)
+    moved = outcome.moved(follower)
+    return result | moved | ({"warnings": [*moved.get("warnings", ()), *warnings]} if warnings else {})
 
 
 def require_budgets(seen: Resources, policy: Policy, guest: Guest, mode: Mode) -> None:
     """:raises Blocked: a container may not be down for its move, or ``max_down`` names a tag that no guest has."""
     restarting = [guest.vmid] if mode is Mode.RESTART else []
-    for problem in budget_refusals(seen.guests, policy.max_down, [restarting]):
+    for problem in budget_refusals(seen.guests, policy, [restarting]):
         raise Blocked(f"{guest.label} was not moved. {problem}")
 
 

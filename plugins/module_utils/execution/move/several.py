@@ -29,7 +29,7 @@ from ..drain.other_runs import OtherRuns
 from ..drain.state import DONE, DrainMove, DrainState
 from ..drain.view import ClusterView
 from ..locate import find_guest, find_node, read_resources
-from ..policy import for_cluster
+from ..policy import for_cluster, read_proofs
 from . import outcome
 from .migrate import require_budgets, run
 from .prepare import Around, MoveDecision, note_untouched, snapshot_for
@@ -67,11 +67,15 @@ def migrate_all(
                 pending[name] = guest
         except MobilityError as error:
             rows[name] = _failed_row({}, error)
+    warnings: list[str] = []
     if pending:
+        vmids = {guest.vmid for guest in pending.values()}
+        request, policy, warnings = read_proofs(session, request, policy, guests=seen.guests, moving=vmids, check=check)
         guests = list({guest.vmid: guest for guest in pending.values()}.values())
         moved = _Moves(session, request, policy, report=report, seen=seen, guests=guests).run(check)
         rows |= {name: moved[guest.vmid] for name, guest in pending.items()}
-    return _result([{"name": name, **rows[name]} for name in typed])
+    result = _result([{"name": name, **rows[name]} for name in typed])
+    return result | {"warnings": [*warnings, *result["warnings"]]}
 
 
 class _Moves:

@@ -15,7 +15,7 @@ from ...planning.upgrade.next_step import may_be_released
 from ...planning.upgrade.progress import NodeStep, UpgradeProgress
 from ...work.owner import NotOwner
 from ...work.record import Lease
-from . import guests, lock_pool, moves, service
+from . import drain_hooks, guests, homes, lock_pool, moves, service
 from .baseline import require_back
 from .effect import not_in_effect
 from .journal import read_journal, writable, write_journal
@@ -38,6 +38,10 @@ def complete(run: UpgradeRun, began: int) -> None:
         moves.bring_home(run)
     moves.restore_protection(run)
     moves.restore_placement(run)
+    if run.lease.record.away:
+        # The load in the report would otherwise be that before the last moves.
+        run.session.clock.sleep(guests.LAG_S)
+    homes.remember(run)
     if progress.marked:
         run.guard()
         lock_pool.unlock(run.task)
@@ -91,7 +95,7 @@ def close(task: UpgradeTask, began: int) -> dict[str, Any]:
         else:
             explain_stop(run, MobilityError("A task has failed; see the output of the playbook."))
     done = [step["number"] for step in journal["plan"]["steps"] if step["node"] not in waiting and not step["skipped"]]
-    journal.update(finished=progress.complete, done=done, outstanding=not_in_effect(run))
+    journal.update(finished=progress.complete, done=done, outstanding=not_in_effect(run), **homes.balance(run))
     write_journal(run.task.journal_path, journal)
     if progress.complete:
         run.lease.close()
@@ -125,6 +129,7 @@ def abandon(task: UpgradeTask) -> dict[str, Any]:
         left.append(f"Not moved back to the node in parentheses: {count(len(away), 'guest')}, {few(away, 30)}.")
     if waiting := run.progress.at(NodeStep.WAITING):
         left.append(f"Not upgraded: {', '.join(waiting)}.")
+    left += [text for name in run.progress.nodes for text in drain_hooks.still_owed(run, name)]
     left += not_in_effect(run)
     if run.progress.marked:
         lock_pool.unlock(task)

@@ -32,6 +32,7 @@ from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
 from .effect import old_vms
 from .readiness import wait_for_backups
 from .run import UpgradeRun
+from .serving import proofs_of
 
 
 class _RoundReport(Report):
@@ -231,6 +232,7 @@ def _drain(run: UpgradeRun, names: Sequence[str], *, plan: Plan | None, row: str
         node=names[0] if len(names) == 1 else "",
         nodes=tuple(names),
         policy=replace(request.policy, to=to),
+        move=replace(request.move, proofs=proofs_of(run.task)),
         plan=plan,
         journal=run.task.journal_path.with_name("upgrade-moves.jsonl"),
     )

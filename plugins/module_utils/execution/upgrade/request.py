@@ -24,6 +24,7 @@ from .policy import upgrade_policy
 
 GUESTS_CHECK = "guests"
 _BUILT_IN_TASKS = {"before": "", "install": "install.yml", "restart": "restart.yml", "after": ""}
+_BUILT_IN_TASKS |= {"before_drain": "", "after_drain": ""}
 _TIMEOUTS = ("stop", "maintenance", "back", "settle", "backup")
 
 

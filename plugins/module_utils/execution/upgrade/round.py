@@ -21,7 +21,7 @@ from ...planning.upgrade.rounds import obstacle
 from ..node.ready import CHECKS
 from ..node.restart import require_no_guests
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
-from . import guests, moves, service
+from . import drain_hooks, guests, moves, service
 from .baseline import remember_faults, require_back
 from .readiness import (
     ALL_BUT_CEPH,
@@ -33,6 +33,7 @@ from .readiness import (
     window_of,
 )
 from .run import UpgradeRun
+from .serving import remember_serving, require_serving
 
 _RESTART_CHECKS = ("quorum", "nodes", "ceph")
 _ANSWER_S = 60.0
@@ -47,18 +48,33 @@ def begin(run: UpgradeRun, began: int) -> dict[str, Any]:
         _start(run, _choose(run, plan, began))
     else:
         _resume(run)
+    run.journal["planned_round"] = plan is not None
+    if drain_hooks.BEFORE in run.request.hooks:
+        run.save()
+    else:
+        empty(run)
+    return {"id": progress.id, "steps": [_step_for_hooks(run, name, plan) for name in progress.open]}
+
+
+def empty(run: UpgradeRun) -> None:
+    """Move the guests of the round. If the user's tasks have failed for one node, no guest of any node moves."""
+    progress, plan = run.progress, drain_hooks.plan_of_round(run)
+    if unprepared := [name for name in progress.failed if progress.nodes[name].step is NodeStep.DRAIN]:
+        run.fail(progress.at(NodeStep.DRAIN), f"it was not emptied, because {few(unprepared)} has failed")
     if names := progress.at(NodeStep.DRAIN):
         with run.failing(*names):
             emptied = [name for name in names if progress.nodes[name].empties]
             for name in emptied:
                 service.set_maintenance(run, name, True, check=True)
+                if drain_hooks.AFTER in run.request.hooks:
+                    drain_hooks.remember_guests(run, name)
+                    run.save()
             if emptied:
                 # Guests first, maintenance mode second: what the HA manager moves on its own comes back.
                 moves.empty(run, emptied, plan)
                 service.take_out(run, emptied)
                 moves.note_moves_by_ha(run, emptied)
             run.advance(names, NodeStep.PREPARE, "drain")
-    return {"id": progress.id, "steps": [_step_for_hooks(run, name, plan) for name in progress.open]}
 
 
 def _choose(run: UpgradeRun, plan: Plan, began: int) -> list[Step]:
@@ -103,6 +119,10 @@ def _start(run: UpgradeRun, steps: list[Step]) -> None:
     names, now = [step.node for step in steps], run.task.records.now()
     for step in steps:
         run.note(step.node, round=now, planned_s=step.seconds + step.work)
+    if run.progress.round_began:
+        # What a failed round has broken was not so before.
+        require_serving(run)
+    remember_serving(run, names[0])
     # A guest that failed to move in an earlier round may have been shut down by its user since.
     run.progress.affected = ()
     guests.remember_running(run, names)
@@ -168,8 +188,15 @@ def allow_restarts(run: UpgradeRun) -> None:
             run.advance(names, NodeStep.RESTART, "upgrade")
 
 
-def end(run: UpgradeRun) -> None:
-    """Return the healthy nodes to service, and verify the cluster. :raises TaskFailed: a node has failed."""
+def release(run: UpgradeRun) -> None:
+    """Do the part of :func:`end` that precedes the user's tasks after the drain."""
+    _return_to_service(run)
+    if names := run.progress.at(NodeStep.SETTLE):
+        with run.failing(*names):
+            guests.require_running(run)
+
+
+def _return_to_service(run: UpgradeRun) -> None:
     progress = run.progress
     _prove_healthy(run)
     if names := progress.at(NodeStep.RELEASE):
@@ -182,6 +209,13 @@ def end(run: UpgradeRun) -> None:
         if progress.nodes[name].open and not progress.nodes[name].modified:
             with suppress(MobilityError):
                 give_back(run, name)
+
+
+def end(run: UpgradeRun) -> None:
+    """Return the healthy nodes to service, and verify the cluster. :raises TaskFailed: a node has failed."""
+    progress = run.progress
+    if drain_hooks.AFTER not in run.request.hooks:
+        _return_to_service(run)
     if names := progress.at(NodeStep.SETTLE):
         with run.failing(*names):
             _settle(run, names)
@@ -216,9 +250,14 @@ def _settle(run: UpgradeRun, names: list[str]) -> None:
     progress = run.progress
     guests.require_running(run)
     if not progress.failed:
+        require_serving(run)
         # Replication to a node that has failed cannot catch up. It is checked when that node is finished.
         require_back(run, names[-1], CHECKS, timeout=run.request.settle_timeout)
         progress.running, progress.affected, progress.round_began = (), (), 0
+    for name in names:
+        for text in drain_hooks.still_owed(run, name):
+            run.warn(name, text)
+        progress.nodes[name].guests = {}
     run.advance(names, NodeStep.DONE, "checks")
     for name in names:
         seconds = sum(run.journal["nodes"][name]["times"].values())

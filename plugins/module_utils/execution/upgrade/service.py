@@ -14,12 +14,12 @@ from ...model.quantity import are, few, joined
 from ...planning.upgrade.onboot import started_by_boot
 from ..drain.stop import guest_row, start_stopped
 from ..node import maintenance, noout
-from ..proofs import Proofs
 from ..selector import Selector
 from ..snapshot.collect import SnapshotParts, collect
 from .readiness import wait_for_backups
 from .request import GUESTS_CHECK
 from .run import UpgradeRun
+from .serving import proofs_after
 
 
 def set_maintenance(run: UpgradeRun, name: str, active: bool, *, wait: bool = True, check: bool = False) -> bool:
@@ -74,7 +74,7 @@ def _start_guests(run: UpgradeRun, names: Sequence[str]) -> str:
     failure = ""
     failed: Sequence[int] = ()
     try:
-        start_stopped(run.session, run.lease, nodes=names, proofs=Proofs.from_options(run.request.options))
+        start_stopped(run.session, run.lease, nodes=names, proofs=proofs_after(run))
     except TaskFailed as error:
         failure, failed = error.message, error.details["guests"]
     accepted = GUESTS_CHECK in run.request.accept_checks

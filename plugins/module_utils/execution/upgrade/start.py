@@ -15,7 +15,7 @@ from ...checks import old_code
 from ...checks.finding import Severity
 from ...model.propstring import natural
 from ...model.quantity import count, few, joined, several
-from ...model.record import utc
+from ...model.record import RecordedGuest, utc
 from ...model.state import ClusterState
 from ...model.version import ordered
 from ...planning.placement.plan import Plan, StepKind
@@ -33,11 +33,12 @@ from ..node.ready import NODE_CHECKS
 from ..packages import major
 from ..packages.apt import Apt
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
-from . import effect, lock_pool
+from . import effect, homes, lock_pool
 from .baseline import refuse_late_failures
 from .policy import NEEDS, refuse_blind
 from .readiness import ALL_BUT_CEPH, backing_up, refuse_other_work, require_ready, window_of
 from .run import UpgradeTask, describe
+from .serving import failing_now
 from .unfinished import ABANDON, UnfinishedUpgrade, acquire, find_unfinished
 
 
@@ -184,10 +185,10 @@ def _make_plan(
         state = _after_backups(state, busy)
     wanted = _wanted(task, earlier, state, needs)
     done = earlier.at(NodeStep.DONE) if earlier else []
-    policy = replace(task.policy(choices, wanted), canary=not done)
+    policy = replace(task.policy(choices, wanted), canary=not done, failing=failing_now(task, state.guests))
     if earlier is None and task.request.audit != "never":
         _audit(task, state, policy)
-    made = with_onboot(plan_upgrade(state, policy), state, choices.keep_stopped)
+    made = with_onboot(plan_upgrade(state, policy, _homes(task, earlier)), state, choices.keep_stopped)
     _ask_ceph(task, made)
     targets = filter(None, (needs.get(name, {}).get("target_version") for name in made.nodes))
     made = replace(
@@ -209,6 +210,14 @@ def _make_plan(
         raise Blocked(f"The plan cannot be carried out: {made.refusal}", problems=list(made.problems))
     refuse_late_failures(task, made, state)
     return made
+
+
+def _homes(task: UpgradeTask, earlier: UpgradeProgress | None) -> dict[int, str]:
+    """Return the homes of the guests that earlier runs, or an upgrade just before this one, have moved."""
+    if earlier is None:
+        return homes.recall(task)
+    record = task.record()
+    return {guest.vmid: guest.node for guest in record.away} if record is not None else {}
 
 
 def _wanted(
@@ -273,6 +282,7 @@ def _record(task: UpgradeTask, found: UnfinishedUpgrade | None, made: Plan, need
     found = found or UnfinishedUpgrade(UpgradeProgress(uuid.uuid4().hex[:12], {}, request.choices, hooks=request.hooks))
     progress = found.progress
     progress.target = (made.goal or progress.target).strip()
+    owed = {name: node.guests for name, node in progress.nodes.items()}
     progress.nodes = {name: node for name, node in progress.nodes.items() if node.step is NodeStep.DONE}
     for step in made.steps:
         if step.node and not step.skipped:
@@ -280,12 +290,18 @@ def _record(task: UpgradeTask, found: UnfinishedUpgrade | None, made: Plan, need
                 before=step.before or "",
                 empties=step.kind is not StepKind.INSTALL,
                 reboot=request.reboot_of(step.node, progress.choices),
+                guests=owed.get(step.node, {}),
                 installs=request.installs_on(step.node, progress.choices),
             )
+    if not progress.round_began:
+        # What has failed between two runs is not the fault of the upgrade.
+        progress.proven = ()
     progress.renew = tuple(step.renews for step in made.steps if step.renews)
     if new and lock_pool.refuse_foreign_lock(task):
         lock_pool.unlock(task)
     run = acquire(task, found)
+    if new and (away := homes.recall(task)):
+        run.save(away=tuple(RecordedGuest(vmid, node) for vmid, node in sorted(away.items())))
     if made.nodes or not run.journal["plan"]["steps"]:
         run.journal["plan"] = made.as_dict()
     for item in made.left:

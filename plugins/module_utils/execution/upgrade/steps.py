@@ -9,7 +9,7 @@ from typing import Any
 
 from ...api.errors import Invalid, MobilityError
 from ...work.owner import NotOwner
-from . import finish, node, start
+from . import drain_hooks, finish, node, start
 from . import round as rounds
 from .run import UpgradeRun, UpgradeTask
 
@@ -22,6 +22,8 @@ _ON_NODE: dict[str, Callable[[UpgradeRun, str], None]] = {
 }
 _ON_CLUSTER: dict[str, Callable[[UpgradeRun], None]] = {
     "allow_restarts": rounds.allow_restarts,
+    "empty": rounds.empty,
+    "release": rounds.release,
     "end_round": rounds.end,
 }
 
@@ -83,7 +85,13 @@ def _work(run: UpgradeRun, options: Mapping[str, Any]) -> dict[str, Any]:
         return {}
     if name not in run.progress.nodes:
         raise Invalid(f"The step {step} needs a node of the upgrade, not {name}.")
-    if not run.progress.nodes[name].failure:
+    if step == "end_hook":
+        drain_hooks.finish(run, name)
+        return {}
+    if step == "allow_hook" and options["hook"] in (drain_hooks.BEFORE, drain_hooks.AFTER):
+        with run.failing(name):
+            return drain_hooks.allow(run, name, options["hook"])
+    elif not run.progress.nodes[name].failure:
         with run.failing(name):
             if step == "allow_hook":
                 return {"due": node.allow_hook(run, name, options["hook"])}

@@ -18,6 +18,7 @@ from ...model.meant import meant
 from ...model.move import Mode
 from ...model.quantity import few
 from .plan import Fate, How, Move, Stay
+from .policy import Policy
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,17 +49,21 @@ def parse_max_down(value: Mapping[Any, Any] | None) -> dict[str, int]:
     return {str(tag).strip().lower(): int(limit) for tag, limit in (value or {}).items()}
 
 
-def budgets_of(guests: Collection[Guest], max_down: Mapping[str, int]) -> list[DisruptionBudget]:
+def budgets_of(
+    guests: Collection[Guest], max_down: Mapping[str, int], failing: Collection[int] = ()
+) -> list[DisruptionBudget]:
+    """:param failing: guests that run, but do not serve."""
     found = []
     for tag, limit in max_down.items():
         members = [guest for guest in guests if not guest.template and tag in map(str.lower, guest.tags)]
         down = frozenset(guest.vmid for guest in members if guest.status != "running" and guest.lock != "migrate")
+        down |= {guest.vmid for guest in members if guest.vmid in failing}
         found.append(DisruptionBudget(tag, limit, members={guest.vmid: guest.label for guest in members}, down=down))
     return found
 
 
 def budget_problems(
-    guests: Collection[Guest], max_down: Mapping[str, int], moves: Sequence[Move], stays: Sequence[Stay]
+    guests: Collection[Guest], policy: Policy, moves: Sequence[Move], stays: Sequence[Stay]
 ) -> Iterator[str]:
     """Yield a sentence for each budget that the moves and shutdowns of one round cannot keep in any order."""
     restarts = [move for move in moves if move.mode is Mode.RESTART]
@@ -66,14 +71,12 @@ def budget_problems(
     units = grouped((move.along or move.guest, move.guest) for move in restarts)
     at_once = [stay.guest for stay in stays if stay.fate is Fate.STOP]
     at_once += [vmid for move in restarts if move.how is How.MAINTENANCE for vmid in units.get(move.guest, ())]
-    return budget_refusals(guests, max_down, [at_once, *units.values()])
+    return budget_refusals(guests, policy, [at_once, *units.values()])
 
 
-def budget_refusals(
-    guests: Collection[Guest], max_down: Mapping[str, int], groups: Sequence[Sequence[int]]
-) -> Iterator[str]:
+def budget_refusals(guests: Collection[Guest], policy: Policy, groups: Sequence[Sequence[int]]) -> Iterator[str]:
     """Yield a sentence for each budget that does not allow one of the groups of guests to be down."""
-    for budget in budgets_of(guests, max_down):
+    for budget in budgets_of(guests, policy.max_down, policy.failing):
         if not budget.members:
             hint = meant(budget.tag, {tag for guest in guests for tag in guest.tags})
             yield f"max_down: no guest has the tag {budget.tag}.{hint}"

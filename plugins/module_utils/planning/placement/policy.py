@@ -59,6 +59,7 @@ class Policy:
     """:ivar judge: how moves are judged. :ivar stopped: guests that do not run move too; otherwise they stay.
     :ivar off: guests that stay while they do not run, because they were shut down for this work.
     :ivar exclude: guests that stay in any case. :ivar max_down: by tag, how many guests may be down at once.
+    :ivar failing: guests that run but fail their proof, and so count as down.
     :ivar rules: of placement, as they were written. ``judge.placement`` has them with their guests.
 
     :ivar to: the only nodes that guests may go to; None for all. :ivar only: the only nodes to upgrade; None for all.
@@ -78,6 +79,7 @@ class Policy:
     off: frozenset[int] = frozenset()
     exclude: frozenset[int] = frozenset()
     max_down: Mapping[str, int] = field(default_factory=dict)
+    failing: frozenset[int] = frozenset()
     rules: tuple[WantedRule, ...] = ()
     to: tuple[str, ...] | None = None
     only: tuple[str, ...] | None = None

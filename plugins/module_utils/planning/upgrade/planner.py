@@ -176,7 +176,7 @@ def _plan(
         numbers = {step.number for step in group}
         moves = [move for move in simulation.moves if move.step in numbers]
         stays = [stay for stay in simulation.stays if stay.step in numbers]
-        problems += sorted(set(budget_problems(state.guests, policy.max_down, moves, stays)) - set(problems))
+        problems += sorted(set(budget_problems(state.guests, policy, moves, stays)) - set(problems))
     renewed = {step.renews for step in simulation.steps if step.moves}
     proof = prove(state, simulation.moves, simulation.steps, policy, simulation.stays, releases_only)
     return Plan(

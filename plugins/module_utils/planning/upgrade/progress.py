@@ -12,6 +12,7 @@ from itertools import accumulate, pairwise
 from typing import Any
 
 from ...model.codec import Malformed, built, plain
+from ..fates import ACTIONS
 from ..placement.policy import Homing, Pinned
 
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.+~-]{0,127}")
@@ -52,6 +53,7 @@ class NodeProgress:
     :ivar maintenance, noout, onboot: what has to be undone: HA maintenance mode, flags of Ceph, and guests whose
         ``onboot`` was turned off. Each is recorded before it is done.
     :ivar faults: what did not work there before its round, such as ``storages:pbs``. None if that was not read.
+    :ivar guests: IDs by what happens to them, while the user's tasks after the drain are owed.
     :ivar installs: False if it is only restarted. :ivar outstanding: what of its update is not in effect, for people.
     """
 
@@ -70,6 +72,7 @@ class NodeProgress:
     faults: tuple[str, ...] | None = None
     installs: bool = True
     outstanding: str = ""
+    guests: dict[str, tuple[int, ...]] = field(default_factory=dict)
 
     @property
     def open(self) -> bool:
@@ -108,6 +111,7 @@ class UpgradeProgress:
     :ivar running: guests that ran when the open round began. :ivar affected: those of them that were on its nodes.
     :ivar round_began: Unix time in the cluster. :ivar marked: it owns the pool that ``rolling_upgrade_mark`` names.
     :ivar complete: only the report is left. :ivar target: the version of pve-manager that the plan expects.
+    :ivar proven: guests that have passed their proof, and have to after each round.
     :ivar renew: nodes whose VMs move after the last node, if they run an older QEMU.
     """
 
@@ -122,6 +126,7 @@ class UpgradeProgress:
     complete: bool = False
     target: str = ""
     renew: tuple[str, ...] = ()
+    proven: tuple[int, ...] = ()
 
     @property
     def open(self) -> list[str]:
@@ -151,6 +156,7 @@ def to_record(progress: UpgradeProgress) -> dict[str, Any]:
         },
         "affected": _gaps(progress.affected),
         "running": _gaps(progress.running),
+        "proven": _gaps(progress.proven),
     }
 
 
@@ -159,6 +165,7 @@ def from_record(data: Any) -> UpgradeProgress:
     progress = built(UpgradeProgress, data)
     progress.affected = tuple(accumulate(progress.affected))
     progress.running = tuple(accumulate(progress.running))
+    progress.proven = tuple(accumulate(progress.proven))
     choices, nodes = progress.choices, progress.nodes.values()
     names = [progress.id, *progress.nodes, *progress.hooks, *progress.renew]
     names += [*choices.nodes, *choices.to, *choices.order, *choices.last]
@@ -166,6 +173,7 @@ def from_record(data: Any) -> UpgradeProgress:
     names += [progress.target] if progress.target else []
     wrong = [name for name in names if not _NAME.fullmatch(name)]
     wrong += [flag for node in nodes for flag in node.noout if not _FLAG.fullmatch(flag)]
+    wrong += [action for node in nodes for action in node.guests if action not in ACTIONS]
     wrong += [fault for node in nodes for fault in node.faults or () if not _FAULT.fullmatch(fault)]
     wrong += [text for node in nodes for text in (node.failure, node.outstanding) if not text.isprintable()]
     wrong += [f"{tag}={limit}" for tag, limit in choices.max_down.items() if limit < 0 or not tag.isprintable()]

@@ -1,0 +1,77 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Remembers where a finished upgrade has left guests, so that ``homing=end`` can still bring them home."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from ...api.errors import MobilityError
+from ...model.codec import Malformed, built, plain
+from ...model.grouped import grouped
+from ...model.propstring import natural
+from ...model.record import REMINDER
+from .run import KIND, UpgradeRun, UpgradeTask
+
+VALID_S = 7 * 86400
+"""After that, guests belong where they are."""
+
+
+@dataclass(frozen=True, slots=True)
+class GuestsAway:
+    """:ivar homes: IDs by the node that they were on before, and by the node on which they were left."""
+
+    homes: Mapping[str, Mapping[str, tuple[int, ...]]] = field(default_factory=dict)
+
+
+def recall(task: UpgradeTask) -> dict[int, str]:
+    """Return the homes of the guests that the last upgrade has left elsewhere, and that nobody has moved since."""
+    record = task.session.insist(lambda: task.records.find(REMINDER, KIND))
+    if record is None or task.records.now() - record.updated > VALID_S:
+        return {}
+    try:
+        homes = built(GuestsAway, record.data).homes
+    except Malformed:
+        return {}
+    seen = task.resources()
+    where = {guest.vmid: guest.node for guest in seen.guests}
+    return {
+        vmid: home
+        for home, places in homes.items()
+        for node, vmids in places.items()
+        for vmid in vmids
+        if seen.node(home) and where.get(vmid) == node
+    }
+
+
+def remember(run: UpgradeRun) -> None:
+    """Replace the note of the last upgrade. It is no debt, so ``status`` does not list it."""
+    task, where = run.task, {guest.vmid: guest.node for guest in run.task.resources().guests}
+    by_home = grouped((home, vmid) for vmid, home in away(run, where).items())
+    homes = {home: grouped((where[vmid], vmid) for vmid in vmids) for home, vmids in by_home.items()}
+    try:
+        if homes or task.records.find(REMINDER, KIND):
+            with task.records.acquire(REMINDER, KIND, take_over=True, discard=True) as lease:
+                lease.save(step="homing=end can bring guests home", data={"homes": plain(homes)} if homes else {})
+    except MobilityError as error:
+        task.report.say(f"A later homing=end may not know the homes of the guests: {error.message}", "yellow")
+
+
+def away(run: UpgradeRun, where: Mapping[int, str]) -> dict[int, str]:
+    """Return the homes of the guests that are not there. :param where: the node of each guest."""
+    return {row.vmid: row.node for row in run.lease.record.away if where.get(row.vmid, row.node) != row.node}
+
+
+def balance(run: UpgradeRun) -> dict[str, Any]:
+    """Return for the report the percentage of memory in use on each node, and the number of guests that are away."""
+    try:
+        seen = run.task.resources()
+    except MobilityError:
+        return {"load": {}, "away": 0}
+    nodes = sorted((node for node in seen.nodes if node.online and node.maxmem), key=lambda node: natural(node.name))
+    return {
+        "load": {node.name: round(100 * node.mem / node.maxmem) for node in nodes},
+        "away": len(away(run, {guest.vmid: guest.node for guest in seen.guests})),
+    }

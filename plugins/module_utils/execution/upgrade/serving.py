@@ -1,0 +1,72 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Gates each round on the proofs of the guests. Only a guest that has passed before has to pass afterwards."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import replace
+from functools import partial
+
+from ...api.errors import TaskFailed
+from ...model.cluster import Guest
+from ...model.quantity import are, few
+from ..proofs import Proofs, failed_before, is_address
+from .request import GUESTS_CHECK
+from .run import UpgradeRun, UpgradeTask
+
+
+def proofs_of(task: UpgradeTask) -> Proofs:
+    """Return the proofs of the policy. Unlike a drain, an upgrade has a shell to run them in containers."""
+    return replace(Proofs.from_options(task.request.options), inside=partial(_run_inside, task))
+
+
+def _run_inside(task: UpgradeTask, guest: Guest, command: str) -> None:
+    words = ("timeout", "10", "pct", "exec", str(guest.vmid), "--", "sh", "-c", command)
+    if (output := task.host.run_on(task.session, guest.node, words)[0]).rc:
+        raise TaskFailed(output.text)
+
+
+def failing_now(task: UpgradeTask, guests: Collection[Guest]) -> frozenset[int]:
+    """Read the proofs for a plan, and report those that fail. Check mode runs nothing in a guest."""
+    proofs = proofs_of(task)
+    failing = proofs.read(task.session, [guest for guest in guests if not task.check or is_address(proofs.of(guest))])
+    if failing:
+        task.report.say(failed_before(failing), "yellow")
+    return frozenset(guest.vmid for guest in failing)
+
+
+def remember_serving(run: UpgradeRun, name: str) -> None:
+    """Read the proofs of the guests that have not passed yet. :param name: of the node that gets the note."""
+    proofs, progress = proofs_of(run.task), run.progress
+    if not (proofs.usual or proofs.by_tag):
+        return
+    known = set(progress.proven)
+    asked = proofs.provable(guest for guest in run.task.resources().guests if guest.vmid not in known)
+    failing = proofs.read(run.session, asked)
+    progress.proven = tuple(known.union(guest.vmid for guest in set(asked) - set(failing)))
+    if failing:
+        run.note(name, notes=[failed_before(failing)])
+
+
+def proofs_after(run: UpgradeRun) -> Proofs:
+    """Return the proofs of the guests that have passed before."""
+    others = {guest.vmid for guest in run.task.resources().guests} - set(run.progress.proven)
+    return replace(proofs_of(run.task), failing=frozenset(others))
+
+
+def require_serving(run: UpgradeRun) -> None:
+    """:raises TaskFailed: a guest on any node no longer passes its proof."""
+    if not run.progress.proven:
+        return
+    accepted = GUESTS_CHECK in run.request.accept_checks
+    failing = proofs_after(run).read(run.session, run.task.resources().guests, patient=not accepted)
+    if failing and not accepted:
+        raise TaskFailed(
+            f"{few([guest.label for guest in failing], 20)} passed the proof before and {are(failing, 'does', 'do')}"
+            f" not now. Fix that, or accept it with accept_checks={GUESTS_CHECK}."
+        )
+    run.progress.proven = tuple(set(run.progress.proven) - {guest.vmid for guest in failing})
+    for guest in failing:
+        text = f"{guest.label} no longer passes its proof (accept_checks={GUESTS_CHECK})."
+        run.warn(guest.node if guest.node in run.progress.nodes else next(iter(run.progress.nodes)), text)

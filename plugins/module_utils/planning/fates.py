@@ -1,0 +1,41 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What will happen to each guest of a node that is emptied, for the user's own tasks around that."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from ..model.cluster import Guest
+from .placement.plan import Fate, Plan
+
+ACTIONS = ("live", "restart", "offline", "shutdown", "stay")
+_BY_MODE = {"online": "live", "restart": "restart", "offline": "offline"}
+
+
+def fates(plan: Plan, step: int) -> dict[int, tuple[str, str]]:
+    """Return by ID what a step does to each guest, and its target if it moves."""
+    found = {
+        stay.guest: ("shutdown" if stay.fate is Fate.STOP else "stay", "") for stay in plan.stays if stay.step == step
+    }
+    # The first move of a guest counts. A later one is the HA manager bringing it back.
+    moves = (move for move in reversed(plan.moves) if move.step == step)
+    return found | {move.guest: (_BY_MODE[move.mode.value], move.target) for move in moves}
+
+
+def guest_rows(guests: Iterable[Guest], planned: Mapping[int, tuple[str, str]]) -> list[dict[str, Any]]:
+    """Return ``pve_guests`` for the user's tasks. ``node`` is where a guest is now."""
+    return [
+        {
+            "vmid": guest.vmid,
+            "name": guest.name,
+            "type": guest.type,
+            "tags": list(guest.tags),
+            "node": guest.node,
+            "action": planned[guest.vmid][0],
+            "target": planned[guest.vmid][1],
+        }
+        for guest in guests
+        if guest.vmid in planned
+    ]

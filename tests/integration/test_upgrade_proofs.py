@@ -1,0 +1,38 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Guests that served before a round have to serve after it."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from tests.integration import test_upgrade_steps as steps
+from tests.integration.test_upgrade_steps import CLUSTER, job
+from tests.integration.upgrade_job import operator_state, outdated
+
+start = steps.start
+GUESTS = {vmid: CLUSTER["guests"][vmid] | ({"agent": 1} if vmid < 200 else {}) for vmid in (100, 110, 120, 200)}
+POLICY = {"proof": "serves", "boot_timeout": "40s"}
+
+
+def set_failing(lab, vmid, *commands):
+    lab.cluster.traits[vmid] = replace(lab.cluster.trait(vmid), failing=list(commands))
+
+
+def test_what_failed_before_is_reported_and_stops_nothing(start):
+    lab = start(guests=GUESTS, ceph=None)
+    for vmid in (100, 120):
+        set_failing(lab, vmid, "serves")
+    done = job(lab, policy=POLICY, nodes=["pve1"]).succeed()
+    assert "The proof already failed before the work for 100 web, 120 gpu." in done.text
+    assert "100 web, 120 gpu" in done.report["nodes"][0]["notes"][0]
+
+
+def test_a_guest_on_any_node_that_stops_serving_stops_the_upgrade(start):
+    lab = start(guests=GUESTS, ceph=None)
+    before = operator_state(lab)
+    failed = job(lab, policy=POLICY, before=lambda _node: set_failing(lab, 110, "serves")).run()
+    for error in (failed.error, job(lab, policy=POLICY).run().error):
+        assert "110 app passed the proof before and does not now" in error
+    assert (outdated(lab), operator_state(lab)) == (["pve2"], before)
+    assert "110 app no longer passes" in job(lab, policy=POLICY, accept_checks=["guests"]).succeed().text
