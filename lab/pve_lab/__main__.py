@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""``pve-lab serve`` and ``pve-lab rehearse``: a simulated cluster to use, or for one command."""
+"""``pve-lab``: a simulated cluster to use (serve), for one command (rehearse), or for Molecule (scenario)."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ import tempfile
 from pathlib import Path
 from typing import Any
 
-from pve_lab import __version__
+from pve_lab import __version__, scenario
 from pve_lab.cluster_file import ClusterFileError, load
 from pve_lab.handout import describe, hand_out
 from pve_lab.http.ca import Authority
@@ -73,25 +73,28 @@ def _port(text: str) -> int:
 def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="pve-lab", description="Simulate a Proxmox VE cluster.")
     parser.add_argument("--version", action="version", version=f"%(prog)s {__version__}")
-    commands = parser.add_subparsers(metavar="serve|rehearse", required=True)
+    commands = parser.add_subparsers(metavar="serve|rehearse|scenario", required=True)
     _add_serve(commands)
     _add_rehearse(commands)
+    _add_scenario(commands)
     return parser
 
 
-def _add_cluster(command: argparse.ArgumentParser) -> None:
-    source = command.add_mutually_exclusive_group()
+def _add_cluster(
+    command: argparse.ArgumentParser, folder: str = "pve-lab", default: str | None = "three-nodes"
+) -> None:
+    source = command.add_mutually_exclusive_group(required=default is None)
     source.add_argument("--snapshot", type=Path, metavar="FILE", help="snapshot of a cluster, from cluster_info")
     source.add_argument(
         "--cluster",
-        default="three-nodes",
+        default=default,
         metavar="FILE|NAME",
-        help=f"cluster file, or one of {', '.join(SHIPPED)} (default: %(default)s)",
+        help=f"cluster file, or one of {', '.join(SHIPPED)}" + (" (default: %(default)s)" if default else ""),
     )
     command.add_argument(
         "--folder",
         type=Path,
-        default=Path("pve-lab"),
+        default=Path(folder),
         metavar="DIR",
         help="folder for the files that the command writes (default: %(default)s)",
     )
@@ -134,6 +137,23 @@ def _add_rehearse(commands: Any) -> None:
         "--report", type=Path, action="append", default=[], metavar="FILE", help="report: .html, .md or .json"
     )
     rehearse.add_argument("command", nargs="+", metavar="COMMAND", help="after --: the command and its arguments")
+
+
+def _add_scenario(commands: Any) -> None:
+    command = commands.add_parser(
+        "scenario",
+        help="write a Molecule scenario that repairs the drift of a copy of your cluster",
+        description="Write a Molecule scenario: pve.mobility.apply, idempotence, and pve.mobility.drift.",
+    )
+    command.set_defaults(run=_write_scenario)
+    _add_cluster(command, folder="molecule", default=None)
+    command.add_argument("--file", type=Path, required=True, help="the variables, from pve.mobility.export")
+    command.add_argument("--name", default="default", help="of the scenario (default: %(default)s)")
+    command.add_argument("--force", action="store_true", help="replace the files of an existing scenario")
+
+
+def _write_scenario(options: argparse.Namespace) -> int:
+    return scenario.run(options, read_cluster(options.cluster, options.snapshot))
 
 
 def _add_serve(commands: Any) -> None:

@@ -1,0 +1,27 @@
+---
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+#
+# Written by pve-lab scenario. Repairs the drift of a simulated copy of your cluster, lab.yml.
+prerun: false
+ansible:
+  executor:
+    backend: ansible-playbook
+    args:
+      ansible_playbook:
+        # The lab writes it when it starts. Until then, Ansible warns that it cannot be parsed.
+        - --inventory=${MOLECULE_EPHEMERAL_DIRECTORY}/nodes.yml
+  env:
+    ANSIBLE_LOCALHOST_WARNING: "false"
+    # Seconds in the copy for each of yours.
+    PVE_MOBILITY_SPEED: "40"
+    # Nothing in your environment may lead to the real cluster.
+    PROXMOX_HOST: ""
+    PROXMOX_PASSWORD: ""
+    PROXMOX_TOKEN_SECRET: ""
+    PVE_MOBILITY_HOSTS: ""
+    PVE_MOBILITY_REHEARSAL: ""
+scenario:
+  test_sequence: [destroy, create, converge, idempotence, verify, destroy]
+verifier:
+  name: ansible
