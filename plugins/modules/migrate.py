@@ -189,7 +189,7 @@ duration_s:
   type: float
   sample: 552.0
 downtime_ms:
-  description: Milliseconds for which a VM was paused. Unknown for offline moves and containers.
+  description: Milliseconds for which a VM was paused, or a container was down. Unknown for offline moves.
   returned: success
   type: int
   sample: 64

@@ -28,18 +28,23 @@ def test_the_fix_is_tested_on_the_copy_and_not_on_the_cluster(tmp_path) -> None:
         file.write_text(file.read_text("utf-8") + FIX, "utf-8")
         assert main(["scenario", f"--snapshot={snapshot}", f"--file={file}", f"--folder={tmp_path}/molecule"]) == 0
         real.control("DELETE", "/requests")
-        environment = controller(real) | {"HOME": str(tmp_path), "MOLECULE_EPHEMERAL_DIRECTORY": f"{tmp_path}/run"}
+        environment = controller(real) | {
+            "NO_COLOR": "1",
+            "HOME": str(tmp_path),
+            "MOLECULE_EPHEMERAL_DIRECTORY": f"{tmp_path}/run",
+        }
         done = subprocess.run(
             ["molecule", "test"],
             cwd=tmp_path,
             env=environment,
             stdin=subprocess.DEVNULL,
-            capture_output=True,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
             text=True,
             timeout=HUNG,
             check=False,
         )
-        assert done.returncode == 0, done.stdout + done.stderr
+        assert done.returncode == 0, done.stdout
         assert "1 step done" in done.stdout
         assert real.requests() == []
 

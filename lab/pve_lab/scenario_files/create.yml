@@ -7,6 +7,11 @@
   vars:
     folder: "{{ lookup('ansible.builtin.env', 'MOLECULE_EPHEMERAL_DIRECTORY') }}"
   tasks:
+    - name: Make sure that pve-lab is installed
+      ansible.builtin.command:
+        argv: [pve-lab, --version]
+      changed_when: false
+
     - name: Forget an earlier lab
       ansible.builtin.file:
         path: "{{ folder }}/lab.json"
@@ -24,13 +29,10 @@
           - --info={{ folder }}/lab.json
       async: 86400
       poll: 0
-      register: started
       changed_when: true
 
-    - name: Wait until it serves, or has failed
-      ansible.builtin.async_status:
-        jid: "{{ started.ansible_job_id }}"
-      register: job
-      until: job is finished or (folder ~ '/lab.json') is file
-      retries: 300
-      delay: 1
+    - name: Wait until it serves
+      ansible.builtin.wait_for:
+        path: "{{ folder }}/lab.json"
+        timeout: 300
+        msg: The lab has not started. To see why, run pve-lab serve --cluster {{ playbook_dir }}/lab.yml
