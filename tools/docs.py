@@ -95,7 +95,8 @@ def _list_findings(page: str) -> str:
     found = re.findall(r"^``(\S+)``\n~+\n\n(.+?)\n\n\* Severity: (\w+)", page, re.MULTILINE | re.DOTALL)
     label = "ansible_collections.pve.mobility.docsite.findings"
     rows = [
-        (f":ref:`{name} <{label}.{name}>`", severity, text.split(". ")[0].rstrip(".")) for name, text, severity in found
+        (f":ref:`{name} <{label}.{name}>`", severity, " ".join(text.split()).split(". ")[0].rstrip("."))
+        for name, text, severity in found
     ]
     contents = ".. contents::\n   :local:\n   :depth: 1\n"
     return page.replace(contents, "\n".join(table(("Finding", "Severity", "Meaning"), rows)))
