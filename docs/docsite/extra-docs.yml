@@ -32,6 +32,7 @@ sections:
       - work_in_progress
   - title: Keep as code
     toctree:
+      - as_code
       - placement
       - standards
       - inventory

@@ -18,8 +18,8 @@ description:
   - Drift does not fail the task; see RV(state). The playbook C(pve.mobility.drift) fails on it.
   - A rule that selects no guest, names a node that is gone, or contradicts another one fails the task.
 notes:
-  - "Privileges: C(VM.Audit) on C(/vms), C(Sys.Audit) on C(/), C(Datastore.Audit) on C(/storage). Without C(Pool.Audit)
-    on C(/pool/pve-mobility), maintenance by other controllers looks like drift."
+  - "Privileges: C(VM.Audit) on C(/vms), C(Sys.Audit) on C(/), C(Datastore.Audit) on C(/storage). If the account may not
+    read the records of work, maintenance by other controllers looks like drift."
 extends_documentation_fragment:
   - pve.mobility.api
   - pve.mobility.attributes.info

@@ -39,14 +39,14 @@ def measure(tiny: bool = False) -> dict[str, float]:
             inventory = node_hosts.write(Path(folder), lab.info["control"], cluster["nodes"])
             Path(folder, "plan.yml").write_text(PLAN, encoding="utf-8")
             for name, words in commands.items():
-                seconds, megabytes = _cost(lab, inventory, words, COLLECTIONS)
+                seconds, megabytes = cost(lab, inventory, words, COLLECTIONS)
                 figures |= {f"{name}_cpu_s": round(seconds, 1), f"{name}_rss_mb": megabytes}
                 if baseline:
-                    figures[f"{name}_cpu_ratio"] = round(seconds / _cost(lab, inventory, words, baseline)[0], 2)
+                    figures[f"{name}_cpu_ratio"] = round(seconds / cost(lab, inventory, words, baseline)[0], 2)
     return figures
 
 
-def _cost(lab: Lab, inventory: Path, words: tuple[str, ...], collections: Path) -> tuple[float, int]:
+def cost(lab: Lab, inventory: Path, words: tuple[str, ...], collections: Path) -> tuple[float, int]:
     # Without the shortcuts of the tests.
     environment = controller(lab) | {"ANSIBLE_COLLECTIONS_PATH": str(collections), "PYTHONPATH": ""}
     log = inventory.with_name("log")

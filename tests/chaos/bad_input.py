@@ -57,6 +57,9 @@ GOOD: dict[str, dict[str, Any]] = {
     "upgrade_plan": {},
     "upgrade_report": {"nodes": []},
     "variables": {"takes": {"node": ""}},
+    "export_info": {},
+    "drift_info": {"wanted": {"migration_network_bwlimit": {"move": 1000}}},
+    "apply": {"wanted": {"migration_network_bwlimit": {"move": 1000}}},
     "zfs_storage": {"storage": "tank", "pool": "tank"},
     "zfs_storage_info": {"storages": {"tank": {}}},
 }

@@ -267,6 +267,9 @@ def cases(folder: Path) -> list[Case]:
         Case("zfs_storage_info", {"storages": {"tank": {"pool": "tank"}}}),
         Case("zfs_storage_info.recent", {"storages": {"tank": {"pool": "tank"}}, "recent": 1}),
         Case("zfs_storage_info.datasets", {"storages": {"tank": {"pool": "tank"}}}),
+        Case("export_info", {}),
+        Case("drift_info", {"wanted": {"pve_exact": True}}),
+        Case("apply", {"wanted": {"migration_network_type": "secure"}}),
         Case(
             "api_access",
             {"features": ["audit"], "user": "new@pve", "secret_file": str(folder / "secret")},

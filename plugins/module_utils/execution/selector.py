@@ -75,7 +75,7 @@ class Selector:
         both = [guest.vmid for guest in listed if not self.vmids or guest.vmid in self.vmids]
         return Selector(
             # No guest has the number 0; an empty set would choose all.
-            vmids=frozenset(both or [0]) if listed else self.vmids,
+            vmids=frozenset(both or [0]) if self.listed else self.vmids,
             names=tuple(name for pattern in self.names for name in _respelled_pattern(pattern, names)),
             tags=respelled("tags"),
             pools=respelled("pools"),

@@ -62,7 +62,8 @@ def run(
     for_cluster(policy, seen.found.state.guests, seen.found.state.nodes)
     records = Records(session, place=options.get("record"))
     take_over = bool(options.get("take_over"))
-    records.require_available(records.find(KIND), take_over=take_over, discard=take_over)
+    earlier = records.find(KIND)
+    records.require_available(earlier, take_over=take_over, discard=take_over)
     before = list(items_of(seen, speeds))
     with contextlib.ExitStack() as exits:
         work = ApplyRun(
@@ -77,10 +78,11 @@ def run(
         )
         steps = [step for stage in STAGES for step in work.judged(stage(work))]
         estimate = _show_plan(steps, report)
+        if not check and earlier is not None:
+            # Its record goes at the end, also if it owes nothing.
+            work.own()
         if not check and any(step.state == PLANNED for step in steps):
             steps = _carry_out(work)
-        elif not check and records.find(KIND) is not None:
-            work.own()
     after = before if work.seen is seen else list(items_of(work.seen, speeds))
     result = _result(steps, before, after, check) | {
         "estimate": estimate,

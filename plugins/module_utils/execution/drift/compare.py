@@ -12,14 +12,14 @@ from ...api.session import Session
 from ...checks.links import PortSpeeds
 from ...model.codec import plain
 from ...model.quantity import count, few
-from ...planning.drift.found import DRIFTED, NETWORK, OK, PLACEMENT, REPLICAS, STORAGES, UNKNOWN, Item
+from ...planning.drift.found import DRIFTED, NETWORK, NO_NAMES, OK, PLACEMENT, REPLICAS, STORAGES, UNKNOWN, Item
 from ...planning.drift.network import link_items, network_items
 from ...planning.drift.placement import placement_items
 from ...planning.drift.replicas import ha_items, ha_judgement, replica_items, uncovered
 from ...planning.drift.storages import storage_items
 from .debts import unfinished
 from .read import why_unknown
-from .resolve import Comparison, look
+from .resolve import Comparison, lacks_names, look
 from .wanted import Wanted
 
 
@@ -62,7 +62,9 @@ def items_of(seen: Comparison, speeds: PortSpeeds) -> Iterator[Item]:
     elif wanted.ha:
         yield from ha_items(ha_judgement(found, seen.rules))
     if PLACEMENT not in found.hidden:
-        yield from placement_items(found, seen.placement)
+        unsure = [rule.name for rule in wanted.placement if lacks_names(found, rule.guests)]
+        yield from placement_items(found, [rule for rule in seen.placement if rule.name not in unsure])
+        yield from (Item(PLACEMENT, name, UNKNOWN, wanted="as the rule says", found=NO_NAMES) for name in unsure)
     for debt in unfinished(found):
         yield Item(STORAGES, "an earlier apply", DRIFTED, wanted="finished", found=debt)
 

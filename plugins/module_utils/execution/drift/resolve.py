@@ -12,6 +12,7 @@ from ...api.errors import Invalid
 from ...api.session import Session
 from ...inputs.guests import GuestIndex, parse_guests
 from ...inputs.placement import placement_of
+from ...model.cluster import Guest
 from ...model.meant import meant, spelled
 from ...model.placement import PlacementRule
 from ...model.propstring import words
@@ -65,23 +66,21 @@ def _nodes(names: Sequence[str], known: Collection[str], about: str) -> list[str
     return found
 
 
+def lacks_names(found: FoundCluster, selector: Any) -> bool:
+    """Return whether it may mean a guest whose name is unknown, as it is some minutes after its node has gone off."""
+    typed = parse_guests(selector)
+    by_name = "names" in typed or any(not word.replace("-", "").isdigit() for word in typed.get("listed", ()))
+    return by_name and not all(guest.name for guest in found.state.guests)
+
+
 def _replication(session: Session, found: FoundCluster, rows: list[dict[str, Any]], nodes: Sequence[str]) -> Rules:
     if not rows:
         return {}
     guests = found.state.guests
-    # Some minutes after a node has gone off, the names of its guests are unknown.
-    lenient = REPLICAS in found.hidden or not all(guest.name for guest in guests)
-    index = GuestIndex(guests, lenient=lenient)
-    listed: dict[int, str] = {}
-    for row in rows:
-        selected = index.select(row.get("guests"), f"{_about(row['name'])}: guests")
-        typed = set(parse_guests(row.get("guests")).get("listed", ()))
-        # Patterns and tags may overlap, since the first rule applies. Naming a guest twice is a mistake.
-        for guest in (guest for guest in selected if {str(guest.vmid), guest.name} & typed):
-            if guest.vmid in listed:
-                other = listed[guest.vmid]
-                raise Invalid(f"{_about(row['name'])} lists {guest.label}, and so does '{other}'. Remove it from one.")
-            listed[guest.vmid] = row["name"]
+    unsure = [row for row in rows if lacks_names(found, {"names": "*"} if "query" in row else row.get("guests"))]
+    lenient = REPLICAS in found.hidden or bool(unsure)
+    if REPLICAS not in found.hidden:
+        _check_guests(guests, [row for row in rows if row not in unsure])
     request = from_options({"rules": answered(session, [_respelled(row, nodes) for row in rows])})
     _check_schedules(session, request)
     rules = request.by_guest(guests, lenient=lenient)
@@ -89,8 +88,25 @@ def _replication(session: Session, found: FoundCluster, rows: list[dict[str, Any
     for _selector, rule in request.rules:
         if id(rule) not in used and not lenient:
             raise Invalid(f"{_about(rule.name)} applies to no guest: none matches, or earlier rules match them all.")
-    by_name = any(not word.isdigit() for selector, _rule in request.rules for word in selector.listed)
-    return rules | {guest.vmid: None for guest in guests if by_name and not guest.name}
+    if not unsure:
+        return rules
+    # A misspelt name cannot be told from an unknown one, and must not cost a guest its replicas.
+    without_rule = {job.guest for job in found.state.replication_jobs} - rules.keys()
+    return rules | {guest.vmid: None for guest in guests if not guest.name or guest.vmid in without_rule}
+
+
+def _check_guests(guests: Sequence[Guest], rows: Sequence[Mapping[str, Any]]) -> None:
+    """Patterns and tags may overlap, since the first rule applies. Naming a guest twice is a mistake."""
+    index = GuestIndex(guests)
+    listed: dict[int, str] = {}
+    for row in rows:
+        selected = index.select(row.get("guests"), f"{_about(row['name'])}: guests")
+        typed = set(parse_guests(row.get("guests")).get("listed", ()))
+        for guest in (guest for guest in selected if {str(guest.vmid), guest.name} & typed):
+            if guest.vmid in listed:
+                other = listed[guest.vmid]
+                raise Invalid(f"{_about(row['name'])} lists {guest.label}, and so does '{other}'. Remove it from one.")
+            listed[guest.vmid] = row["name"]
 
 
 def _about(name: str) -> str:

@@ -11,6 +11,7 @@ from typing import Any
 
 from ...api.errors import Blocked, Invalid, MobilityError, TransientError
 from ...api.session import Session
+from ...checks.disks import SNAPSHOTS_STAY
 from ...inputs.values import names_in
 from ...model.meant import meant
 from ...planning.placement.policy import Policy
@@ -126,7 +127,8 @@ class ApplyRun(Report):
         self.report.say(text, colour)
 
     def findings(self, findings: Iterable[Mapping[str, Any]]) -> None:
-        self.report.findings(findings)
+        # Snapshots get the new storage ID too, and a guest whose snapshots would stay behind does not move.
+        self.report.findings(item for item in findings if item["id"] != SNAPSHOTS_STAY.id)
 
     def show(self, rows: Iterable[Row]) -> None:
         self.report.show(rows)

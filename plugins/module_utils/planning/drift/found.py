@@ -21,6 +21,7 @@ OK, DRIFTED, UNKNOWN = "ok", "drifted", "unknown"
 STORAGES, NETWORK, REPLICAS, PLACEMENT = "storages", "network", "replicas", "placement"
 NOT_SET = "not set"
 MAINTENANCE = "recorded maintenance"
+NO_NAMES = "a rule names guests, and a node that is off does not report the names of its own"
 _MAINTENANCE_KINDS = ("drain", "upgrade", "recovery")
 
 

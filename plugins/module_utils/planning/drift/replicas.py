@@ -14,10 +14,10 @@ from ...model.replication import ReplicationJob
 from ..replication.ha_rules import HaJudgement, judge
 from ..replication.policy import PolicyRule
 from ..replication.replica_set import Settings
-from .found import DRIFTED, MAINTENANCE, OK, REPLICAS, UNKNOWN, FoundCluster, Item, compared
+from .found import DRIFTED, MAINTENANCE, NO_NAMES, OK, REPLICAS, UNKNOWN, FoundCluster, Item, compared
 
 Rules = Mapping[int, "PolicyRule | None"]
-"""By VMID; None if the rule depends on the name of the guest, which is unknown."""
+"""By VMID; None if its rule depends on names that are unknown."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -80,8 +80,7 @@ def replica_items(found: FoundCluster, rules: Rules, exact: bool) -> Iterator[It
     for item in replicas(found, rules, exact):
         yield _item(item)
     for guest in (guest for guest in found.state.guests if guest.vmid in rules and rules[guest.vmid] is None):
-        why = f"{guest.node} does not report its name"
-        yield Item(REPLICAS, guest.label, UNKNOWN, wanted="as the rule for its name says", found=why)
+        yield Item(REPLICAS, guest.label, UNKNOWN, wanted="as its rule says", found=NO_NAMES)
 
 
 def _item(item: Replicas) -> Item:
