@@ -52,6 +52,13 @@ def test_nothing_is_changed_for_a_node_that_is_not_ready(tmp_path: Path) -> None
         assert "updates for the following packages are available: pve-manager" in refused, refused.text
         assert lab.writes() == []
 
+        window = {"check_from": "22:00", "start_until": "22:01", "plan_report": str(tmp_path / "plan.md")}
+        accepted = run(lab, tmp_path, "--check", major=True, accept_checks="pve8to9:glusterfs", **window)
+        assert accepted.code == 0, accepted.text
+        assert "pve8to9 FAIL (accepted): found 'glusterfs' storage 'old'" in accepted
+        plan = (tmp_path / "plan.md").read_text()
+        assert "22:01 UTC (start_until). Left for a later run: pve" in plan and "in a later run |" in plan
+
         lab.delete("/storage/old")
         missing = {"fail": "E: The repository 'https://example.org trixie Release' does not have a Release file."}
         lab.control("POST", "/fault", {"shell": "apt-get .*SourceParts.*update", "effect": missing})

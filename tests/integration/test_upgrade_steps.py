@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import copy
 import itertools
+import re
 from contextlib import ExitStack, nullcontext
 from functools import partial
 
@@ -101,6 +102,9 @@ def test_an_upgrade_and_its_report(start, tmp_path):
     maintenance.write(str(tmp_path / "r.md"), done.report, done.result["journal"]["plan"])
     assert "| pve-manager | 9.1.4 | 9.2.11 | pve1, pve2 |" in (tmp_path / "r.md").read_text()
     assert "| pve1 | /etc/&lt;b&gt;.conf |" in (tmp_path / "r.md").read_text()
+    assert re.search(r"\| pve1 \| \d{4}-\d\d-\d\d \d\d:\d\d to \d\d:\d\d UTC \|", (tmp_path / "r.md").read_text())
+    pauses = {row["vmid"]: row["pause"] for row in done.report["guests"]}
+    assert pauses[200] >= 1000 > done.report["totals"]["downtime_ms"], "the container is no running VM"
     lab.gateway.log.clear()
     assert "No node will be upgraded" in job(lab).succeed().text
     assert lab.gateway.log.writes == 0

@@ -69,7 +69,7 @@ def _read(name: str, words: list[str]) -> int:
     for before, word in zip(["", *words], words, strict=False):
         is_path = word.startswith("/") and word != script and before not in ("-d", "-e", "-F", "-t", "=", "!=")
         mapped.append(inside(word) if is_path and word != "/dev/null" else word)
-    _real(name, mapped)
+    return _real(name, mapped)
 
 
 def _write(name: str, words: list[str]) -> int:
@@ -85,13 +85,13 @@ def _write(name: str, words: list[str]) -> int:
         options += operands[:1]
         operands = operands[1:]
     sources = operands[:-1] if name == "cp" else []
-    _real(name, [*options, *map(inside, sources), *map(for_writing, operands[len(sources) :])])
+    return _real(name, [*options, *map(inside, sources), *map(for_writing, operands[len(sources) :])])
 
 
 def _cat(name: str, words: list[str]) -> int:
     """What a task has written comes before the lab's own files."""
     if not words or all(os.path.exists(inside(word)) for word in words):
-        _real(name, [inside(word) for word in words])
+        return _real(name, [inside(word) for word in words])
     return _simulate(name, words)
 
 
@@ -105,7 +105,7 @@ def _dd(name: str, words: list[str]) -> int:
         if key in ("if", "of") and path not in ("/dev/null", "/dev/zero"):
             word = f"{key}={inside(path) if key == 'if' else for_writing(path)}"
         mapped.append(word)
-    _real(name, mapped)
+    return _real(name, mapped)
 
 
 def _sudo(_name: str, words: list[str]) -> int:
