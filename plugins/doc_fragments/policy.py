@@ -80,7 +80,8 @@ options:
       - What shows that a running guest serves after it was moved or started. Only then does it count as done, also for
         O(max_down). V(HOST:PORT), such as V({name}.example.org:53), has to accept connections from the controller.
       - A port or a command is checked inside the guest. For VMs that needs the guest agent and
-        C(VM.GuestAgent.Unrestricted). Only a recovery and a rolling upgrade can do it in containers; other work refuses
+        C(VM.GuestAgent.Unrestricted) (the feature C(proof)).
+        Only a recovery and a rolling upgrade can do it in containers; other work refuses
         to move them.
       - It is read before the work too. A guest that fails then is reported, has nothing to prove afterwards, and counts
         as down for O(max_down).

@@ -37,8 +37,9 @@ options:
       - Required unless O(state=absent).
     type: list
     elements: str
-    choices: [audit, migrate, target_storage, sync, move_disk, stop, drain, maintenance, drain_storage, replication,
-              drill, recovery, import, ha, backups, remote_source, remote_target, remote_backup, standards, upgrade]
+    choices: [audit, migrate, target_storage, sync, proof, move_disk, stop, drain, maintenance, drain_storage,
+              replication, drill, recovery, import, ha, backups, remote_source, remote_target, remote_backup, standards,
+              upgrade]
     default: []
   user:
     description: The user name with its realm.

@@ -166,6 +166,13 @@ def cases(folder: Path) -> list[Case]:
         Case("migrate.ha", {"guest": "110", "target": ["pve2"]}, {"vmid": ("110",)}, True),
         Case("migrate.target_storage", {"guest": "102", "target": ["pve2"], "target_storage": "other"}, DB, True),
         Case("migrate.sync", {"guest": "103", "target": ["pve2"], "sync_first": True}, COPIED, True),
+        Case(
+            "migrate.proof",
+            {"guest": "103", "target": ["pve2"], "proof": "true"},
+            COPIED,
+            True,
+            cluster={"guests": {103: AGENT}},
+        ),
         Case("move_disk", {"guest": "102", "disk": ["scsi0"], "storage": "other"}, DB, True),
         Case(
             "move_disk.stop",

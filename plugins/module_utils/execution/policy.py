@@ -17,7 +17,7 @@ from ..planning.placement.plan import ParallelLimits
 from ..planning.placement.policy import Pinned, Policy
 from .accepting import check_minimum, judging, names, requested
 from .move.request import MoveRequest
-from .proofs import Proofs, failed_before, is_address
+from .proofs import Proofs, failed_before
 
 PLACEMENT: dict[str, dict[str, Any]] = {"placement": {"type": "raw"}}
 POLICY: dict[str, dict[str, Any]] = {
@@ -92,8 +92,7 @@ def read_proofs(
     """
     proofs = request.proofs
     concerned = set(moving).union(*(budget.members for budget in budgets_of(guests, policy.max_down)))
-    asked = [guest for guest in guests if guest.vmid in concerned and (not check or is_address(proofs.of(guest)))]
-    failing = proofs.read(session, asked)
+    failing = proofs.read_first(session, (guest for guest in guests if guest.vmid in concerned), check=check)
     vmids = frozenset(guest.vmid for guest in failing)
     request = replace(request, proofs=replace(proofs, failing=vmids))
     return request, replace(policy, failing=vmids), [failed_before(failing)] if failing else []

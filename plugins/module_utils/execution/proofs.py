@@ -17,6 +17,7 @@ from ..model.quantity import are, few
 from ..work.engine import Group, wait
 from ..work.steps import ClusterSteps, Lane, Steps
 from .failover.boot import Boot
+from .rights import read_rights, require
 
 FIRST_LOOK_S = 6.0
 """Before the work, a guest gets a few attempts, so that one lost packet does not excuse it later."""
@@ -77,6 +78,18 @@ class Proofs:
         running = (guest for guest in guests if guest.status == "running" and guest.lock != "migrate")
         return [guest for guest in running if self.of(guest) and self.is_possible(guest)]
 
+    def read_first(self, session: Session, guests: Iterable[Guest], *, check: bool) -> list[Guest]:
+        """Return the guests that fail before any work. Check mode runs nothing in a guest, and checks the privilege."""
+        guests = self.provable(guests)
+        if not check:
+            return self.read(session, guests)
+        if vmids := [guest.vmid for guest in guests if guest.type == "qemu" and not is_address(self.of(guest))]:
+            rights = read_rights(session)
+            # Proxmox VE 8 has only this privilege for the guest agent.
+            if others := [vmid for vmid in vmids if not rights.may(f"/vms/{vmid}", "VM.Monitor")]:
+                require(rights, ["migrate.proof"], "to run the proof in a VM", vmid=others)
+        return self.read(session, [guest for guest in guests if is_address(self.of(guest))])
+
     def read(self, session: Session, guests: Iterable[Guest], *, patient: bool = False) -> list[Guest]:
         """Return the guests that do not pass. :param patient: they may still be booting.
 
@@ -94,7 +107,8 @@ class Proofs:
                 if isinstance(error, TransientError):
                     raise Lost(f"It is unknown whether {guest.label} serves: {error.message}")
                 if error is not None and error.details.get("privileges"):
-                    raise PermissionDenied(error.message, privileges=error.details["privileges"])
+                    path = f"/vms/{guest.vmid}"
+                    raise PermissionDenied(error.message, path=path, privileges=error.details["privileges"])
                 if error is not None:
                     failing.append(guest)
             return not (waiting or group.items)

@@ -118,6 +118,9 @@ USES: tuple[Use, ...] = (
         Need("Datastore.AllocateSpace", STORAGE),
     )),
     Use("migrate", "sync", "an existing replica is updated first (``sync_first``)", needs=(REPLICATE,)),
+    Use("migrate", "proof", "``proof`` runs inside a VM, also in a drain or an upgrade", needs=(
+        Need("VM.GuestAgent.Unrestricted", GUEST),
+    )),
     Use("move_disk", needs=(
         SEE,
         Need("VM.Config.Disk", GUEST),
@@ -273,6 +276,7 @@ FEATURES: dict[str, tuple[str, ...]] = {
     "migrate": _MOVE,
     "target_storage": ("migrate.target_storage", "drain.target_storage"),
     "sync": ("migrate.sync", "drain.sync"),
+    "proof": ("migrate.proof",),
     "move_disk": ("move_disk",),
     "stop": ("move_disk.stop", "drain_storage.stop", "drain.stop"),
     "drain": ("drain", *_MOVE, "cluster_info", "record"),

@@ -11,7 +11,7 @@ from functools import partial
 from ...api.errors import TaskFailed
 from ...model.cluster import Guest
 from ...model.quantity import are, few
-from ..proofs import Proofs, failed_before, is_address
+from ..proofs import Proofs, failed_before
 from .request import GUESTS_CHECK
 from .run import UpgradeRun, UpgradeTask
 
@@ -29,8 +29,7 @@ def _run_inside(task: UpgradeTask, guest: Guest, command: str) -> None:
 
 def failing_now(task: UpgradeTask, guests: Collection[Guest]) -> frozenset[int]:
     """Read the proofs for a plan, and report those that fail. Check mode runs nothing in a guest."""
-    proofs = proofs_of(task)
-    failing = proofs.read(task.session, [guest for guest in guests if not task.check or is_address(proofs.of(guest))])
+    failing = proofs_of(task).read_first(task.session, guests, check=task.check)
     if failing:
         task.report.say(failed_before(failing), "yellow")
     return frozenset(guest.vmid for guest in failing)
