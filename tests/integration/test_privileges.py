@@ -172,7 +172,7 @@ def documented(module: str) -> set[str]:
 def test_the_notes_of_a_module_name_the_same_privileges(module: str) -> None:
     modules = {module, *(name for use in USES if use.module == module for name in use.like)}
     own = [use.id for use in USES if use.module in modules]
-    assert documented({"status": "status_info"}.get(module, module)) == {need.privilege for need in needs_of(own)}
+    assert documented(module) == {need.privilege for need in needs_of(own)}
 
 
 def test_every_module_that_speaks_to_the_api_is_in_the_table() -> None:
@@ -182,8 +182,6 @@ def test_every_module_that_speaks_to_the_api_is_in_the_table() -> None:
     assert {use.module for use in USES} == set(runtime["action_groups"]["api"]) - {
         "node_hosts_info",
         "node_identity_info",
-        "node_identity",
-        "node_packages_info",
-        "status_info",
+        *runtime["plugin_routing"]["action"],
         "upgrade_step",
     }

@@ -90,7 +90,7 @@ USES: tuple[Use, ...] = (
     Use("cluster_info", "volumes", "looking for snippets used by containers and VMs", needs=(
         _unknown("Datastore.Allocate", STORAGES),
     )),
-    Use("status", needs=(
+    Use("status_info", needs=(
         _unknown("Pool.Audit", RECORDS),
         _less("VM.Audit", GUESTS, "the names and nodes of guests are unknown"),
     )),
@@ -218,6 +218,7 @@ USES: tuple[Use, ...] = (
     Use("node_maintenance", needs=(CLUSTER,)),
     Use("node_maintenance", "api", "changing the mode without a shell", needs=(Need("Sys.Modify", "/"),)),
     Use("node_packages", needs=(CLUSTER,)),
+    Use("node_packages_info", needs=(CLUSTER,)),
     Use("node_restart", needs=(SEE_ALL,)),
     Use("node_restart", "api", "restarting without a shell", needs=(Need("Sys.PowerMgmt", "/nodes/{node}"),)),
     Use("cluster_options", needs=(CLUSTER, Need("Sys.Modify", "/"))),
@@ -269,7 +270,7 @@ _ZFS_INFO = ("zfs_storage_info", "zfs_storage_info.recent")
 
 FEATURES: dict[str, tuple[str, ...]] = {
     "audit": (
-        "cluster_info", "preflight", "upgrade_plan", "failover_info", "replication_info", "status",
+        "cluster_info", "preflight", "upgrade_plan", "failover_info", "replication_info", "status_info",
         "export_info", "drift_info",
         *_FOLLOW, *_READY, *_ZFS_INFO, *_NETWORK_INFO,
     ),
