@@ -32,7 +32,7 @@ class Step:
 STEPS = {
     "migrate": Step(
         what="Migrate a guest. That restarts a container, and Proxmox VE deletes the local disks on the source",
-        by="migrate drain upgrade_step recover_node remote_migrate",
+        by="migrate drain upgrade_step recover_node remote_migrate apply",
         proof="No check blocks the move, unless you accept its finding or skip the checks. A move to another cluster"
         " keeps its source.",
         places=(
@@ -43,7 +43,7 @@ STEPS = {
     ),
     "cancel": Step(
         what="Cancel a migration or the move of a disk",
-        by="migrate drain upgrade_step move_disk",
+        by="migrate drain upgrade_step move_disk apply",
         proof="It exceeds ``max_pause``, or its timeout with ``on_timeout: cancel``, or it hangs because its target is"
         " offline. ``follow`` cancels nothing, and the move of a disk is only cancelled by the run that started it.",
         places=(
@@ -61,26 +61,26 @@ STEPS = {
     ),
     "shut-down-for-disk": Step(
         what="Shut down a guest to move its disks",
-        by="move_disk drain_storage",
+        by="move_disk drain_storage apply",
         proof="You have set ``allow_stop``, the disks cannot move while it runs, and no check blocks their move.",
         places=("execution/storage/mover.py:_shut_down stop",),
     ),
     "delete-moved-disk": Step(
         what="Delete the source of a moved disk (``delete``, and when a storage is emptied)",
-        by="move_disk drain_storage",
+        by="move_disk drain_storage apply",
         proof="The volume is the guest's own, and no snapshot, linked clone or other disk uses it. Proxmox VE deletes"
         " it after the copy, and only if the configuration is still the one that was checked.",
         places=("execution/storage/mover.py:parameters delete=",),
     ),
     "remove-storage": Step(
         what="Remove a storage from the cluster or from nodes. Its data stays",
-        by="zfs_storage",
+        by="zfs_storage apply",
         proof="Each node that loses it has listed its volumes, and no guest needs one.",
         places=("execution/storage/zfs_storage.py:_write DELETE delete=",),
     ),
     "remove-replica": Step(
         what="Remove a replication job with its copy (``cleanup``)",
-        by="replication_job replication_policy recover_node remote_migrate",
+        by="replication_job replication_policy recover_node remote_migrate apply",
         proof="If replicas remain declared, one of them has a usable copy. No job that a recovery holds is removed by a"
         " declaration. A move to another cluster records the jobs first.",
         places=("execution/replication/writes.py:_send DELETE",),

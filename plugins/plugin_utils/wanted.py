@@ -46,7 +46,9 @@ class WantedAction(Action):
             found = self._loader.load(trust_as_template(text), file_name=str(where))
         except (AnsibleError, RecursionError) as problem:
             reason = " ".join(str(problem).split())[:300].rstrip(".")
-            raise Invalid(f"The cluster file {where} is not valid YAML ({reason}). Correct it.") from None
+            line = getattr(getattr(problem, "obj", None), "line_num", None)
+            place = f"Correct line {line}." if line else "Correct it."
+            raise Invalid(f"The cluster file {where} is not valid YAML ({reason}). {place}") from None
         if not isinstance(found, Mapping):
             raise Invalid(f"The cluster file {where} has no variables. Write it with the playbook pve.mobility.export.")
         if others := [str(name) for name in found if name not in VARIABLES]:

@@ -67,7 +67,12 @@ def return_after_recovery(lab):
     return lambda policy: call(lab, "recover_node", {"node": "pve1", "state": "returned", "policy": policy})
 
 
-COMMANDS = [each_guest, all_guests, drain, return_after_drain, upgrade, return_after_recovery]
+def repair_of_drift(lab):
+    wanted = {"pve_placement": [{"guests": "all", "nodes": "pve2"}]}
+    return lambda policy: call(lab, "apply", {"wanted": wanted, "allow": "moves,stops", "policy": policy})
+
+
+COMMANDS = [each_guest, all_guests, drain, return_after_drain, upgrade, return_after_recovery, repair_of_drift]
 
 
 @contextmanager
@@ -183,9 +188,11 @@ def test_no_option_is_left_out():
     assert OBEYED.keys() == POLICY.keys()
 
 
-@pytest.mark.parametrize("playbook", ["migrate", "evacuate_node", "rolling_upgrade", "recover_node"])
+@pytest.mark.parametrize("playbook", ["migrate", "evacuate_node", "rolling_upgrade", "recover_node", "apply"])
 def test_a_playbook_hands_each_option_on(playbook):
-    needed = {"migrate": "guest=100 target=pve2", "rolling_upgrade": "auto=yes"}.get(playbook, "node=pve1")
+    needed = {"migrate": "guest=100 target=pve2", "rolling_upgrade": "auto=yes", "apply": "allow=moves"}.get(
+        playbook, "node=pve1"
+    )
     given = read(playbook, needed, *(f"{name}=7" for name in POLICY))["given"]
     assert given["policy"] == dict.fromkeys(POLICY, "7")
 

@@ -135,6 +135,20 @@ def test_modules_a_role_and_a_playbook_work_without_the_repository(installed: Ou
     assert (installed.folder / "audit-localhost.html").is_file()
 
 
+def test_drift_is_found_and_repaired_without_the_repository(installed: Outside, lab: Lab) -> None:
+    def code(playbook: str, *variables: str) -> int:
+        words = [f"-e{variable}" for variable in variables]
+        return installed.run(
+            "ansible-playbook", f"pve.mobility.{playbook}", *words, environment=lab.environment
+        ).returncode
+
+    assert code("export") == 0
+    with (installed.folder / "cluster.yml").open("a", encoding="utf-8") as file:
+        file.write("pve_placement: [{guests: [web, dns], keep: apart}]\n")
+    assert (code("drift", "@cluster.yml"), code("apply", "@cluster.yml", "allow=moves")) == (2, 0)
+    assert len({row["node"] for row in lab.api("/cluster/resources?type=vm")}) == 2
+
+
 def test_a_dead_node_is_recovered_without_the_repository(installed: Outside, tmp_path: Path) -> None:
     with running_lab(document({100: vm(name="db")})) as lab:
         inventory = node_hosts.write(tmp_path, lab.info["control"], lab.info["nodes"])
