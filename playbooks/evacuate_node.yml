@@ -47,7 +47,7 @@
       ansible.builtin.include_tasks: tasks/notify.yml
       vars:
         notify_text: >-
-          {{ '' if variables.given.node in drain_node_result.msg | default('') else variables.given.node ~ ':' }}
+          {{ '' if variables.given.node | default('') in drain_node_result.msg | default('') else variables.given.node ~ ':' }}
           {{ drain_node_result.msg if drain_node_result.msg is defined else 'no guest was moved'
              if drain_node_result.summary is not defined else '%(moved)s of %(guests)s guests moved' % drain_node_result.summary }}
           {{ drain_node_switched.msg | default('') }}
