@@ -201,7 +201,7 @@ def change_job(lab, dice):
         lab.advance(200)
     else:
         lab.put(f"/cluster/replication/{name}", change)
-    return [_replicas(int(name.partition("-")[0]))]
+    return [replicas_of(int(name.partition("-")[0]))]
 
 
 def add_job(lab, dice):
@@ -215,10 +215,10 @@ def add_job(lab, dice):
         return []
     lab.post("/cluster/replication", {"id": f"{vmid}-7", "type": "local", "target": dice.choice(free)})
     lab.advance(dice.choice((0, 200)))
-    return [_replicas(vmid)]
+    return [replicas_of(vmid)]
 
 
-def _replicas(vmid):
+def replicas_of(vmid):
     return "replicas", f"{vmid} g{vmid}"
 
 
