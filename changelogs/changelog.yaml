@@ -115,9 +115,14 @@ releases:
         that matches no host fails.
       - Playbooks refuse a variable that should limit their work and would be ignored,
         such as ``guests`` for ``evacuate_node``.
+      - Records of work are written through an API host of Proxmox VE 9 if there is
+        one, because a node of 8 drops the privileges of 9.
+      - The headline of a report is one sentence, also after a long error.
       - The record of work no longer keeps nested pools, with which the inventory
         of community.proxmox lists no host. Update all controllers of a cluster together,
         because 0.3.0 does not see the new records.
+      - audit - says if guests have to be started by hand after a failure, and advises
+        shared storage only where disks are the cause.
       - drain - ``empty`` is ``null``, with a warning, if the account can read that
         ``NoAccess`` hides guests from it.
       - drain - a guest that a failed move has left off is started by the next run,
@@ -129,12 +134,19 @@ releases:
         Only the first run of a job works while its replica is cloned.
       - import_vm, import_wave - an incomplete VM is not destroyed if somebody has
         given it a disk, or has started it after a failed live import.
+      - lab - a replication run deletes a replica whose volume ID the guest no longer
+        has, as Proxmox VE does.
+      - lab - tasks for simulated nodes work in a folder of their own, are simulated
+        or are refused, instead of running on the controller. ``localhost`` is no
+        longer in the group ``all`` of the lab's inventories.
       - move_disk - ``progress`` always has ``number``, ``count``, ``size`` and ``progress``.
       - move_disk - refuses to move a TPM state to iSCSI where the VM would no longer
         start.
       - node_restart, rolling_upgrade - a node is not restarted under a guest that
         the account may not see.
       - offsite_jobs - a command that fails half way is reported as a change.
+      - offsite_restore - refuses several nodes, instead of restoring the same guests
+        on each.
       - offsite_restore - restores a container that has filled its disk or takes more
         space on a raidz, and grows that disk.
       - offsite_restore - volumes are thick again on thick storage. One whose reservation
@@ -174,9 +186,16 @@ releases:
         task has handed it over, even if somebody has unlocked it.
       - remote_migrate - reports that backup jobs for all guests exclude the kept
         source, and removes that exclusion with ``delete``.
+      - rolling_upgrade - a storage or service that was down before, a locked or hibernated
+        guest, and a Ceph that does not answer (with ``accept_checks=ceph``) no longer
+        stop the upgrade after the installation.
+      - rolling_upgrade - replication jobs that failed during a restart run again
+        at once, if the token may ask for that.
       - zfs_info - a property that keeps a snapshot tool away, such as ``com.sun:auto-snapshot=false``,
         no longer counts as that tool.
       deprecated_features:
+      - The module names ``status`` and ``node_identity``. Use ``status_info`` and
+        ``node_identity_info``. The playbook ``status`` keeps its name.
       - Variables of playbooks without a prefix in the inventory, such as ``node``.
         Put the name of the playbook or of its role in front, as the warning says.
         Nothing changes for ``-e``.
@@ -187,11 +206,15 @@ releases:
       - Moves warn when a guest leaves its backup job or its offsite copies behind,
         and list that in ``lost``. An upgrade brings such guests home. ``offsite_copies``
         notes its jobs in the cluster for this, with the new module ``offsite_note``.
+      - Notifications name the cluster, and names in them cannot act as mentions,
+        links or emphasis in a chat.
       - Placement rules in ``pve_placement`` keep guests apart, together or on certain
         nodes. The affinity tags of ProxLB and the tags in ``max_down`` count too.
         The audit reports broken rules, and the moves that repair them.
       - Playbooks take ``to`` for ``targets``, ``guests=all``, and selectors as dictionaries.
         ``rolling_upgrade`` takes ``reboot``.
+      - Reports show when each node was worked on, and a container that restarts for
+        its move has a ``downtime_ms``.
       - The Python package proxmoxer is required again. Execution environments get
         it with the collection.
       - The audit and ``failover_check`` warn of a ``zfs receive`` that still waits
@@ -200,22 +223,40 @@ releases:
       - The lab's ZFS knows holds, clones, reservations, ``refquota``, keys, full
         pools and waiting receivers.
       - The page on security lists each step that cannot be undone, with its proof.
+      - The short output of the playbooks falls back to Ansible's own if it does not
+        work with a later ansible-core.
       - With ``proof`` or ``proof_by_tag``, a guest that was moved or started again
         only counts as done when the port answers or the command succeeds.
+      - audit - reports ``link-speed`` and ``link-mtu`` if ``migration_network_min_speed``
+        or ``migration_network_min_mtu`` is set.
+      - drain - shows the progress of moves that began before the run, and no longer
+        says that another user started them.
+      - export, drift, apply - new playbooks that write a cluster to a file of variables,
+        compare it with that file, and repair it, with the modules ``export_info``,
+        ``drift_info`` and ``apply``.
       - failover_drill - says beforehand how old the copies can get, and runs the
         jobs after its clean-up. The audits name a forgotten drill (``replica-drill``).
       - lab - ZFS pools can be a raidz, and have permanent data errors.
+      - lab - ``pve-lab scenario`` turns a snapshot and an exported file into a Molecule
+        scenario.
+      - lab - a rehearsal lists what was not really tried.
       - lab - caches ``quorate`` as pvedaemon does, opens the API of a node without
         quorum after 80 s, and has ``pvecm delnode``.
       - migrate - spreads guests over several targets.
       - migrate, drain, upgrade_plan and recover_node have the same options for how
         guests move, and take them together as ``policy``. So do their playbooks,
         and the roles in ``drain_node_policy`` and ``rolling_upgrade_policy``.
+      - migration_network_info - checks links with ``min_speed`` and ``min_mtu``;
+        ``node_identity_info`` reads their speed with ``links``.
+      - node_packages_info - replaces ``node_packages`` with ``state=inspected``,
+        which keeps working.
       - offsite_info - lists the copies of all guests, with names, tags and sizes.
+      - offsite_restore - obeys placement rules, and takes ``HOST:PORT`` as a proof.
       - offsite_restore - restores several guests by the usual selectors or ``all``,
         with one result for all of them. ``start`` starts them in their order and
         proves that they boot.
       - preflight - reports ZFS pools of which 80 per cent are used or reserved (``zfs-pool-full``).
+      - preflight - the audit has the new warnings ``old-qemu`` and ``restart-pending``.
       - recover_node - ``state=retired`` warns if two nodes remain without a QDevice,
         and can be repeated after ``pvecm delnode``.
       - recover_node - the option ``accept_old_copy`` names the guests that may start
@@ -226,8 +267,29 @@ releases:
       - replication_job, replication_policy - check the space for new replicas on
         both sides (``replica-space``, ``space-source``). A job whose data cannot
         fit is not created.
+      - replication_policy, replication role - ``per_replica`` gives each replica
+        of a guest its own settings, and ``skip_freeze`` takes snapshots without freezing.
+      - rolling_upgrade - ``accept_checks=pve8to9:WORD`` accepts a failure of ``pve8to9``,
+        and its boot loader warnings stop the upgrade.
+      - rolling_upgrade - ``check_from`` tells ``--check`` when the window begins,
+        and the page of the plan shows how far it reaches.
+      - rolling_upgrade - ``homing`` can be given to a later run, and for 7 days after
+        the upgrade. The result shows the load of the nodes.
+      - rolling_upgrade - restarts a node for microcode, ``/run/reboot-required``
+        and what needrestart finds, and moves VMs that would keep an older QEMU. The
+        plan gives the reason, and the result names what is not in effect. ``restart_only``
+        restarts nodes and installs nothing.
+      - rolling_upgrade, drain, migrate - proofs are read before the work. What fails
+        then is reported and stops nothing. An upgrade checks them after each round.
+      - rolling_upgrade, evacuate_node - ``before_drain`` and ``after_drain`` run
+        your tasks with the list of guests. A task that loses its host no longer ends
+        the playbook without its report and message.
       - status, preflight - the finding ``left-behind`` names guests that were not
         recovered, kept datasets, kept sources, and a failback that is still off.
+      - zfs_storage_info - ``assume_created`` judges the cluster as it will be when
+        the missing datasets are created.
+      - zfs_storage_info, zfs_storage role - a standard may list two IDs of one dataset,
+        which is reported as ``storage-twice``.
       release_summary: 'Moves guests, disks and replicas in and between Proxmox VE
         clusters, checks first what would go wrong, and waits until everything has
         arrived. Start with the playbooks ``audit``, ``evacuate_node`` and ``rolling_upgrade``.
@@ -235,20 +297,37 @@ releases:
 
         Playbooks and stored files of 0.1.0 to 0.3.0 keep working. The page "Update
         the collection" of the documentation has the steps.'
+      security_fixes:
+      - offsite_copies - new SSH keys of nodes can only work on the copies in their
+        dataset. Keys that are already on the server keep unrestricted root access
+        until you delete their lines in ``authorized_keys`` and run the role again.
     fragments:
     - 1.0.0.yml
+    - as-code.yml
     - client.yml
+    - confined-nodes.yml
     - datasets.yml
+    - info-names.yml
     - irreversible.yml
+    - links.yml
     - manual.yml
+    - offsite-keys.yml
+    - offsite-placement.yml
     - openzfs.yml
+    - output.yml
     - policy.yml
     - recovery-proof.yml
     - remote-proof.yml
+    - scenario.yml
+    - upgrade-in-effect.yml
+    - window-and-pve8to9.yml
     modules:
     - description: Manage an account and API token with the least privileges they
         need
       name: api_access
+      namespace: ''
+    - description: Repair the drift of a cluster
+      name: apply
       namespace: ''
     - description: Read the state of a cluster as a snapshot
       name: cluster_info
@@ -265,6 +344,13 @@ releases:
       namespace: ''
     - description: Move all guest disks off a storage
       name: drain_storage
+      namespace: ''
+    - description: Compare a cluster with the variables that say how it should be
+      name: drift_info
+      namespace: ''
+    - description: Describe the storages, migration options, replicas and placement
+        of a cluster as variables
+      name: export_info
       namespace: ''
     - description: Test whether guests boot from their replicas
       name: failover_drill
@@ -295,14 +381,23 @@ releases:
     - description: Find the inventory hosts of the nodes
       name: node_hosts
       namespace: ''
+    - description: Internal \- find the inventory hosts of the nodes
+      name: node_hosts_info
+      namespace: ''
     - description: Check which node of the cluster a host is
       name: node_identity
+      namespace: ''
+    - description: Check which node of the cluster a host is
+      name: node_identity_info
       namespace: ''
     - description: Turn HA maintenance mode of a node on or off
       name: node_maintenance
       namespace: ''
     - description: Check and install the updates of a node
       name: node_packages
+      namespace: ''
+    - description: Show the versions of a node, and whether it needs a restart
+      name: node_packages_info
       namespace: ''
     - description: Restart a node on which no guest is running
       name: node_restart
@@ -340,8 +435,14 @@ releases:
     - description: Manage replication jobs for many guests with a policy
       name: replication_policy
       namespace: ''
+    - description: Internal \- measure SSH between two nodes, for the role migration\_network
+      name: ssh_speed_info
+      namespace: ''
     - description: Show unfinished drains, upgrades and other work
       name: status
+      namespace: ''
+    - description: Show unfinished drains, upgrades and other work
+      name: status_info
       namespace: ''
     - description: Plan a rolling upgrade with the order of nodes and every move
       name: upgrade_plan
@@ -401,7 +502,10 @@ releases:
         name: changes
         namespace: null
       filter:
+      - description: Return the findings that fail a run
+        name: failing
+        namespace: null
       - description: Return the kernel that a node will boot
         name: next_kernel
         namespace: null
-    release_date: '2026-12-25'
+    release_date: '2026-12-26'

@@ -9,7 +9,7 @@ import math
 import os
 import re
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from pathlib import Path
@@ -55,26 +55,26 @@ class PoolStore:
     def create(self, pool: str, text: str) -> None:
         """Create the pool unless it exists. Only reading shows whose it is."""
         try:
-            self._write("post", poolid=pool, comment=text)
+            self._write(lambda session: session.post, poolid=pool, comment=text)
         except NotFound:
-            self._write("post", poolid=PARENT_POOL, comment=PARENT_COMMENT)
-            self._write("post", poolid=pool, comment=text)
+            self._write(lambda session: session.post, poolid=PARENT_POOL, comment=PARENT_COMMENT)
+            self._write(lambda session: session.post, poolid=pool, comment=text)
 
     def rewrite_parent(self, text: str) -> None:
         """Only under a lock: see ``resting.py``."""
-        self._write("put", poolid=PARENT_POOL, comment=text)
+        self._write(lambda session: session.put, poolid=PARENT_POOL, comment=text)
 
     def delete(self, pool: str) -> None:
         with contextlib.suppress(NotFound):
-            self._write("delete", poolid=pool)
+            self._write(lambda session: session.delete, poolid=pool)
 
-    def _write(self, method: str, **params: str) -> None:
+    def _write(self, method_of: Callable[[Session], Callable[..., object]], **params: str) -> None:
         """Unlike other writes, these can be repeated after a lost answer."""
 
         def attempt() -> None:
             writer = self._writer()
             try:
-                getattr(writer, method)("/pools", params)
+                method_of(writer)("/pools", params)
             except (MaybeSent, Locked) as error:
                 raise NodeUnreachable(error.message) from None
             except ApiError as error:

@@ -1,3 +1,0 @@
----
-minor_changes:
-  - lab - ``pve-lab scenario`` turns a snapshot and an exported file into a Molecule scenario.
