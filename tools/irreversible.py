@@ -96,7 +96,7 @@ STEPS = {
         what="Install updates, and with ``major`` switch the package sources",
         by="node_packages upgrade_step",
         proof="The host has the name and the certificate of that node, apt has simulated the upgrade, and it fits. With"
-        " ``major``, ``pve8to9`` reports no failure.",
+        " ``major``, ``pve8to9`` reports no failure that you have not accepted.",
         places=("execution/packages/job.py:_SCRIPT install", "execution/packages/major.py:_write rm"),
     ),
     "remove-upgrade-pool": Step(

@@ -46,9 +46,10 @@ def one(seed):
     assert not_in_order(lab, wanted) == {}, "drift after legal moves"
 
     changed = {item for change in dice.sample(world.CHANGES, dice.randint(1, 4)) for item in change(lab, dice)}
-    # A job may have been removed, and then added as it was.
+    # Two changes may cancel out: a job is removed and added as it was, or a storage added and removed.
     now = world.settings(lab)
     changed -= {world.replicas_of(vmid) for vmid in lab.cluster.fs.vmlist if now.get(vmid) == before.get(vmid)}
+    changed -= {("storages", name) for _area, name in changed if now.get(name) == before.get(name)}
     pair = _break_placement(lab, dice, wanted)
     changed |= {("placement", "pair")} if pair else set()
     assert not_in_order(lab, wanted) == dict.fromkeys(changed, "drifted"), changed

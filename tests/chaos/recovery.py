@@ -21,7 +21,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Nod
 from ansible_collections.pve.mobility.plugins.module_utils.api.transport import Silent
 from ansible_collections.pve.mobility.plugins.module_utils.surface import result_of
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
-from ansible_collections.pve.mobility.plugins.modules import recover_node, status
+from ansible_collections.pve.mobility.plugins.modules import recover_node, status_info
 from tests.chaos.dataset_troubles import DatasetTroubles
 from tests.chaos.operator import Operator, advised_options
 from tests.chaos.recovery_judge import Judge
@@ -311,7 +311,7 @@ class Night:
         lab.advance(dice.choice([15, 1000]))
         self.calm, self.kill_at = True, None
         with scratch(), connected(lab):
-            told = self.module(status, {})
+            told = self.module(status_info, {})
         self.tell(*(f"{line}\n" for line in told["lines"]))
         judge.ends(result, told["lines"], owed)
         if not self.operator.deeds and (left := self.left_to_do(result, told, taken, retire)):

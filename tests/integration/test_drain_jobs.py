@@ -48,7 +48,7 @@ def job(lab, tmp_path):
             event["event_data"]["res"]
             for event in done.events
             if event["event"] in ("runner_on_ok", "runner_on_failed")
-            and event["event_data"]["task_action"] in ("pve.mobility.drain", "pve.mobility.status")
+            and event["event_data"]["task_action"] in ("pve.mobility.drain", "pve.mobility.status_info")
         ]
         return done.status, results[-1] if results else None
 

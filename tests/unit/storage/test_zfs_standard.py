@@ -245,14 +245,17 @@ def test_what_cannot_be_moved_is_said(disk: DiskOn, says: str) -> None:
         ({"tank": "tank/vm"}, "give its options"),
         ({"tank": {}}, "pool is missing"),
         ({"False": {"pool": "tank/off"}}, "put the ID in quotes"),
-        ({"tank": {"pool": "tank/vm", "size": 1}}, "unknown option size"),
+        ({"tank": {"pool": "tank/vm", "size": 1}}, "has no option size"),
         ({"tank": {"pool": "/tank"}}, "without a leading slash"),
-        ({"a1": {"pool": "tank"}, "b1": {"pool": "tank"}}, "a1 and b1 are both on tank: a dataset has one ID"),
     ],
 )
 def test_a_standard_that_makes_no_sense(given: dict[str, Any], says: str) -> None:
     with pytest.raises(Invalid, match=says):
         standards(given)
+
+
+def test_a_standard_may_have_two_ids_of_one_dataset_as_an_export_does() -> None:
+    assert [item.id for item in standards({"a1": {"pool": "tank"}, "b1": {"pool": "tank"}})] == ["a1", "b1"]
 
 
 def test_lists_may_be_written_with_commas() -> None:
