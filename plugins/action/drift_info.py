@@ -25,7 +25,10 @@ class ActionModule(WantedAction):
     """A report that says "in order" must not outlast a night in which the cluster could not be read."""
 
     def act(self) -> dict[str, Any]:
-        typed = check_type_list(self._task.args.get("report") or [])
+        try:
+            typed = check_type_list(self._task.args.get("report") or [])
+        except TypeError:
+            raise Invalid("report must be a file or a list of files, such as drift.html.") from None
         paths = [str(for_host(absolute(str(path).strip()), self._vars)) for path in typed]
         for path in paths:
             page.ready(path, report.TYPES)

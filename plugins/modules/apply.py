@@ -57,11 +57,11 @@ seealso:
 """
 
 EXAMPLES = r"""
-- name: Keep the name servers apart, and move them if need be
+- name: Keep the web servers apart, and move them if need be
   pve.mobility.apply:
     wanted:
       pve_placement:
-        - {name: name servers, guests: [dns1, dns2], keep: apart}
+        - {name: web servers, guests: {tags: [web]}, keep: apart}
     allow: [moves, stops]
 """
 

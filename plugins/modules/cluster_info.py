@@ -16,10 +16,10 @@ description:
     plans use this snapshot, so you can read it once and use it many times.
   - Data that the user may not read, or that an offline node cannot provide, is listed in RV(unknown).
   - V(nodes) and V(guests) alone cost 1 request. V(all) costs at most 22 requests for the cluster, 5 for each online
-    node and 1 for each guest, and a few more where versions of QEMU differ, guests are moving, or local storages hold
-    cloud-init drives, snippets, unused disks, or disks of stopped or HA guests, or VMs have shared ISO images.
-    A guest with snapshots costs 1 more, and 1 for each snapshot. So does a local disk that might not fit on another
-    storage, and a running container if at most 200 guests are read.
+    node, 1 for each node with running VMs and 1 for each guest, and a few more where versions of QEMU differ, guests
+    are moving, or local storages hold cloud-init drives, snippets, unused disks, or disks of stopped or HA guests, or
+    VMs have shared ISO images. A guest with snapshots costs 1 more, and 1 for each snapshot. So does a local disk that
+    might not fit on another storage, and a running container if at most 200 guests are read.
   - V(history) costs 2 more requests for each node, and at least one for each log.
   - With a password instead of a token, each of up to 8 parallel connections requests a ticket first.
 notes:

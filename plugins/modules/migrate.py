@@ -27,7 +27,8 @@ notes:
   - "Privileges: C(VM.Migrate) and C(VM.Audit) on C(/vms/{vmid}); C(Sys.Audit) on C(/nodes/{node}) to follow other
     users' tasks; for guests under HA C(Sys.Audit) on C(/). With O(target_storage) also C(VM.Config.Disk) on the guest
     and C(Datastore.AllocateSpace) on the target storages. With O(sync_first) C(VM.Replicate) on the guest. With
-    C(Datastore.Audit) on the storages of local disks, an error can also say whether a disk was left behind."
+    C(Datastore.Audit) on the storages of local disks, an error can also say whether a disk was left behind. For a
+    O(proof) inside a VM C(VM.GuestAgent.Unrestricted)."
   - Only with C(Sys.Modify) on C(/nodes/{node}) can it cancel a migration of the HA manager that hangs.
   - The checks before a move are those of M(pve.mobility.preflight) with the default thresholds. Checks that need data
     the user may not read are skipped. The finding C(not-judged) lists the missing privileges.

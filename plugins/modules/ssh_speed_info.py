@@ -46,7 +46,7 @@ EXAMPLES = r"""
   pve.mobility.ssh_speed_info:
     source: pve1
     target: pve2
-    address: 10.10.0.2
+    address: 10.10.0.12
   delegate_to: pve1
 """
 

@@ -119,18 +119,18 @@ def test_nodes_and_guests_are_one_request(lab: Lab) -> None:
     ]
 
 
-def expected(online: int, guests: int, replicating: int, releases: int, newer: int, listed: int) -> int:
+def expected(online: int, guests: int, replicating: int, releases: int, with_vms: int, listed: int) -> int:
     """The formula of the documentation. ``listed``: local storages with disks of HA guests."""
-    return CLUSTER_REQUESTS + NODE_REQUESTS * online + replicating + releases + newer + guests + listed
+    return CLUSTER_REQUESTS + NODE_REQUESTS * online + replicating + releases + with_vms + guests + listed
 
 
 def test_everything_in_as_many_requests_as_the_documentation_says(lab: Lab) -> None:
     cost = info(lab, subset=["all"])
     state = snapshot(cost)
     assert set(state.parts) == set(PARTS) - {"history"} and state.all_guests
-    # Of the nodes with running VMs, pve1 alone has a newer QEMU than another.
+    # Each node with running VMs is asked for their processes.
     # The running container is also asked for pending changes.
-    assert cost.requests == 1 + expected(online=3, guests=5, replicating=1, releases=2, newer=1, listed=1)
+    assert cost.requests == 1 + expected(online=3, guests=5, replicating=1, releases=2, with_vms=2, listed=1)
     assert {(item.part, item.node) for item in state.unknown} == {
         (part, "pve4") for part in ("node_facts", "guest_configs", "storages", "running", "replication")
     }

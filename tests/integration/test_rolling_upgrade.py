@@ -183,8 +183,8 @@ def test_a_kernel_that_will_not_boot_needs_no_restart_and_a_busy_apt_is_waited_f
         assert versions(lab) == dict.fromkeys(nodes, "9.2.11")
         for name in ("pve1", "pve2"):
             assert lab.api(f"/nodes/{name}/status")["uptime"] > 86400, "it was not restarted"
-        assert guests(lab)[100]["node"] == "pve1"
-        assert "qmigrate" not in tasks(lab, "pve1"), "nothing was moved"
+        assert guests(lab)[100]["status"] == "running"
+        assert "so that they run the new QEMU" in done, "it moves for that, and not for a restart"
 
 
 def test_the_role_takes_nodes_together_with_the_hooks_of_its_playbook(tmp_path: Path) -> None:

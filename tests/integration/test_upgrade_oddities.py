@@ -93,6 +93,7 @@ LATE_CHECKS = {
         {"storages": TANK, "guests": {100: VM | {"disk": "tank:1G", "replicate": ["pve2"]}}},
         answers("/pve1/replication", fail_replication),
     ),
+    "require_serving": case(FINISHES, {"guests": {100: VM}}, proof="systemctl is-active missing"),
     "require_no_guests": case("120 gpu cannot leave", GPU, pinned="fail"),
     "require_no_processes": case("running on it: 100", arrange=answers("/cluster/resources", hide)),
     "handle_onboot": case("101 desk off, because it has a backup lock", {"guests": {101: OFF | {"lock": "backup"}}}),
