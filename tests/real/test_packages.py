@@ -77,10 +77,12 @@ def packages(lab, root, state, **options):
 
 def test_the_lab_gives_the_same_results(lab, root):
     other = simulated.start(NODE)
+    root.mirror.publish("trixie", *release("9.2.11"), ("pve-qemu-kvm", "10.1.2-4"))
+    root.sh("apt-get update && apt-get -y install pve-qemu-kvm")
     assert packages(lab, root, "checked") == simulated.packages(other, "checked")
     real, own = packages(lab, root, "installed"), simulated.packages(other, "installed")
     # The dummy kernel does not reach the boot loader.
-    assert {key for key in real if real[key] != own[key]} == {"next_kernel", "reboot"}
+    assert {key for key in real if real[key] != own[key]} == {"next_kernel", "reboot", "restart_for"}
     assert not packages(lab, root, "installed")["changed"]
 
 
