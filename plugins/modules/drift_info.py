@@ -63,7 +63,7 @@ compared:
   elements: dict
   sample: [{area: storages, subject: tank, state: drifted, wanted: sparse 1, found: sparse 0}]
 uncovered:
-  description: Guests that no replication rule covers, with the nodes to which they are replicated all the same.
+  description: Guests that no replication rule covers, each with the nodes that have a replica of it.
   returned: success
   type: list
   elements: dict

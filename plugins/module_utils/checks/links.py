@@ -75,7 +75,7 @@ def below_minimum(links: Iterable[Link], required: Thresholds) -> Iterator[Findi
 
 
 def links(scope: Scope) -> Iterator[Finding]:
-    """Check the links that migrations and replication use now. Moves work all the same, so they are only warned."""
+    """Check the links that migrations and replication use now. For a move, this is only a warning."""
     if not scope.thresholds.min_link_mbit and not scope.thresholds.min_link_mtu:
         return
     used = dict.fromkeys(link_of(place, scope.port_speeds) for place in _places(scope))

@@ -117,7 +117,7 @@ def _job(job: ReplicationJob) -> str:
 
 
 def uncovered(found: FoundCluster, rules: Rules) -> list[dict[str, object]]:
-    """Return the guests that no rule covers, with the nodes to which they are replicated all the same."""
+    """Return the guests that no rule covers, each with the nodes that have a replica of it."""
     return [
         {"vmid": guest.vmid, "name": guest.name, "node": guest.node, "replicas": sorted(found.state.replicas_of(guest))}
         for guest in found.state.guests
