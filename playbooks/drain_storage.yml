@@ -35,8 +35,8 @@
     - name: Send a notification
       ansible.builtin.include_tasks: tasks/notify.yml
       vars:
+        notify_subject: "{{ variables.given.storage | default('') }}"
         notify_text: >-
-          {{ '' if variables.given.storage | default('') in drain_storage_run.msg | default('') else variables.given.storage ~ ':' }}
           {{ drain_storage_run.msg if drain_storage_run.msg is defined else 'it was not emptied'
              if drain_storage_result is not defined else 'it is empty' if drain_storage_result.empty
              else 'it is not empty, see the report' }}

@@ -2,8 +2,9 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
-# Sends notify_text to the webhook pve_notify_url, if there is one. Proxmox VE's own notifications cannot be used: its API
-# only sends a test message. The fields suit Slack, Mattermost, Gotify, ntfy and Telegram. pve_notify_fields adds others.
+# Sends notify_text, which may be about the node or storage notify_subject, to the webhook pve_notify_url, if there is one.
+# Proxmox VE's own notifications cannot be used: its API only sends a test message.
+# The fields suit Slack, Mattermost, Gotify, ntfy and Telegram. pve_notify_fields adds others.
 # Nobody is notified of a rehearsal on a simulated cluster, for which pve-lab sets PVE_MOBILITY_REHEARSAL.
 - name: Read the name of the cluster
   pve.mobility.cluster_info:
@@ -27,16 +28,9 @@
   failed_when: false
   when: *wanted
   vars:
-    # A cluster that does not answer is known by its host in the inventory, or by its API host.
-    notify_name: >-
-      {{ notify_cluster.name | default(inventory_hostname if inventory_hostname != 'localhost' else '', true)
-         or [pve_api_host | default(lookup('ansible.builtin.env', 'PVE_MOBILITY_HOSTS') or lookup('ansible.builtin.env', 'PROXMOX_HOST'))]
-         | flatten | first }}
-    notify_named: "{{ '' if ' of ' ~ notify_name ~ ':' in notify_text else 'Cluster ' ~ notify_name ~ ': ' }}{{ notify_text | trim }}"
-    # The chats share no way to escape markup, so mentions, links and emphasis get characters that only look alike.
     notify_plain: >-
-      {{ notify_named | replace('<', '‹') | replace('](', '] (') | replace('*', '∗') | replace('`', 'ˋ') | replace('~', '∼')
-         | regex_replace('(?<![A-Za-z0-9])@', '＠') | regex_replace('(?<![A-Za-z0-9])_', 'ˍ') }}
+      {{ notify_text | pve.mobility.chat_message(cluster=[notify_cluster.name | default(''), inventory_hostname],
+         api_host=pve_api_host | default(''), subject=notify_subject | default('')) }}
 
 - name: Report a notification that was not sent
   ansible.builtin.debug:
