@@ -36,6 +36,11 @@ QUEUED_S = 240.0
 """Time for a start that the HA manager has only queued."""
 
 
+def in_container(vmid: int, command: str) -> list[str]:
+    """Return the words that run the command of a proof in a container, from the shell of its node."""
+    return ["timeout", "10", "pct", "exec", str(vmid), "--", "sh", "-c", command]
+
+
 def start_guest(cluster: ClusterSteps, path: str, *, ask: Callable[[], Any] | None = None, ha: bool = False) -> Steps:
     """Start a guest unless it runs, and wait until it does. Return whether it was asked to start.
 

@@ -18,7 +18,7 @@ from ...planning.failover.boot import SYSTEM_READS, is_empty
 from ...planning.failover.drill import StandIn
 from ...work.report import Report
 from ...work.steps import Steps
-from .boot import POLL, Boot
+from .boot import POLL, Boot, in_container
 from .drill_replication import CatchUp, catch_up
 from .drill_steps import Site
 
@@ -106,7 +106,7 @@ class Trial:
 
     def _inside(self, command: str) -> None:
         item = self.item
-        self.site.run_on(item.node, f"timeout 10 pct exec {item.vmid} -- sh -c {shlex.quote(command)}")
+        self.site.run_on(item.node, shlex.join(in_container(item.vmid, command)))
 
     def _limit(self, clone: str) -> None:
         """Without a limit, a temporary container could fill the pool. :raises TaskFailed: none can be set."""

@@ -24,7 +24,7 @@ from ...planning.offsite.restore import SavedCopy
 from ...work.engine import Group, drive
 from ...work.report import SILENT, Row
 from ...work.steps import ClusterSteps, Lane, Steps
-from ..failover.boot import POLL, Boot, BootResult
+from ..failover.boot import POLL, Boot, BootResult, in_container
 from ..proofs import NO_PROOFS, Proofs, is_address
 from .restore_guest import Target
 
@@ -124,8 +124,7 @@ class RestoredStarts:
         self._free -= config.memory
 
         def inside(command: str) -> None:
-            words = ["timeout", "10", "pct", "exec", str(config.vmid), "--", "sh", "-c", command]
-            code, output, errors = self.target.host.command(words)
+            code, output, errors = self.target.host.command(in_container(config.vmid, command))
             if code:
                 raise TaskFailed(output + errors)
 

@@ -17,7 +17,7 @@ from ...planning.recovery.plan import Casualty, dataset_name
 from ...work.engine import Group, drive, wait
 from ...work.report import Row
 from ...work.steps import ClusterSteps, Lane, Steps
-from ..failover.boot import Boot, start_guest
+from ..failover.boot import Boot, in_container, start_guest
 from ..locate import read_resources
 from ..offsite.hosts import config_path
 from ..proofs import is_address
@@ -168,8 +168,7 @@ class Starter:
 
 def run_inside(run: Recovery, guest: Guest, command: str) -> None:
     """Run a command in a container. :raises TaskFailed: it fails."""
-    words = ("timeout", "10", "pct", "exec", str(guest.vmid), "--", "sh", "-c", command)
-    if (output := run.shell.run(guest.node, words)[0]).rc:
+    if (output := run.shell.run(guest.node, in_container(guest.vmid, command))[0]).rc:
         raise TaskFailed(output.text)
 
 

@@ -11,6 +11,7 @@ from functools import partial
 from ...api.errors import TaskFailed
 from ...model.cluster import Guest
 from ...model.quantity import are, few
+from ..failover.boot import in_container
 from ..proofs import Proofs, failed_before
 from .request import GUESTS_CHECK
 from .run import UpgradeRun, UpgradeTask
@@ -22,8 +23,7 @@ def proofs_of(task: UpgradeTask) -> Proofs:
 
 
 def _run_inside(task: UpgradeTask, guest: Guest, command: str) -> None:
-    words = ("timeout", "10", "pct", "exec", str(guest.vmid), "--", "sh", "-c", command)
-    if (output := task.host.run_on(task.session, guest.node, words)[0]).rc:
+    if (output := task.host.run_on(task.session, guest.node, in_container(guest.vmid, command))[0]).rc:
         raise TaskFailed(output.text)
 
 
