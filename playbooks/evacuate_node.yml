@@ -10,7 +10,8 @@
 #   ansible-playbook pve.mobility.evacuate_node -e node=pve1 -e state=returned
 #
 # The token needs the feature drain. For pinned=stop add stop, and also ha if such a guest is under HA. For maintenance
-# and target_storage add the features of those names, and sync to update replicas before a move.
+# and target_storage add the features of those names, sync to update replicas before a move, and proof for a proof that
+# runs inside VMs.
 #
 # Set the connection in PROXMOX_HOST, PROXMOX_USER, PROXMOX_TOKEN_ID, PROXMOX_TOKEN_SECRET and PROXMOX_CA_PATH, or
 # in the variables pve_api_host, pve_api_user, pve_api_token_id, pve_api_token_secret and pve_ca_path, for example in
@@ -46,8 +47,8 @@
     - name: Send a notification
       ansible.builtin.include_tasks: tasks/notify.yml
       vars:
+        notify_subject: "{{ variables.given.node | default('') }}"
         notify_text: >-
-          {{ '' if variables.given.node | default('') in drain_node_result.msg | default('') else variables.given.node ~ ':' }}
           {{ drain_node_result.msg if drain_node_result.msg is defined else 'no guest was moved'
              if drain_node_result.summary is not defined else '%(moved)s of %(guests)s guests moved' % drain_node_result.summary }}
           {{ drain_node_switched.msg | default('') }}

@@ -8,8 +8,8 @@
 #   ansible-playbook pve.mobility.migrate -e guest=billing-db -e target=pve3
 #   ansible-playbook pve.mobility.migrate -e guests=web1,web2,web3 -e targets=pve2,pve3 -e parallel=2
 #
-# The token needs the feature migrate. For target_storage add the feature of that name, and sync to update replicas
-# before a move.
+# The token needs the feature migrate. For target_storage add the feature of that name, sync to update replicas
+# before a move, and proof for a proof that runs inside VMs.
 #
 # Set the connection in PROXMOX_HOST, PROXMOX_USER, PROXMOX_TOKEN_ID, PROXMOX_TOKEN_SECRET and PROXMOX_CA_PATH, or
 # in the variables pve_api_host, pve_api_user, pve_api_token_id, pve_api_token_secret and pve_ca_path, for example in

@@ -12,7 +12,8 @@
 # The nodes must be hosts in the inventory where Ansible is root.
 #
 # The token needs the feature upgrade. For pinned=stop add stop, and also ha if such a guest is under HA. For
-# target_storage add the feature of that name, and sync to update replicas before a move.
+# target_storage add the feature of that name, sync to update replicas before a move, and proof for a proof that runs
+# inside VMs.
 #
 # Set the connection in PROXMOX_HOST, PROXMOX_USER, PROXMOX_TOKEN_ID, PROXMOX_TOKEN_SECRET and PROXMOX_CA_PATH, or
 # in the variables pve_api_host, pve_api_user, pve_api_token_id, pve_api_token_secret and pve_ca_path. Give several API

@@ -23,8 +23,8 @@ from ..module_utils.execution.policy import POLICY, WHOLE
 from ..module_utils.inputs.files import read_text
 from ..module_utils.inputs.guests import SELECTING, as_conditions
 from ..module_utils.model.errors import Invalid
-from ..module_utils.model.meant import meant, spelled
-from ..module_utils.model.quantity import joined
+from ..module_utils.model.meant import meant, no_choice, spelled
+from ..module_utils.model.quantity import few, joined
 from ..module_utils.surface import CONNECTION_SPEC, GUESTS, as_meant
 from ..plugin_utils.action import ROLES, Action
 from ..plugin_utils.extra_vars import (
@@ -56,6 +56,15 @@ def _lower(value: Any) -> Any:
     if isinstance(value, list):
         return [_lower(item) for item in value]
     return value.lower() if isinstance(value, str) else value
+
+
+def _chosen(name: str, value: Any, default: Any, of_role: list[str]) -> Any:
+    """Return the value. A playbook may add its default to the choices of its role. :raises Invalid: it is no choice."""
+    own = [default] if isinstance(default, str) and default not in of_role else []
+    values = value if isinstance(value, list) else [value]
+    if wrong := no_choice(name, map(str, values), [*own, *of_role]):
+        raise Invalid(wrong)
+    return value
 
 
 def _text(value: Any) -> str:
@@ -103,7 +112,9 @@ class ActionModule(Action):
                 continue
             value = whole.get(source, self._vars.get(source))
             found[name] = _as(name, default, None if value is None else self._templar.template(value))
-            if name in _CHOICES or "choices" in of_role.get(prefixed, {}):
+            if choices := of_role.get(prefixed, {}).get("choices"):
+                found[name] = _chosen(name, _lower(found[name]), default, choices)
+            elif name in _CHOICES:
                 found[name] = _lower(found[name])
             if name in options["needs"] and found[name] in (None, "", []):
                 raise Invalid(f"{name} is missing. Set it with -e {name}=….")
@@ -112,7 +123,22 @@ class ActionModule(Action):
             if single and f"{prefix}_policy" in given.keys() & of_role.keys():
                 raise Invalid(f"{prefix}_policy would replace {joined(list(single))}. Put everything into it.")
             found["policy"] = _as("policy", {}, found["policy"]) | single
+        if found.get("host"):
+            self._warn_outside_inventory(found["host"])
         return {"changed": False, "given": found}
+
+    def _warn_outside_inventory(self, host: str) -> None:
+        """Ansible connects to any name, so this may be intended. More often it is misspelt, or the name of a group."""
+        groups = self._vars.get("groups", {})
+        hosts = groups.get("all", [])
+        if host in hosts or host in LOCALHOST:
+            return
+        hint = (
+            f" It is a group: give one of its hosts ({few(groups[host])})." if groups.get(host) else meant(host, hosts)
+        )
+        Display().warning(
+            f"The inventory has no host {host}, so Ansible connects to that name with its default settings.{hint}"
+        )
 
     def _require_hosts(self, pattern: Any) -> None:
         """:raises Invalid: the pattern matches no host of the inventory."""

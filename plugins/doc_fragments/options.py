@@ -232,6 +232,23 @@ options:
       restore: {description: For restores from backups., type: str}
 """
 
+    PACKAGES = r"""
+notes:
+  - The host of the task must be the node, with Ansible as root or with C(become). Use C(delegate_to) for that.
+options:
+  node:
+    description: The node.
+    type: str
+    required: true
+  reboot:
+    description:
+      - When RV(reboot) is true. With V(auto), if an update only takes effect after a restart, such as a kernel,
+        microcode or Ceph.
+    type: str
+    choices: [auto, always, never]
+    default: auto
+"""
+
     REPORT = r"""
 options:
   report:

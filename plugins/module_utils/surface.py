@@ -27,7 +27,7 @@ from .failure import BUGS, bug_result, failure_result, with_changes
 from .inputs.guests import KEYS, SELECTING, as_conditions, parse_guests
 from .inputs.nodes import respell_nodes, typed_nodes
 from .inputs.storages import filters_by_storage, respell_storages, typed_storages
-from .model.meant import meant, spelled
+from .model.meant import meant, no_choice, spelled
 from .model.quantity import kib, megabytes, seconds
 from .model.thresholds import Thresholds
 from .work.report import Report
@@ -289,9 +289,11 @@ def invalid(sentence: str) -> dict[str, Any]:
 
 
 def bad_value(spec: Spec, options: Any) -> str:
-    """Return what is wrong with a value that Ansible's own check lets through, or that ends it in a traceback."""
+    """Return what is wrong with a value that Ansible's own check lets through, crashes on, or gives no hint for."""
     for name, row in spec.items():
         value, kind = options.get(name), row.get("elements") or row.get("type")
+        if "choices" in row and (wrong := no_choice(name, _texts(row, value), list(map(str, row["choices"])))):
+            return wrong
         for item in value if isinstance(value, list) else [] if value is None else [value]:
             if kind in ("int", "float") and str(item).strip("+-").lower() in ("inf", "infinity", "nan"):
                 return f"{name}: {item} is not a finite number."
@@ -305,6 +307,13 @@ def bad_value(spec: Spec, options: Any) -> str:
                 if found := bad_value(row["options"], inner):
                     return found
     return ""
+
+
+def _texts(row: Mapping[str, Any], value: Any) -> list[str]:
+    """Return the texts in the value of an option. Like Ansible, it splits a list at commas."""
+    if isinstance(value, str):
+        return value.split(",") if row.get("type") == "list" else [value]
+    return [item for item in value if isinstance(item, str)] if isinstance(value, list) else []
 
 
 def masked(value: Any, secrets: Set[str]) -> Any:

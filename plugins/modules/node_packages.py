@@ -14,7 +14,6 @@ author: pve.mobility contributors (@pve-mobility)
 description:
   - Finds out whether the updates of a node can be installed, installs them, and reports whether it needs a restart.
     It neither moves guests nor restarts the node. The role C(rolling_upgrade) does all of that.
-  - The host of the task must be the node, with Ansible as root or with C(become). Use C(delegate_to) for that.
   - The installation runs in the background on the node and survives a lost connection. A later task with the same
     O(run_id) attaches to it, or repairs and finishes it. Configuration files that you have changed are kept.
 notes:
@@ -23,11 +22,8 @@ notes:
 extends_documentation_fragment:
   - pve.mobility.api
   - pve.mobility.attributes
+  - pve.mobility.options.packages
 options:
-  node:
-    description: The node.
-    type: str
-    required: true
   state:
     description:
       - V(checked) refreshes the package lists and downloads the updates. It fails if a repository does not answer, the
@@ -58,12 +54,6 @@ options:
     type: list
     elements: str
     default: []
-  reboot:
-    description:
-      - When RV(reboot) is true. With V(auto), if RV(restart_for) is not empty.
-    type: str
-    choices: [auto, always, never]
-    default: auto
   timeout:
     description: Seconds to wait for the installation, or a duration such as V(90m). It continues after that.
     type: str

@@ -14,28 +14,17 @@ author: pve.mobility contributors (@pve-mobility)
 description:
   - Reads what is installed on a node, for example after your own installation tasks. It fails if packages are only half
     installed. To see which updates are waiting, use M(pve.mobility.node_packages).
-  - The host of the task must be the node, with Ansible as root or with C(become). Use C(delegate_to) for that.
 notes:
   - "Privileges: C(Sys.Audit) on C(/) if the node has Ceph."
 extends_documentation_fragment:
   - pve.mobility.api
   - pve.mobility.attributes.info
   - pve.mobility.attributes
+  - pve.mobility.options.packages
 options:
-  node:
-    description: The node.
-    type: str
-    required: true
   run_id:
     description: Name of an upgrade by M(pve.mobility.node_packages), whose changes RV(packages) then lists.
     type: str
-  reboot:
-    description:
-      - When RV(reboot) is true. With V(auto), if the node would boot another kernel, or its Ceph daemons run an old
-        version.
-    type: str
-    choices: [auto, always, never]
-    default: auto
 seealso:
   - module: pve.mobility.node_restart
 """

@@ -21,7 +21,7 @@ description:
   - In the inventory, a variable has the name of the playbook or of its role in front, such as C(migrate_parallel).
     Without that it works too, but is deprecated.
   - A value that Ansible has cut at a blank, as in C(-e rpo="15 min"), is returned whole.
-  - The playbooks of the collection use it.
+  - A value that is none of the choices of O(role) is refused. A C(host) that is not in the inventory gets a warning.
 notes:
   - This is an action plugin. It runs on the controller and does not connect to a cluster.
 extends_documentation_fragment:

@@ -131,6 +131,7 @@ def test_a_retired_node_is_not_waited_for_and_can_be_retired_after_its_removal()
     for _again in range(2):
         result = recover(lab, state="retired")
         assert result["problems"] == [] and "Only pve2 and pve3 remain" in result["warnings"][-1]
+        assert result["warnings"][-1] not in result["lines"]
     assert [row["command"] for row in result["leftovers"]] == ["rm -r /etc/pve/nodes/pve1"]
     assert (result["changed"], told(lab)["work"]) == (False, [])
 

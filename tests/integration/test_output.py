@@ -11,11 +11,12 @@ from types import SimpleNamespace
 import pytest
 
 from ansible_collections.pve.mobility.plugins.callback.changes import CallbackModule
+from ansible_collections.pve.mobility.plugins.filter.chat_message import chat_message
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.earlier_moves import EarlierMoves
 from ansible_collections.pve.mobility.plugins.module_utils.execution.locate import read_resources
 from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.collect import EVERYTHING
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.projection import after_upgrade
-from ansible_collections.pve.mobility.plugins.plugin_utils.reports import page
+from ansible_collections.pve.mobility.plugins.plugin_utils.reports import lists, page
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.progress import line
 from tests.agreement.session import snapshot
 from tests.conformance.client import Lab
@@ -58,6 +59,41 @@ def test_the_headline_of_a_page_is_not_the_whole_error():
     assert "<p>The move of &lt;b&gt; failed: the log says more" in html
 
 
+@pytest.mark.parametrize(
+    ("state", "colour"),
+    [("moved", "good"), ("there", "good"), ("planned", "info"), ("running", "info"), ("unfinished", "block")],
+)
+def test_only_a_guest_with_a_problem_has_a_red_badge(state, colour, tmp_path):
+    guest = {"vmid": 100, "name": "web", "state": state, "target": "b1", "target_vmid": 100, "duration_s": 0}
+    guest |= dict.fromkeys(["problems", "detached", "not_rebuilt", "restored", "notes", "commands"], ())
+    cluster = {"name": "office", "version": "9.2", "collected_at": 0}
+    lists.write_remote(str(tmp_path / "move.html"), {"summary": "1 guest", "guests": [guest], "cluster": cluster})
+    assert f'<span class="badge {colour}">{state}</span>' in (tmp_path / "move.html").read_text(encoding="utf-8")
+
+
+def test_a_misspelt_choice_gets_a_suggestion():
+    refused = call(Lab.from_dict(CLUSTER), "api_access", {"features": "audit,migrat"})
+    assert refused.result["msg"].startswith("features: 'migrat' is unknown. Did you mean migrate? The choices are: ")
+
+
+@pytest.mark.parametrize(
+    ("text", "given", "sent"),
+    [
+        ("pve1 is not empty.", {"subject": "pve1"}, "Cluster office: pve1 is not empty."),
+        ("pve1 is not empty.", {"subject": "PVE1"}, "Cluster office: pve1 is not empty."),
+        ("pve10 is offline.", {"subject": "pve1"}, "Cluster office: pve1: pve10 is offline."),
+        ("tank-2 is full.", {"subject": "tank"}, "Cluster office: tank: tank-2 is full."),
+        ("Rolling upgrade of office: done", {}, "Rolling upgrade of office: done"),
+        ("down", {"cluster": ["", "site-a"]}, "Cluster site-a: down"),
+        ("down", {"cluster": [None, "localhost"], "api_host": ["a", "b"]}, "Cluster a: down"),
+        ("down", {"cluster": ["", "localhost"]}, "Cluster pve1.example.org: down"),
+    ],
+)
+def test_a_message_names_its_cluster_and_its_subject_once(text, given, sent, monkeypatch):
+    monkeypatch.setenv("PVE_MOBILITY_HOSTS", "pve1.example.org,pve2.example.org")
+    assert chat_message(text, **{"cluster": "office"} | given) == sent
+
+
 def test_a_template_is_never_shown_as_the_name_of_a_host():
     host, task = SimpleNamespace(get_name=lambda: "pve1"), SimpleNamespace(delegate_to="{{ offsite_copies_host }}")
     assert CallbackModule.host_label(SimpleNamespace(host=host, task=task, result={})) == "pve1"
@@ -77,9 +113,11 @@ def test_a_message_names_the_cluster_and_has_no_markup(tmp_path):
 
 def test_a_refusal_is_one_message_also_in_a_playbook_that_imports_ours(tmp_path):
     (tmp_path / "site.yml").write_text(json.dumps([{"import_playbook": "pve.mobility.evacuate_node"}]))
-    with running_lab(CLUSTER | {"guests": {100: CLUSTER["guests"][100] | {"lock": "backup"}}}) as lab:
-        outcome = play(tmp_path / "site.yml", lab, "-e", "node=pve1")
+    locked = CLUSTER | {"guests": {100: CLUSTER["guests"][100] | {"lock": "backup"}}}
+    with running_lab(locked) as lab, webhook() as (url, got):
+        outcome = play(tmp_path / "site.yml", lab, "-e", "node=pve1", variables={"pve_notify_url": url})
     assert "FAILED! => 100 web cannot leave pve1" in outcome.text
+    assert got[0]["text"].startswith("Cluster office: 100 web cannot leave pve1")
 
 
 def test_a_planned_upgrade_leaves_no_old_packages_that_would_make_a_return_look_backwards():

@@ -37,3 +37,11 @@ def no_node(name: str, nodes: Iterable[str]) -> str:
     if len(str(name).replace(",", " ").split()) > 1:
         return f"Give one node, not several ({name}), and run this once for each. The nodes are: {known}."
     return f"The cluster has no node {name}; its nodes are: {known}."
+
+
+def no_choice(option: str, values: Iterable[str], choices: Collection[str]) -> str:
+    """Return the message for the first value that is none of the choices; empty if all are valid."""
+    for value in values:
+        if value not in choices:
+            return f"{option}: {value!r} is unknown.{meant(value, choices)} The choices are: {', '.join(choices)}."
+    return ""

@@ -136,3 +136,26 @@ def test_an_inventory_variable_without_a_prefix_says_where_it_came_from():
 def test_a_playbook_without_a_host_fails(playbook, typed, cause):
     inventory = {"inventory_hostname": "localhost", "groups": {"all": ["pve2"], "ungrouped": ["pve2"]}}
     assert cause in read(playbook, typed, inventory=inventory)["msg"]
+
+
+@pytest.mark.parametrize(
+    ("playbook", "typed", "cause"),
+    [
+        ("api_access", "features=audit,migrat", "features: 'migrat' is unknown. Did you mean migrate?"),
+        ("rolling_upgrade", "homing=ende", "Did you mean end? The choices are: never, end, each."),
+        ("evacuate_node", "node=pve1 state=return", "The choices are: drained, restored, returned, abandoned."),
+    ],
+)
+def test_a_misspelt_choice_is_refused_before_the_role_runs(playbook, typed, cause):
+    assert cause in read(playbook, typed)["msg"]
+
+
+@pytest.mark.parametrize(
+    ("host", "hint"),
+    [("backup1", None), ("bakup1", "Did you mean backup1?"), ("pve_offsite", "give one of its hosts (backup1).")],
+)
+def test_an_offsite_server_outside_the_inventory_is_used_with_a_warning(host, hint):
+    inventory = {"inventory_hostname": "pve1", "groups": {"all": ["pve1", "backup1"], "pve_offsite": ["backup1"]}}
+    result = read("offsite_copies", f"host={host} dataset=tank/offsite", inventory=inventory)
+    assert result["given"]["host"] == host
+    assert [text.endswith(hint) for text in result["warnings"]] == ([True] if hint else [])

@@ -74,7 +74,6 @@ def retired(run: Recovery) -> None:
         result.notes.append(f"{node} is not a member of the cluster ({nodes}).")
     if warning := without_reserve(run.state, node):
         result.warnings.append(warning)
-        result.notes.append(warning)
     if removed:
         result.notes.append(f"If the rules of the role replication name {node}, change them too.")
 
