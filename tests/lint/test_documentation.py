@@ -102,6 +102,12 @@ def test_the_site_lists_each_page() -> None:
     assert sorted(listed) == [page.stem for page in PAGES]
 
 
+def test_each_reference_has_a_title_for_readers_of_the_repository() -> None:
+    """Only Sphinx replaces a bare label by the title of its page."""
+    bare = re.compile(r":(?:ref|ansplugin):`[^<`]*`")
+    assert [(page.name, found) for page in PAGES for found in bare.findall(page.read_text(encoding="utf-8"))] == []
+
+
 @pytest.mark.parametrize("module", MODULES, ids=lambda path: path.stem)
 def test_the_examples_of_a_module_fit_its_options(module: Path) -> None:
     known = set(_options(module))
