@@ -7,10 +7,12 @@ from __future__ import annotations
 import json
 import os
 import pty
+import signal
 import subprocess
 import sys
 from pathlib import Path
 
+from ansible_collections.pve.mobility.plugins.plugin_utils.terminal import printer
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.printer import sentence
 from tests.integration.clusters import cluster
 from tests.integration.harness import HUNG, Lab, controller, running_lab
@@ -52,6 +54,25 @@ def test_it_reports_what_continues(tmp_path: Path) -> None:
         assert "Run the same command again to resume." in shown
         running = [row for row in lab.api("/cluster/tasks") if row["type"] == "qmigrate" and not row.get("endtime")]
         assert running, "and it does continue"
+
+
+def test_a_second_signal_does_not_cut_the_report_short(monkeypatch):
+    events = []
+
+    def say(text):
+        signal.raise_signal(signal.SIGTERM)
+        events.append(text)
+
+    monkeypatch.setattr(printer, "_say", say)
+    ending = (signal.SIGINT, signal.SIGTERM)
+    before = {number: signal.signal(number, lambda number, _frame: events.append(number)) for number in ending}
+    try:
+        with printer.interruptible(printer.Terminal()):
+            signal.raise_signal(signal.SIGINT)
+    finally:
+        for number, handler in before.items():
+            signal.signal(number, handler)
+    assert events == [sentence([]), signal.SIGINT]
 
 
 def test_many_moves_are_counted() -> None:

@@ -94,8 +94,11 @@ def interruptible(terminal: Report) -> Iterator[None]:
             # Ansible hangs when a worker dies that is just showing something.
             terminal.afterwards = lambda: interrupt(number)
             return
-        restore()
+        # Ansible sends SIGTERM right after SIGINT.
+        for other in before:
+            signal.signal(other, lambda *_: None)
         _say(sentence(terminal.moving))
+        restore()
         os.kill(os.getpid(), number)
 
     def restore() -> None:
