@@ -28,7 +28,8 @@ description:
 notes:
   - "Privileges: those of M(pve.mobility.migrate) for each guest, those of M(pve.mobility.cluster_info) to plan, and
     C(Sys.Audit) on the node to see other users' moves. With O(pinned=stop) also C(VM.PowerMgmt) on the guests to
-    shut down and, if they are under HA, C(Sys.Console) on C(/). Missing privileges are reported before anything moves."
+    shut down and, if they are under HA, C(Sys.Console) on C(/). For a O(proof) inside a VM
+    C(VM.GuestAgent.Unrestricted). Missing privileges are reported before anything moves."
 extends_documentation_fragment:
   - pve.mobility.api
   - pve.mobility.attributes

@@ -240,6 +240,7 @@ def cases(folder: Path) -> list[Case]:
         Case("drain", drain, on_pve1, True),
         Case("drain.target_storage", {**drain, "target_storage": "other"}, on_pve1, True),
         Case("drain.sync", {**drain, "sync_max_age": 0}, on_pve1, True),
+        Case("drain.proof", {**drain, "proof": "true"}, on_pve1, True, cluster={"guests": {103: AGENT}}),
         Case("drain.stop", {**drain, "node": "pve3", "policy": {"pinned": "stop"}}, on_pve3, True),
         Case(
             "drain.stop_ha",

@@ -118,9 +118,7 @@ USES: tuple[Use, ...] = (
         Need("Datastore.AllocateSpace", STORAGE),
     )),
     Use("migrate", "sync", "an existing replica is updated first (``sync_first``)", needs=(REPLICATE,)),
-    Use("migrate", "proof", "``proof`` runs inside a VM, also in a drain or an upgrade", needs=(
-        Need("VM.GuestAgent.Unrestricted", GUEST),
-    )),
+    Use("migrate", "proof", "``proof`` runs inside a VM", needs=(Need("VM.GuestAgent.Unrestricted", GUEST),)),
     Use("move_disk", needs=(
         SEE,
         Need("VM.Config.Disk", GUEST),
@@ -196,6 +194,9 @@ USES: tuple[Use, ...] = (
     )),
     Use("drain", "sync", "existing replicas are updated first (``sync_first``)", needs=(
         _less("VM.Replicate", GUEST, "guests move without it, and more data is copied"),
+    )),
+    Use("drain", "proof", "``proof`` runs inside a VM, also in an upgrade", needs=(
+        Need("VM.GuestAgent.Unrestricted", GUEST),
     )),
     Use("drain", "stop", "with ``policy.pinned: stop``", needs=(Need("VM.PowerMgmt", GUEST),)),
     Use("drain", "stop_ha", "guests managed by HA are stopped", needs=(Need("Sys.Console", "/"),)),
@@ -277,7 +278,7 @@ FEATURES: dict[str, tuple[str, ...]] = {
     "migrate": _MOVE,
     "target_storage": ("migrate.target_storage", "drain.target_storage"),
     "sync": ("migrate.sync", "drain.sync"),
-    "proof": ("migrate.proof",),
+    "proof": ("migrate.proof", "drain.proof"),
     "move_disk": ("move_disk",),
     "stop": ("move_disk.stop", "drain_storage.stop", "drain.stop"),
     "drain": ("drain", *_MOVE, "cluster_info", "record"),
