@@ -13,6 +13,7 @@ from ..model.disk_move import DiskMove
 from ..model.propstring import natural
 from ..model.quantity import count, gib
 from ..model.release import text
+from ..model.replication import ReplicationJob
 from ..model.storage import DISK_CONTENT, takes_disks
 from ..model.storage_types import ZFS
 from ..model.zfs_space import SpaceNeed
@@ -33,6 +34,7 @@ REPLICATION = Kind(
     Severity.BLOCK,
     "choose a ZFS storage that the replication targets also have, set replicate=0 for the disk, or remove the job",
 )
+REPLICA_ANEW = Kind("disk-replica-anew", Severity.WARN, "run the job afterwards, and wait for it")
 TPM = Kind("disk-tpm-running", Severity.BLOCK, "shut the VM down first, or move only the other disks")
 TPM_ISCSI = Kind("disk-tpm-iscsi", Severity.BLOCK, "upgrade the node first, or move only the other disks")
 IO_URING = Kind(
@@ -199,7 +201,7 @@ def snapshots(move: DiskMove) -> Iterator[Finding]:
 
 
 def replication(move: DiskMove) -> Iterator[Finding]:
-    """Report a replicated disk that leaves ZFS, or goes to a storage that a replication target lacks."""
+    """Report a replicated disk that leaves ZFS, goes to a storage that a target lacks, or loses its replicas."""
     jobs = [job for job in move.jobs if job.removing is None]
     disk, place = move.disk, move.target
     # A disk that comes from shared storage becomes a part of the jobs.
@@ -208,6 +210,7 @@ def replication(move: DiskMove) -> Iterator[Finding]:
         return
     missing = sorted({job.target for job in jobs if not place.on(job.target)}, key=natural)
     if place.type == ZFS and not missing:
+        yield from _replica_anew(move, jobs)
         return
     listed = ", ".join(job.id for job in jobs)
     if place.type == ZFS:
@@ -223,6 +226,27 @@ def replication(move: DiskMove) -> Iterator[Finding]:
         storage=place.id,
         jobs=[job.id for job in jobs],
         type=place.type,
+    )
+
+
+def _replica_anew(move: DiskMove, jobs: Sequence[ReplicationJob]) -> Iterator[Finding]:
+    """A replica belongs to a volume ID. Its node deletes it also if the new ID means the same dataset."""
+    disk, old = move.disk, move.disk.storage
+    names = [job.id for job in jobs if not (move.renamed and job.disabled)]
+    if not names or move.source is None or move.source.type != ZFS:
+        return
+    listed = ", ".join(names)
+    if move.renamed:
+        harm = f"the next run of {listed} deletes the replica of {disk.key} of {move.guest.label}"
+        remedy = f"disable {listed} until the ID {old} is removed, as the playbook apply does"
+    else:
+        harm = f"{disk.key} of {move.guest.label} has no replica on {move.target.id} ({listed})"
+        remedy = None
+    yield REPLICA_ANEW.found(
+        f"{harm}, so the guest cannot fail over until the disk has been copied in full",
+        remedy,
+        storage=move.target.id,
+        jobs=names,
     )
 
 
