@@ -4,11 +4,19 @@
 
 from __future__ import annotations
 
-from ansible_collections.pve.mobility.plugins.module_utils.api.connection import from_options
-from ansible_collections.pve.mobility.plugins.module_utils.api.session import Session
-from ansible_collections.pve.mobility.plugins.module_utils.work.stores import PoolStore
-from tests.integration.harness import running_lab
+import pytest
 
+from ansible_collections.pve.mobility.plugins.module_utils.api.connection import Connection, from_options
+from ansible_collections.pve.mobility.plugins.module_utils.api.session import Session
+from ansible_collections.pve.mobility.plugins.module_utils.execution.remote.belongings import _join_pool
+from ansible_collections.pve.mobility.plugins.module_utils.execution.remote.side import Side
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
+from ansible_collections.pve.mobility.plugins.module_utils.work.stores import PoolStore
+from tests.integration import test_upgrade_steps as steps
+from tests.integration.harness import running_lab
+from tests.integration.upgrade_job import Job, records
+
+start = steps.start
 CLUSTER = {"nodes": {"old": {"release": "8.4"}, "new": {"release": "9.2"}}, "roles": {"Copier": ["VM.Replicate"]}}
 
 
@@ -21,3 +29,53 @@ def test_roles_keep_the_privileges_of_9() -> None:
         assert store.read()["pve-mobility/trial"] == "text"
         store.delete("pve-mobility/trial")
         assert lab.api("/access/roles/Copier", host=1) == {"VM.Replicate": 1}
+
+
+class ThroughPve1(Job):
+    def session(self):
+        return Session(Connection(("pve1:8006",), "root@pam", token_name="lab", token_secret="-"))
+
+
+def half_upgraded(start, **more):
+    nodes = {"pve1": {}, "pve2": {}, "pve3": {"release": "9.2"}}
+    defaults = {"release": "8.4", "updates": {"pve-manager": "8.4.16"}, "memory": "32G", "boot": "20s"}
+    return start(nodes=nodes, node_defaults=defaults, ceph=None, guests={100: steps.VM}, **more)
+
+
+def copier(lab):
+    return lab.get("/access/roles/Copier", node="pve3")
+
+
+def test_without_an_api_host_of_9_new_work_is_recorded_in_a_file(start):
+    lab = half_upgraded(start, roles=CLUSTER["roles"])
+    upgrade = ThroughPve1(lab, nodes=["pve2"]).succeed()
+    assert "only recorded on this machine" in upgrade.text and "add pve3 to api_host" in upgrade.text
+    assert (copier(lab), records(lab)) == ({"VM.Replicate": 1}, {})
+
+
+def test_a_guest_from_another_cluster_joins_its_pool_through_9(start):
+    lab = half_upgraded(start, roles=CLUSTER["roles"])
+    _join_pool(Side(Job(lab).session()), Guest(100, "qemu", "pve1"), "shop")
+    assert (copier(lab), list(records(lab))) == ({"VM.Replicate": 1}, ["shop"])
+
+
+def test_without_own_roles_nothing_can_be_lost(start):
+    assert "api_host" not in ThroughPve1(half_upgraded(start), nodes=["pve2"]).succeed().text
+
+
+@pytest.mark.parametrize("state", ["upgraded", "abandoned"])
+def test_an_upgrade_is_not_continued_through_8_if_a_role_was_adapted(start, state):
+    lab = half_upgraded(start)
+    steps.killed(lab, "start_installation", nodes=["pve2"], order=[])
+    lab.post("/access/roles", {"roleid": "Copier", "privs": "VM.Audit,VM.Replicate"}, node="pve3")
+    refused = ThroughPve1(lab, state=state, take_over=True).run()
+    assert "would remove VM.Replicate from the role Copier" in refused.error and "Add pve3 to" in refused.error
+    Job(lab, state=state, take_over=True).succeed()
+    assert copier(lab) == {"VM.Audit": 1, "VM.Replicate": 1}
+
+
+def test_it_is_continued_if_no_role_has_a_privilege_of_9(start):
+    lab = half_upgraded(start, roles={"Copier": ["VM.Audit"]})
+    steps.killed(lab, "start_installation", nodes=["pve2"], order=[])
+    assert "Add pve3 to api_host" in ThroughPve1(lab, take_over=True).succeed().text
+    assert records(lab) == {}

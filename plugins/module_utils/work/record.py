@@ -46,6 +46,7 @@ RECORD_OPTIONS: dict[str, dict[str, Any]] = {
     "take_over": {"type": "bool", "default": False},
 }
 _GRANT = f"grant Pool.Allocate and Pool.Audit on /pool/{PARENT_POOL}, for example by running api_access again"
+_OLD_HOST = "a write through Proxmox VE 8 removes privileges of 9, such as VM.Replicate, from your own roles"
 
 
 class Records:
@@ -178,21 +179,37 @@ class Records:
             self.require_available(previous, take_over=take_over or own, discard=discard)
             record = previous if previous is not None and not previous.problem else WorkRecord(kind, subject)
             lease = Lease(self, store, owner, record=record, head=head, previous=previous, lease_s=lease_s)
-            if store is self.pools and not self.session.insist(self.pools.writable):
-                if previous is not None:
-                    raise PermissionDenied(f"The {record.title} is recorded in the cluster. To resume it, {_GRANT}.")
-                lease.store, lease.head = self._files[0], None
-            if previous is None and isinstance(lease.store, FileStore):
+            if previous is None and (remedy := self.remedy_for_file()):
+                lease.store, lease.head = self._files[0], None if store is self.pools else head
                 lease.warnings = (
                     (
-                        f"The {record.title} is only recorded on this machine, in {lease.store.base.parent}: other"
-                        " controllers and AWX jobs cannot see or finish it. To record it in the cluster,"
-                        f" {_GRANT if self.place == 'cluster' else 'set record to cluster'}."
+                        f"The {record.title} is only recorded on this machine, in {self._files[0].base.parent}: other"
+                        f" controllers and AWX jobs cannot see or finish it. To record it in the cluster, {remedy}."
                     ),
                 )
+            elif previous is not None and store is self.pools:
+                lease.warnings = self._resuming_in_cluster(record)
             if lease.write(record, lease_s):
                 return lease
         raise Conflict(f"Another run keeps changing the record of the {record.title}. Wait until it has finished.")
+
+    def remedy_for_file(self) -> str:
+        """Return what has to be done before new work is recorded in the cluster; empty if nothing."""
+        if self.place != "cluster":
+            return "set record to cluster"
+        if not self.session.insist(self.pools.writable):
+            return _GRANT
+        if node := self.session.insist(self.pools.missing_host):
+            return f"add {node} to api_host, because {_OLD_HOST}"
+        return ""
+
+    def _resuming_in_cluster(self, record: WorkRecord) -> tuple[str, ...]:
+        """Return warnings. :raises PermissionDenied: the user cannot write the record."""
+        if not self.session.insist(self.pools.writable):
+            raise PermissionDenied(f"The {record.title} is recorded in the cluster. To resume it, {_GRANT}.")
+        if node := self.session.insist(self.pools.missing_host):
+            return (f"Add {node} to api_host. The {record.title} is recorded in the cluster, and {_OLD_HOST}.",)
+        return ()
 
     def attach(self, kind: str, subject: str = "", *, owner: RecordOwner, lease_s: int = LEASE_S) -> Lease:
         """Return the lease that an earlier task of this run has acquired. :raises NotOwner: it was lost."""

@@ -26,7 +26,7 @@ from ..api.errors import (
 )
 from ..api.session import Session
 from ..model.record import PARENT_COMMENT, PARENT_POOL
-from ..model.release import parse_version
+from .user_cfg import node_of_nine, own_roles, runs_nine
 
 _ASK_AGAIN_S = 60.0
 """After this, a host that was old or silent may have been upgraded."""
@@ -48,6 +48,12 @@ class PoolStore:
         path = f"/pool/{PARENT_POOL}/record"
         granted = (self.session.get("/access/permissions", {"path": path}) or {}).get(path, {})
         return "Pool.Allocate" in granted and "Pool.Audit" in granted
+
+    def missing_host(self) -> str | None:
+        """Return a node that ``api_host`` lacks, if a write may otherwise remove privileges of 9 from a role."""
+        if self._runs_nine(self._writer()) or not own_roles(self.session):
+            return None
+        return node_of_nine(self.session)
 
     def read(self, fresh: float = 0.0) -> dict[str, str]:
         return {row["poolid"]: str(row.get("comment", "")) for row in self.session.get("/pools", fresh=fresh) or ()}
@@ -96,10 +102,7 @@ class PoolStore:
         self.session.insist(attempt)
 
     def _writer(self) -> Session:
-        """Return a session with an API host of Proxmox VE 9 if there is one.
-
-        Pools are in user.cfg, and a node of 8 that writes it removes the privileges of 9 from all roles.
-        """
+        """Return a session with an API host of Proxmox VE 9 if there is one: see ``user_cfg.py``."""
         session = self.session
         if len(session.connection.hosts) < 2 or self._runs_nine(session):
             return session
@@ -114,7 +117,7 @@ class PoolStore:
 
     def _runs_nine(self, session: Session) -> bool:
         """A host that has once said so is not asked again: nodes are not downgraded."""
-        if session.host not in self._of_nine and parse_version(session.get("/version").get("version")) >= (9, 0):
+        if session.host not in self._of_nine and runs_nine(session):
             self._of_nine.add(session.host)
         return session.host in self._of_nine
 

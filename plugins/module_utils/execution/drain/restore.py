@@ -236,7 +236,7 @@ def _still_set(flag: RecordFlag) -> str:
 
 def _would_know(work: DrainRecord) -> bool:
     """Return whether a drain with the same settings would have left a trace that this run can see."""
-    return bool(work.journal.journal.events) or (work.records.place == "cluster" and work.records.pools.writable())
+    return bool(work.journal.journal.events) or not work.records.remedy_for_file()
 
 
 def _unknown(work: DrainRecord, what: str) -> str:

@@ -34,6 +34,8 @@ def run(session: Session, job: str, guests: Mapping[str, Any], *, check: bool) -
         return _not_noted(f"there is only room for {MOST} guests")
     if records.place == "cluster" and not records.pools.writable():
         return _not_noted(f"that needs Pool.Allocate on {RECORDS}")
+    if records.place == "cluster" and (newer := records.pools.missing_host()):
+        return _not_noted(f"that needs a node of Proxmox VE 9 in api_host, such as {newer}")
     if not check:
         try:
             with records.acquire(REMINDER, SUBJECT, discard=True) as lease:

@@ -20,6 +20,7 @@ from ...model.replication import ReplicationJob
 from ...planning.remote.rebuild import TOGETHER_OR_APART
 from ...planning.replication.replica_set import JobChange
 from ...work.steps import Steps
+from ..datacenter.newest_node import newest_first
 from ..replication.policy import RESOURCES, RULES
 from ..replication.writes import Raced, write
 from . import backup_jobs
@@ -186,10 +187,10 @@ def _join_pool(side: Side, guest: Guest, pool: str) -> bool:
     """Return whether it is left in another pool, which somebody has chosen meanwhile."""
     with _unless("already a pool member"):
         try:
-            side.write(side.session.put, "/pools", {"poolid": pool, "vms": guest.vmid})
+            side.write(newest_first(side.session).put, "/pools", {"poolid": pool, "vms": guest.vmid})
         except NotFound:
             _create_pool(side, pool)
-            side.write(side.session.put, "/pools", {"poolid": pool, "vms": guest.vmid})
+            side.write(newest_first(side.session).put, "/pools", {"poolid": pool, "vms": guest.vmid})
         except ApiError as error:
             if "belongs already to pool" not in error.reason:
                 raise
@@ -200,12 +201,12 @@ def _join_pool(side: Side, guest: Guest, pool: str) -> bool:
 def _create_pool(side: Side, pool: str) -> None:
     with _unless("already exists"):
         try:
-            side.write(side.session.post, "/pools", {"poolid": pool})
+            side.write(newest_first(side.session).post, "/pools", {"poolid": pool})
         except NotFound:
             _create_pool(side, pool.rpartition("/")[0])
-            side.write(side.session.post, "/pools", {"poolid": pool})
+            side.write(newest_first(side.session).post, "/pools", {"poolid": pool})
 
 
 def _leave_pool(side: Side, guest: Guest, pool: str) -> None:
     with _unless("not a pool member"):
-        side.write(side.session.put, "/pools", {"poolid": pool, "vms": guest.vmid, "delete": True})
+        side.write(newest_first(side.session).put, "/pools", {"poolid": pool, "vms": guest.vmid, "delete": True})

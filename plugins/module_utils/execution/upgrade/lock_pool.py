@@ -9,7 +9,9 @@ from __future__ import annotations
 
 import json
 
-from ...api.errors import Conflict
+from ...api.errors import Conflict, MobilityError
+from ...work.user_cfg import node_of_nine
+from ..node.host import Output
 from ..rights import read_rights
 from .run import UpgradeRun, UpgradeTask
 
@@ -46,8 +48,7 @@ def refuse_foreign_lock(task: UpgradeTask, upgrade_id: str = "") -> bool:
 def lock(run: UpgradeRun) -> None:
     """Create the pool, which only one run can do. :raises Conflict: another one was faster."""
     comment = f"Upgrade {run.progress.id} by {run.task.owner.who} is in progress. It removes this pool at its end."
-    run.host.prove(run.session, None)
-    (output,) = run.host.run(["pvesh", "create", "/pools", "--poolid", run.request.mark, "--comment", comment])
+    output = _write(run.task, "pvesh", "create", "/pools", "--poolid", run.request.mark, "--comment", comment)
     if output.rc and not refuse_foreign_lock(run.task, run.progress.id):
         raise Conflict(f"The pool {run.request.mark} cannot be created: {output.reason}. Check rolling_upgrade_mark.")
 
@@ -55,5 +56,13 @@ def lock(run: UpgradeRun) -> None:
 def unlock(task: UpgradeTask) -> None:
     """Remove the pool, unless it is somebody's own that happens to have this name."""
     if (comment_of_lock(task) or "").startswith("Upgrade "):
-        task.host.prove(task.session, None)
-        task.host.read("pvesh", "delete", "/pools", "--poolid", task.request.mark)
+        output = _write(task, "pvesh", "delete", "/pools", "--poolid", task.request.mark)
+        if output.rc:
+            raise MobilityError(f"The pool {task.request.mark} cannot be removed: {output.reason}. Run this again.")
+
+
+def _write(task: UpgradeTask, *command: str) -> Output:
+    """Run the command on a node of Proxmox VE 9 if there is one: see ``work/user_cfg.py``."""
+    session, here = task.session, task.host.prove(task.session, None)
+    node = session.insist(lambda: node_of_nine(session, preferred=here)) or here
+    return task.host.run_on(session, node, command)[0]

@@ -11,6 +11,7 @@ from ...api.errors import Invalid, MobilityError
 from ...work.owner import NotOwner
 from . import drain_hooks, finish, node, start
 from . import round as rounds
+from .roles import refuse_to_drop_privileges
 from .run import UpgradeRun, UpgradeTask
 
 _ON_NODE: dict[str, Callable[[UpgradeRun, str], None]] = {
@@ -31,6 +32,8 @@ _ON_CLUSTER: dict[str, Callable[[UpgradeRun], None]] = {
 def run_step(task: UpgradeTask, operator: start.Operator, options: Mapping[str, Any]) -> dict[str, Any]:
     """Return the result of ``upgrade_step``."""
     step = options["step"]
+    if step in ("abandon", "resume"):
+        refuse_to_drop_privileges(task)
     match step:
         case "look":
             return start.look(task)
