@@ -2,7 +2,7 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
-# Make a cluster as its file says: storages, network, disks, replicas, placement. Fails if drift is left.
+# Change a cluster to match its file: storages, network, disks, replicas, placement. Fails if drift is left.
 #
 #   ansible-playbook pve.mobility.apply -e @cluster.yml --check --diff
 #   ansible-playbook pve.mobility.apply -e @cluster.yml -e allow=moves,stops,removals
