@@ -13,6 +13,7 @@ action_groups:
     - cluster_options
     - cluster_ready
     - drain
+    - drain_hooks
     - drain_storage
     - drift_info
     - export_info

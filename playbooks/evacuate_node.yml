@@ -52,6 +52,7 @@
           {{ drain_node_result.msg if drain_node_result.msg is defined else 'no guest was moved'
              if drain_node_result.summary is not defined else '%(moved)s of %(guests)s guests moved' % drain_node_result.summary }}
           {{ drain_node_switched.msg | default('') }}
+          {{ drain_node_hook_failure.msg | default('') }} {{ drain_node_settled.owed | default('') }}
   tasks:
     - name: Read the variables
       pve.mobility.variables:

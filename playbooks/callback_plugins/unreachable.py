@@ -1,46 +1,13 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-# GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Lets a role see that one of the user's tasks has lost its host. Ansible offers neither ``rescue`` nor a variable."""
+"""Ansible loads a plugin that is beside the playbook without being asked."""
 
 from __future__ import annotations
 
-import os
-from typing import Any
-
-from ansible.plugins.callback import CallbackBase
-
-VARIABLE = "PVE_MOBILITY_UNREACHABLE"
-"""Counts the losses. The process of each later task inherits it."""
+from ansible_collections.pve.mobility.plugins.callback.unreachable import CallbackModule as Base
 
 
-class CallbackModule(CallbackBase):  # type: ignore[misc]
-    """Counts for ``own_tasks.yml`` of the roles."""
+class CallbackModule(Base):
+    """The callback ``pve.mobility.unreachable``, always enabled."""
 
-    CALLBACK_VERSION = 2.0
-    CALLBACK_TYPE = "aggregate"
-    CALLBACK_NAME = "unreachable"
     CALLBACK_NEEDS_ENABLED = False
-
-    def __init__(self) -> None:
-        super().__init__()
-        self._exempt: set[str] = set()
-        os.environ[VARIABLE] = "0"
-
-    def v2_playbook_on_task_start(self, task: Any, is_conditional: bool) -> None:
-        if _handles_its_loss(task):
-            self._exempt.add(task._uuid)
-
-    def v2_runner_on_unreachable(self, result: Any) -> None:
-        if result.task._uuid not in self._exempt:
-            os.environ[VARIABLE] = str(int(os.environ[VARIABLE]) + 1)
-
-
-def _handles_its_loss(task: Any) -> bool:
-    """Return whether the user has set ``ignore_unreachable`` on the task, or on a block around it."""
-    while task is not None:
-        written = getattr(task, "_ds", None)
-        if isinstance(written, dict) and "ignore_unreachable" in written:
-            return VARIABLE not in str(written.get("when")) and bool(written["ignore_unreachable"])
-        task = getattr(task, "_parent", None)
-    return False

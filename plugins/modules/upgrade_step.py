@@ -35,7 +35,7 @@ options:
     required: true
     choices: [look, abandon, resume, check, checklist, plan, begin_round, allow_hook, fail_hook, end_hook, empty,
       start_installation, switch_sources, finish_installation, allow_restarts, restart, wait, release, end_round,
-      complete, close]
+      plan_moves, move, find_owed, complete, close]
   node:
     description: The node, for steps that work on one.
     type: str
@@ -43,6 +43,10 @@ options:
     description: Which of the user's files of tasks V(allow_hook) and V(fail_hook) are about.
     type: str
     choices: [before, install, restart, after, before_drain, after_drain]
+  purpose:
+    description: Which moves V(plan_moves) plans. V(round) follows each round, the others follow the last node.
+    type: str
+    choices: [round, qemu, homing, protection, placement]
   why:
     description: The message of the task that has failed, for V(fail_hook).
     type: str
@@ -113,11 +117,13 @@ from ..module_utils.surface import Call, main, spec
 _STEPS = """
     look abandon resume check checklist plan begin_round allow_hook fail_hook start_installation switch_sources
     finish_installation allow_restarts restart wait end_round complete close end_hook empty release
+    plan_moves move find_owed
 """
 SPEC = spec(
     step={"type": "str", "required": True, "choices": _STEPS.split()},
     node={"type": "str"},
     hook={"type": "str", "choices": ["before", "install", "restart", "after", "before_drain", "after_drain"]},
+    purpose={"type": "str", "choices": ["round", "qemu", "homing", "protection", "placement"]},
     why={"type": "str"},
     needs={"type": "dict", "default": {}},
     began={"type": "int", "default": 0},

@@ -40,6 +40,7 @@ GOOD: dict[str, dict[str, Any]] = {
     "cluster_options": {"max_workers": 4},
     "cluster_ready": {},
     "drain": {"node": "pve1"},
+    "drain_hooks": {"node": "pve1", "step": "add", "guests": [{"vmid": 100, "action": "live"}]},
     "drain_storage": {"storage": "nas", "targets": ["ceph"]},
     "failover_drill": {"guests": [101]},
     "failover_info": {},

@@ -8,13 +8,21 @@ import json
 
 import pytest
 
+from pve_lab.node_hosts import write
 from tests.integration.harness import play, running_lab, webhook
-from tests.integration.test_rolling_upgrade import CLUSTER, upgrade
+from tests.integration.test_rolling_upgrade import CLUSTER, QUICK, upgrade
 
 NOTE = """
-- copy:
-    content: "{{ pve_node }} {{ pve_guests | map(attribute='action') | sort | join(' ') }}"
-    dest: %s
+- shell: echo "%s {{ pve_node }} {{ pve_guests | map(attribute='action') | sort | join(' ') }}" >> %s
+"""
+OWN_PLAY = """
+- hosts: localhost
+  gather_facts: false
+  tasks:
+    - block:
+        - include_role: {name: pve.mobility.rolling_upgrade}
+      rescue:
+        - debug: {msg: "rescued: {{ rolling_upgrade_reported.answer }}"}
 """
 LOSE = """
 - raw: "true"
@@ -30,29 +38,80 @@ def lab():
         yield running
 
 
-def noting(folder, name):
-    (folder / f"{name}.yml").write_text(NOTE % (folder / name))
-    return str(folder / f"{name}.yml")
+@pytest.fixture
+def noting(tmp_path):
+    """Return the two hooks around the drain. They write what they get to a file, which ``noted`` reads."""
+    for name in ("before", "after"):
+        (tmp_path / f"{name}.yml").write_text(NOTE % (name, tmp_path / "notes"))
+    return {f"{name}_drain": str(tmp_path / f"{name}.yml") for name in ("before", "after")}
 
 
-def test_a_lost_connection_ends_with_the_report_and_the_webhook(lab, tmp_path):
+def noted(folder):
+    lines = (folder / "notes").read_text().splitlines()
+    (folder / "notes").unlink()
+    return lines
+
+
+@pytest.fixture
+def lose(tmp_path):
     ssh = tmp_path / "ssh"
     ssh.write_text("#!/bin/sh\necho 'No route to host' >&2\nexit 255\n")
     ssh.chmod(0o755)
     (tmp_path / "lose.yml").write_text(LOSE % (ssh, tmp_path / "continued"))
-    hooks = {"before_drain": str(tmp_path / "lose.yml"), "after_drain": noting(tmp_path, "after")}
-    with webhook() as (url, messages):
-        lost = upgrade(lab, tmp_path, nodes="pve1", pve_notify_url=url, **hooks)
-    assert lost.code != 0
-    assert "your tasks for 'before_drain' failed: A host could not be reached" in messages[0]["text"], lost.text
-    assert not json.loads((tmp_path / "report.json").read_text())["good"]
+    yield str(tmp_path / "lose.yml")
     assert not (tmp_path / "continued").exists()
-    assert (tmp_path / "after").read_text() == "pve1 live live shutdown stay"
 
 
-def test_a_drain_runs_them_too(lab, tmp_path):
-    hooks = {f"{name}_drain": noting(tmp_path, name) for name in ("before", "after")}
-    variables = {"node": "pve2", "journal": str(tmp_path / "journal"), **hooks}
-    drained = play("pve.mobility.evacuate_node", lab, variables=variables)
-    assert drained.code == 0, drained.text
-    assert [(tmp_path / name).read_text() for name in ("before", "after")] == ["pve2 live restart"] * 2
+def test_a_drain_and_its_return_run_them_and_catch_up(lab, tmp_path, noting, lose):
+    variables = {"node": "pve2", "targets": "pve1", "journal": str(tmp_path / "journal"), **noting}
+    with webhook() as (url, messages):
+        lost = play(
+            "pve.mobility.evacuate_node", lab, variables=variables | {"after_drain": lose, "pve_notify_url": url}
+        )
+    assert lost.code != 0
+    assert "Your tasks for 'after_drain' failed for pve2, with the guests 110, 200" in messages[0]["text"], lost.text
+    assert noted(tmp_path) == ["before pve2 live restart"]
+
+    variables |= {"state": "returned", "exclude": "110", "journal": str(tmp_path / "elsewhere/journal")}
+    returned = play("pve.mobility.evacuate_node", lab, variables=variables)
+    assert returned.code == 0, returned.text
+    assert noted(tmp_path) == ["before pve2 restart", "after pve2 live restart"]
+
+
+def test_an_upgrade_reports_a_lost_connection_in_each_of_them(tmp_path, noting, lose):
+    def stopped(lab, **hooks):
+        with webhook() as (url, messages):
+            lost = upgrade(lab, tmp_path, nodes="pve1", pve_notify_url=url, **noting | hooks)
+        assert lost.code != 0, lost.text
+        assert not json.loads((tmp_path / "report.json").read_text())["good"]
+        (tmp_path / "report.json").unlink()
+        return messages[0]["text"]
+
+    guests = {vmid: CLUSTER["guests"][vmid] for vmid in (102, 120)}
+    with running_lab(CLUSTER | {"guests": guests}, speed=60.0) as lab:
+        assert "your tasks for 'before_drain' failed: A host could not be reached" in stopped(lab, before_drain=lose)
+        assert noted(tmp_path) == ["after pve1 live shutdown"]
+
+        text = stopped(lab, before=lose, after_drain=lose)
+        assert "your tasks for 'before' failed: A host could not be reached" in text
+        assert "after_drain have not run for pve1, with the guests 102 app, 120 gpu" in text
+        assert noted(tmp_path) == ["before pve1 live shutdown"]
+
+        (tmp_path / "play.yml").write_text(OWN_PLAY)
+        options = {"auto": True, "after": lose, "folder": str(tmp_path / "state"), **noting}
+        own = play(
+            tmp_path / "play.yml",
+            lab,
+            variables={f"rolling_upgrade_{name}": value for name, value in options.items()},
+            inventory=write(tmp_path / "hosts", lab.info["control"], lab.info["nodes"]),
+            environment=QUICK | {"ANSIBLE_CALLBACKS_ENABLED": "pve.mobility.unreachable"},
+        )
+        assert "your tasks for 'after' failed: A host could not be reached" in own.text.partition("rescued: ")[2], (
+            own.text
+        )
+        assert noted(tmp_path) == ["after pve1 live shutdown", "before pve1 shutdown"]
+
+        (tmp_path / "nothing.yml").write_text("[]")
+        done = upgrade(lab, tmp_path, homing="end", after=str(tmp_path / "nothing.yml"), **noting)
+        assert done.code == 0, done.text
+        assert noted(tmp_path) == ["after pve1 shutdown", "before pve1 live", "after pve1 live"]

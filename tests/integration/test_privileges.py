@@ -179,7 +179,9 @@ def test_every_module_that_speaks_to_the_api_is_in_the_table() -> None:
     runtime = yaml.safe_load((CHECKOUT / "meta" / "runtime.yml").read_text(encoding="utf-8"))
     # A host is compared with what everybody may see.
     # upgrade_step needs the feature upgrade, with which test_upgrade_steps.py runs it.
+    # So does test_drain_hooks.py with drain_hooks and the feature drain.
     assert {use.module for use in USES} == set(runtime["action_groups"]["api"]) - {
+        "drain_hooks",
         "node_hosts_info",
         "node_identity_info",
         *runtime["plugin_routing"]["action"],

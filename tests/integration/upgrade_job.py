@@ -36,6 +36,7 @@ DEFAULTS = {
     for name, value in yaml.safe_load((ROLE / "defaults/main.yml").read_text()).items()
 }
 ROUND = yaml.safe_load((ROLE / "tasks/upgrade_round.yml").read_text())[1]["block"]
+AT_END = re.findall(r"'(\w+)'", re.search(r"\['qemu'.*?\]", (ROLE / "tasks/upgrade_waiting.yml").read_text())[0])
 TASK_S = 1.0
 """What Ansible needs to start a task."""
 _NUMBERS = itertools.count(1)
@@ -91,6 +92,8 @@ class Job(Report):
             self.looked = self.step("look")
             if self.variables["state"] == "abandoned":
                 self.result = self.step("abandon")
+                for step in self.result.get("steps", ()):
+                    self.variables["after_drain"](step["node"], step["guests"])
                 return self
             try:
                 self._upgrade()
@@ -117,8 +120,13 @@ class Job(Report):
         for name in self.looked["waiting"] if self.looked["major"] else ():
             if name not in needs:
                 self.step("checklist", name, needs=self.variables["needs"])
-        for _round in range(self.step("plan", needs=needs | self.variables["needs"])["rounds"]):
+        rounds = self.step("plan", needs=needs | self.variables["needs"])["rounds"]
+        self._catch_up()
+        for _round in range(rounds):
             self._round()
+        for purpose in AT_END:
+            self._moves(purpose)
+        self._catch_up()
         self.step("complete")
 
     def _ask(self, node):
@@ -134,6 +142,24 @@ class Job(Report):
                     self._hook(task["vars"]["rolling_upgrade_hook"], node)
                 elif "when" not in task or task["when"].split("'")[1] in self.looked["hooks"]:
                     self.step(task["pve.mobility.upgrade_step"]["step"], node)
+        if nodes:
+            self._moves("round")
+
+    def _moves(self, purpose):
+        if {"before_drain", "after_drain"}.isdisjoint(self.looked["hooks"]):
+            return
+        for step in self.step("plan_moves", purpose=purpose)["steps"]:
+            try:
+                self._hook("before_drain", step["node"])
+                self.step("move")
+            except MobilityError:
+                self._hook("after_drain", step["node"])
+                raise
+            self._hook("after_drain", step["node"])
+
+    def _catch_up(self):
+        for step in self.step("find_owed")["steps"] if "after_drain" in self.looked["hooks"] else ():
+            self._hook("after_drain", step["node"])
 
     def _hook(self, hook, node):
         if hook in self.looked["hooks"] and (turn := self.step("allow_hook", node, hook=hook))["due"]:

@@ -154,8 +154,8 @@ def test_only_the_clock_reads_the_clock() -> None:
 
 
 def test_a_class_name_is_used_once() -> None:
-    """Ansible looks for the same name in every action plugin, filter file and every documentation fragment."""
-    given = {"ActionModule", "FilterModule", "ModuleDocFragment"}
+    """Ansible looks for the same name in every action plugin, callback, filter file and documentation fragment."""
+    given = {"ActionModule", "CallbackModule", "FilterModule", "ModuleDocFragment"}
     places = {name: where for name, where in classes("plugins").items() if name not in given}
     nothing([f"{name}: {', '.join(where)}" for name, where in places.items() if len(where) > 1])
 

@@ -25,6 +25,7 @@ from ..model.record import EMPTIED, FORMAT, REMINDER, RESTORED, RecordedGuest, W
 from ..model.recovery import RETIRING, is_retiring
 from ..work.record import Records
 from ..work.report import label_of
+from .drain.hooks import owed_lines
 from .drain.record import open_moves, unrecorded_drains
 from .imports.live_lock import LOCK_KIND
 from .locate import read_resources
@@ -77,6 +78,7 @@ def run(session: Session, host_of: HostOf | None = None) -> dict[str, Any]:
         step = f"an older version of pve.mobility has noted: {printable(comment)}"
         work.append(_row(records, WorkRecord("upgrade", step=step), guests) | {"state": "unknown"})
     lines = [line for row in work for line in _lines(row)]
+    lines += owed_lines(everything, resources.guests)
     lines += records.problems()
     may_read = read_rights(session).may(f"{RECORDS}/record", "Pool.Audit")
     if not may_read:

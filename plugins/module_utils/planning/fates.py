@@ -4,13 +4,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from typing import Any
 
 from ..model.cluster import Guest
+from ..model.grouped import grouped
 from .placement.plan import Fate, Plan
 
-ACTIONS = ("live", "restart", "offline", "shutdown", "stay")
+ACTIONS = ("stay", "offline", "live", "restart", "shutdown")
+"""From the least to the most disruptive."""
+Owed = Mapping[str, tuple[int, ...]]
+"""IDs of the guests for which the tasks after the drain have yet to run, by their action."""
 _BY_MODE = {"online": "live", "restart": "restart", "offline": "offline"}
 
 
@@ -22,6 +26,22 @@ def fates(plan: Plan, step: int) -> dict[int, tuple[str, str]]:
     # The first move of a guest counts. A later one is the HA manager bringing it back.
     moves = (move for move in reversed(plan.moves) if move.step == step)
     return found | {move.guest: (_BY_MODE[move.mode.value], move.target) for move in moves}
+
+
+def owed_fates(owed: Owed) -> dict[int, tuple[str, str]]:
+    return {vmid: (action, "") for action, vmids in owed.items() for vmid in vmids}
+
+
+def owed_with(owed: Owed, planned: Mapping[int, tuple[str, str]]) -> Owed:
+    """Add guests. Of two actions the more disruptive counts, because the user's tasks may have prepared for it."""
+    actions = [(vmid, fate[0]) for vmid, fate in (*owed_fates(owed).items(), *planned.items())]
+    worst = dict(sorted(actions, key=lambda item: ACTIONS.index(item[1])))
+    by_action = grouped((action, vmid) for vmid, action in worst.items())
+    return {action: tuple(sorted(vmids)) for action, vmids in by_action.items()}
+
+
+def owed_without(owed: Owed, vmids: Collection[int]) -> Owed:
+    return owed_with({}, {vmid: fate for vmid, fate in owed_fates(owed).items() if vmid not in vmids})
 
 
 def guest_rows(guests: Iterable[Guest], planned: Mapping[int, tuple[str, str]]) -> list[dict[str, Any]]:

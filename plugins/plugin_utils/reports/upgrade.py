@@ -37,7 +37,7 @@ def of_journal(journal: Mapping[str, Any]) -> dict[str, Any]:
     title += (f" from {joined(before)}" if before else "") + (f" to {target}" if target else "")
     report = of_nodes(title, rows, left_by(plan))
     outstanding = list(journal.get("outstanding", ()))
-    sentences = [figures(report), *(["Not in effect:", *outstanding] if outstanding else [])]
+    sentences = [figures(report), *(["Not in effect:", *outstanding] if outstanding else []), *journal.get("owed", ())]
     return report | {
         "outstanding": outstanding,
         "load": journal.get("load", {}),

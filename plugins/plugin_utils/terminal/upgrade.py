@@ -69,6 +69,8 @@ class UpgradeTerminal:
             self.report.say(text)
         for text in report["outstanding"]:
             self.report.say(f"  Not in effect: {text}", "yellow")
+        for text in journal.get("owed", ()):
+            self.report.say(f"  {text}", "yellow")
         for text in report["balance"]:
             self.report.say(f"  {text}")
         if journal["paused"]:

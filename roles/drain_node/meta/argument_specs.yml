@@ -91,7 +91,11 @@ argument_specs:
         type: str
         default: ""
       drain_node_after_drain:
-        description: File of tasks to run when those guests run again, with the same variables.
+        description:
+          - File of tasks to run when those guests run again, with the same variables, also if the drain has failed.
+          - Guests that do not run yet, or whose run was killed, are remembered in the cluster. The next run for the node
+            catches up on them, so both files may run twice for a guest. Until then, a warning and the playbook C(status)
+            name them.
         type: str
         default: ""
       drain_node_report:
@@ -155,8 +159,13 @@ argument_specs:
         type: str
         choices: [restored, returned, abandoned]
         default: restored
+      drain_node_before_drain:
+        description: File of tasks to run before the first guest moves back, with the same variables as in the drain.
+        type: str
+        default: ""
       drain_node_after_drain:
-        description: File of tasks to run for C(pve_guests), the guests that were started or moved back.
+        description: File of tasks to run for C(pve_guests), the guests that were started or moved back, and those that an
+          earlier run has left out.
         type: str
         default: ""
       drain_node_parallel:

@@ -21,8 +21,17 @@
   changed_when: false
   when: drain_node_maintenance | bool
 
+- name: Wait for moves in progress
+  pve.mobility.drain_hooks:
+    step: wait
+    node: "{{ drain_node_name }}"
+    take_over: "{{ drain_node_take_over }}"
+    record: "{{ drain_node_record or omit }}"
+    journal: "{{ drain_node_journal or omit }}"
+  when: drain_node_has_hooks
+
 - name: Find out what will happen to the guests
-  when: drain_node_before_drain != '' and not ansible_check_mode
+  when: drain_node_has_hooks
   check_mode: true
   changed_when: false
   pve.mobility.drain: &drain
@@ -45,45 +54,52 @@
     report: "{{ drain_node_report or omit }}"
   register: drain_node_foreseen
 
-- name: Run your tasks before the first guest leaves
-  ansible.builtin.include_tasks: own_tasks.yml
-  vars:
-    pve_tasks: "{{ drain_node_before_drain }}"
-    pve_node: "{{ drain_node_name }}"
-    pve_guests: "{{ drain_node_foreseen.guests }}"
-  when: drain_node_foreseen.guests | default([]) != []
-
-- name: Empty the node
-  pve.mobility.drain: *drain
-  register: drain_node_result
-
-- name: Turn on HA maintenance mode
-  when: drain_node_maintenance | bool
+- name: Empty the node between your tasks
   block:
-    - name: Turn on maintenance mode and wait until no active services are left
-      pve.mobility.node_maintenance: *maintenance
-      delegate_to: "{{ drain_node_delegate }}"
-      register: drain_node_switched
-  rescue:
-    - name: Turn maintenance mode off again
-      pve.mobility.node_maintenance:
-        node: "{{ drain_node_name }}"
-        state: inactive
-      delegate_to: "{{ drain_node_delegate }}"
+    - name: Remember the guests that will be affected
+      ansible.builtin.include_tasks: owe.yml
+      vars: {drain_node_guests: "{{ drain_node_foreseen.guests }}"}
+      when: drain_node_owes and drain_node_foreseen is not skipped
 
-    - name: Report the cause
-      ansible.builtin.fail:
-        msg: >-
-          {{ drain_node_switched.msg | default(ansible_failed_result.msg | default('It failed')) }}
-          Maintenance mode was switched off again.
+    - name: Run your tasks before the first guest leaves
+      ansible.builtin.include_tasks: hook.yml
+      vars:
+        drain_node_hook: before_drain
+        pve_guests: "{{ drain_node_foreseen.guests | default([]) }}"
+      when: drain_node_before_drain != '' and pve_guests != []
 
-- name: Run your tasks for the guests that run again
-  ansible.builtin.include_tasks: own_tasks.yml
-  vars:
-    pve_tasks: "{{ drain_node_after_drain }}"
-    pve_node: "{{ drain_node_name }}"
-    pve_guests: "{{ drain_node_result.guests | rejectattr('action', 'eq', 'shutdown') }}"
-  when: drain_node_after_drain != '' and not ansible_check_mode
+    - name: Empty the node
+      pve.mobility.drain: *drain
+      register: drain_node_result
+
+    - name: Remember the guests that were not foreseen
+      ansible.builtin.include_tasks: owe.yml
+      vars: {drain_node_guests: "{{ drain_node_result.guests }}"}
+      when: drain_node_owes
+
+    - name: Turn on HA maintenance mode
+      when: drain_node_maintenance | bool
+      block:
+        - name: Turn on maintenance mode and wait until no active services are left
+          pve.mobility.node_maintenance: *maintenance
+          delegate_to: "{{ drain_node_delegate }}"
+          register: drain_node_switched
+      rescue:
+        - name: Turn maintenance mode off again
+          pve.mobility.node_maintenance:
+            node: "{{ drain_node_name }}"
+            state: inactive
+          delegate_to: "{{ drain_node_delegate }}"
+
+        - name: Report the cause
+          ansible.builtin.fail:
+            msg: >-
+              {{ drain_node_switched.msg | default(ansible_failed_result.msg | default('It failed')) }}
+              Maintenance mode was switched off again.
+  always:
+    - name: Run your tasks after the drain, also if it has failed
+      ansible.builtin.include_tasks: after_drain.yml
+      when: not ansible_check_mode
 
 - name: List the guests on the node
   pve.mobility.cluster_info:

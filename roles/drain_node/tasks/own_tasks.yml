@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
 # Runs the user's file of tasks pve_tasks. Ansible would end the play at once if one of them lost its host. The
-# collection's playbooks count such losses (callback_plugins/unreachable.py), and then this is an ordinary failure.
+# callback pve.mobility.unreachable counts such losses, and then this is an ordinary failure.
 - name: Note how many connections were lost so far
   ansible.builtin.set_fact:
     drain_node_lost: "{{ lookup('ansible.builtin.env', 'PVE_MOBILITY_UNREACHABLE') }}"

@@ -29,27 +29,59 @@
     drain_node_own: "{{ drain_node_status.work | selectattr('title', 'match', '(?i)drain of ' ~ drain_node_name | regex_escape ~ '$') }}"
     drain_node_others: "{{ drain_node_status.work | rejectattr('kind', 'eq', 'drain') }}"
 
-- name: Start the guests that were shut down, or bring all back
-  pve.mobility.drain:
-    node: "{{ drain_node_name }}"
-    state: "{{ drain_node_state }}"
-    policy: "{{ drain_node_whole }}"
-    # In check mode, the node is still in maintenance mode.
-    accept: "{{ drain_node_accept + (['node-maintenance'] if ansible_check_mode and drain_node_switched is not skipped else []) }}"
-    exclude: "{{ drain_node_exclude }}"
-    take_over: "{{ drain_node_take_over }}"
-    record: "{{ drain_node_record or omit }}"
-    journal: "{{ drain_node_journal or omit }}"
-    report: "{{ drain_node_report or omit }}"
-  register: drain_node_result
+- name: Start or move the guests between your tasks
+  block:
+    - name: Wait for moves in progress
+      pve.mobility.drain_hooks:
+        step: wait_back
+        node: "{{ drain_node_name }}"
+        take_over: "{{ drain_node_take_over }}"
+        record: "{{ drain_node_record or omit }}"
+        journal: "{{ drain_node_journal or omit }}"
+      when: drain_node_has_hooks and drain_node_state == 'returned'
 
-- name: Run your tasks for the guests that run again
-  ansible.builtin.include_tasks: own_tasks.yml
-  vars:
-    pve_tasks: "{{ drain_node_after_drain }}"
-    pve_node: "{{ drain_node_name }}"
-    pve_guests: "{{ drain_node_result.guests }}"
-  when: drain_node_after_drain != '' and not ansible_check_mode
+    - name: Find out which guests will move back
+      when: drain_node_has_hooks and drain_node_state == 'returned'
+      check_mode: true
+      changed_when: false
+      pve.mobility.drain: &drain
+        node: "{{ drain_node_name }}"
+        state: "{{ drain_node_state }}"
+        policy: "{{ drain_node_whole }}"
+        # In check mode, the node is still in maintenance mode.
+        accept: "{{ drain_node_accept + (['node-maintenance'] if ansible_check_mode and drain_node_switched is not skipped else []) }}"
+        exclude: "{{ drain_node_exclude }}"
+        take_over: "{{ drain_node_take_over }}"
+        record: "{{ drain_node_record or omit }}"
+        journal: "{{ drain_node_journal or omit }}"
+        report: "{{ drain_node_report or omit }}"
+      register: drain_node_foreseen
+
+    - name: Remember the guests that will be affected
+      ansible.builtin.include_tasks: owe.yml
+      vars: {drain_node_guests: "{{ drain_node_foreseen.guests }}"}
+      when: drain_node_owes and drain_node_foreseen is not skipped
+
+    - name: Run your tasks before the first guest leaves
+      ansible.builtin.include_tasks: hook.yml
+      vars:
+        drain_node_hook: before_drain
+        pve_guests: "{{ drain_node_foreseen.guests | default([]) | rejectattr('action', 'eq', 'shutdown') }}"
+      when: drain_node_before_drain != '' and pve_guests != []
+
+    - name: Start the guests that were shut down, or bring all back
+      pve.mobility.drain: *drain
+      register: drain_node_result
+
+    - name: Remember the guests that were not foreseen
+      ansible.builtin.include_tasks: owe.yml
+      vars: {drain_node_guests: "{{ drain_node_result.guests }}"}
+      when: drain_node_owes
+  always:
+    - name: Run your tasks after the drain, also if it has failed
+      ansible.builtin.include_tasks: after_drain.yml
+      vars: {drain_node_gives_up: "{{ drain_node_state == 'abandoned' and drain_node_result is not failed }}"}
+      when: not ansible_check_mode
 
 - name: Make sure that all guests have returned
   ansible.builtin.assert:

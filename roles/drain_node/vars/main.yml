@@ -14,3 +14,6 @@ drain_node_single:
 drain_node_both: "{{ drain_node_single | combine(drain_node_policy) }}"
 # For the module, a limit of 0 would lift the limits of the cluster.
 drain_node_whole: "{{ drain_node_both | combine({'bwlimit': ''} if drain_node_both.bwlimit | string == '0' else {}) }}"
+# The user's own tasks do not run in check mode.
+drain_node_has_hooks: "{{ (drain_node_before_drain != '' or drain_node_after_drain != '') and not ansible_check_mode }}"
+drain_node_owes: "{{ drain_node_after_drain != '' and not ansible_check_mode }}"

@@ -209,10 +209,11 @@ argument_specs:
           - File of tasks to run before the first guest leaves C(pve_node). C(pve_guests) lists its guests with C(vmid),
             C(name), C(type), C(tags), C(node), C(target) and C(action), which is V(live), V(restart), V(offline),
             V(shutdown) or V(stay).
+          - It also runs before guests move back to C(pve_node), and before its VMs move for a new QEMU.
         type: str
         default: ""
       rolling_upgrade_after_drain:
-        description: File of tasks to run when those guests run again, with the same variables.
+        description: File of tasks to run when those guests run again, with the same variables, even after a failure.
         type: str
         default: ""
       rolling_upgrade_stop_timeout:

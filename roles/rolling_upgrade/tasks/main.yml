@@ -22,6 +22,15 @@
   register: rolling_upgrade_abandoned
   when: rolling_upgrade_state == 'abandoned'
 
+- name: Run your tasks for the guests that run again
+  ansible.builtin.include_tasks: own_tasks.yml
+  vars:
+    pve_tasks: "{{ rolling_upgrade_after_drain }}"
+    pve_node: "{{ rolling_upgrade_node }}"
+    pve_guests: "{{ rolling_upgrade_step.guests }}"
+  loop: "{{ rolling_upgrade_abandoned.steps | default([]) }}"
+  loop_control: {loop_var: rolling_upgrade_step, label: "{{ rolling_upgrade_node }}"}
+
 - name: Upgrade the cluster
   when: rolling_upgrade_state == 'upgraded'
   block:

@@ -4,7 +4,11 @@
 #
 # Runs the user's file of tasks rolling_upgrade_hook for rolling_upgrade_node.
 - name: Check that it is the turn of your tasks
-  pve.mobility.upgrade_step: {step: allow_hook, node: "{{ rolling_upgrade_node }}", hook: "{{ rolling_upgrade_hook }}"}
+  pve.mobility.upgrade_step:
+    step: allow_hook
+    node: "{{ rolling_upgrade_node }}"
+    hook: "{{ rolling_upgrade_hook }}"
+    began: "{{ rolling_upgrade_run.began }}"
   delegate_to: "{{ rolling_upgrade_host }}"
   register: rolling_upgrade_turn
 
@@ -33,7 +37,7 @@
       vars: {pve_tasks: "{{ rolling_upgrade_install }}"}
       when: rolling_upgrade_switched.due | default(false)
   rescue:
-    - name: Keep the node out of service
+    - name: Record the failure
       pve.mobility.upgrade_step:
         step: fail_hook
         node: "{{ rolling_upgrade_node }}"

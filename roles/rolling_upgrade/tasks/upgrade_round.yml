@@ -77,3 +77,8 @@
     - name: Return the nodes to service, unless a step has failed
       pve.mobility.upgrade_step: {step: end_round}
       delegate_to: "{{ rolling_upgrade_shell }}"
+
+- name: Move guests back after the round, between your tasks
+  ansible.builtin.include_tasks: upgrade_moves.yml
+  vars: {rolling_upgrade_purpose: round}
+  when: rolling_upgrade_round.steps != [] and rolling_upgrade_has_drain_hooks

@@ -123,7 +123,7 @@ class DrainRun:
             state.note("resume")
             return self._carry_out(state, [])
         if not check:
-            self._wait_for_moves_in_progress()
+            self.wait_for_moves_in_progress()
         prepared = prepare(work, self.request, self.report)
         self._require_proofs(prepared)
         result = check_mode_result(prepared.plan, prepared.step, self.path)
@@ -168,7 +168,7 @@ class DrainRun:
             )
         return not other_plan and not before
 
-    def _wait_for_moves_in_progress(self) -> None:
+    def wait_for_moves_in_progress(self) -> None:
         """Guests that are locked cannot be planned for. :raises Conflict: others keep starting moves."""
         work, others, earlier = self.work, self.other_runs, EarlierMoves(self.session)
 

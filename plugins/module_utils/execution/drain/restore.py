@@ -167,7 +167,7 @@ def _move_back(work: DrainRecord, request: DrainRequest, report: Report, check: 
     plan = resumed.plan if resumed is not None else None
     if plan is None:
         if not check:
-            _wait_for_returning(work, request, report)
+            wait_for_returning(work, request, report)
         plan = _plan_return(work, request)
     if plan.problems and plan.moves:
         raise Blocked(f"{explain_refusal(plan, 1, report)} No guest was moved back.")
@@ -199,7 +199,7 @@ def _plan_return(work: DrainRecord, request: DrainRequest) -> Plan:
     return plan_return(state, {guest.vmid: home for guest, home in away if guest.vmid in owed}, request.policy)
 
 
-def _wait_for_returning(work: DrainRecord, request: DrainRequest, report: Report) -> None:
+def wait_for_returning(work: DrainRecord, request: DrainRequest, report: Report) -> None:
     """Take an interrupted return over, and let its moves end: guests that are locked cannot be planned for."""
     lease = work.own() if work.record.data else work.lease
     arrivals = Arrivals(ClusterView(work.session, request.policy, work.records), (work.subject,))

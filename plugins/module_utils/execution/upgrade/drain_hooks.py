@@ -1,21 +1,35 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The user's own tasks around the drain of a node. Once the first have started, the second are owed."""
+"""The user's own tasks around the moves of a node's guests. Once the first have started, the second are owed."""
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+from contextlib import suppress
 from typing import Any
 
-from ...model.grouped import grouped
+from ...api.errors import MobilityError
+from ...model.cluster import Guest
+from ...model.codec import plain
 from ...planning.drain import plan_drain
-from ...planning.fates import fates, guest_rows
-from ...planning.placement.plan import Plan, plan_from
-from ...planning.upgrade.progress import NodeStep
+from ...planning.fates import fates, guest_rows, owed_with, owed_without
+from ...planning.placement.plan import Plan, Step, StepKind, plan_from
+from ...planning.upgrade.progress import NodeStep, UpgradeProgress
+from ..owed_hooks import due_guests, not_run_for
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
 from .node import HOOK_LEASE_S
-from .run import UpgradeRun
+from .run import UpgradeRun, UpgradeTask
 
 BEFORE, AFTER = "before_drain", "after_drain"
+
+
+def are_given(run: UpgradeRun) -> bool:
+    return BEFORE in run.request.hooks or AFTER in run.request.hooks
+
+
+def step_between_rounds(name: str) -> dict[str, Any]:
+    """Return ``rolling_upgrade_step`` for a node that stays in service."""
+    return {**plain(Step(0, name, StepKind.HOME)), "major": False}
 
 
 def plan_of_round(run: UpgradeRun) -> Plan | None:
@@ -23,51 +37,65 @@ def plan_of_round(run: UpgradeRun) -> Plan | None:
     return plan_from(run.journal["plan"]) if run.journal.get("planned_round") else None
 
 
-def _foresee(run: UpgradeRun, name: str) -> dict[int, tuple[str, str]]:
+def foresee(run: UpgradeRun, name: str) -> dict[int, tuple[str, str]]:
     if (plan := plan_of_round(run)) is not None:
         return fates(plan, next(step.number for step in plan.steps if step.node == name))
     state = collect(run.session, SnapshotParts(EVERYTHING))
     return fates(plan_drain(state, name, run.task.policy(run.progress.choices, {})), 1)
 
 
-def _recorded(run: UpgradeRun, name: str) -> dict[int, tuple[str, str]]:
-    return {vmid: (action, "") for action, vmids in run.progress.nodes[name].guests.items() for vmid in vmids}
+def owe(run: UpgradeRun, name: str, planned: Mapping[int, tuple[str, str]]) -> None:
+    """Add guests that are about to move to those of earlier attempts. The caller saves that."""
+    if planned and AFTER in run.request.hooks:
+        run.progress.owed[name] = owed_with(run.progress.owed.get(name, {}), planned)
 
 
-def remember_guests(run: UpgradeRun, name: str) -> dict[int, tuple[str, str]]:
-    """Add the guests of a node that is about to be emptied to those of earlier attempts. Return the former."""
-    planned, node = _foresee(run, name), run.progress.nodes[name]
-    if AFTER in run.request.hooks:
-        by_action = grouped((action, vmid) for vmid, (action, _target) in (planned | _recorded(run, name)).items())
-        node.guests = {action: tuple(sorted(vmids)) for action, vmids in by_action.items()}
-    return planned
-
-
-def allow(run: UpgradeRun, name: str, hook: str) -> dict[str, Any]:
-    """Return whether the tasks are to run for the node now, and their guests."""
-    node = run.progress.nodes[name]
-    if hook == BEFORE and node.step is NodeStep.DRAIN and node.empties and not node.failure:
-        planned = remember_guests(run, name)
-    elif hook == AFTER and node.guests and _guests_run(run, name):
-        planned = _recorded(run, name)
-    else:
-        return {"due": False}
+def announce(run: UpgradeRun, name: str, planned: Mapping[int, tuple[str, str]]) -> dict[str, Any]:
+    """Return the guests for the tasks before the drain."""
+    owe(run, name, planned)
     run.save(lease_s=HOOK_LEASE_S)
-    return {"due": True, "guests": guest_rows(run.task.resources().guests, planned)}
+    return {"due": bool(planned), "guests": guest_rows(run.task.resources().guests, planned)}
 
 
-def _guests_run(run: UpgradeRun, name: str) -> bool:
-    """They also do after a failure, if the node was given back untouched."""
+def allow_before(run: UpgradeRun, name: str) -> dict[str, Any]:
+    """Return whether the tasks are to run for a node of the round now, and their guests."""
     node = run.progress.nodes[name]
-    return node.step is NodeStep.WAITING or (node.step is NodeStep.SETTLE and not node.failure)
+    if node.step is NodeStep.DRAIN and node.empties and not node.failure:
+        return announce(run, name, foresee(run, name))
+    return {"due": False}
+
+
+def due(run: UpgradeRun, name: str) -> list[dict[str, Any]]:
+    """Return the guests for the tasks after the drain. It does not matter what has become of their node."""
+    if name not in run.progress.owed or AFTER not in run.request.hooks:
+        return []
+    return due_guests(run.session, run.task.resources().guests, run.progress.owed[name], run.lease.record)
+
+
+def allow_after(run: UpgradeRun, name: str) -> dict[str, Any]:
+    """Return whether the tasks are to run for the node now, and their guests."""
+    guests = due(run, name)
+    if guests:
+        run.journal["in_hook"] = [guest["vmid"] for guest in guests]
+        run.save(lease_s=HOOK_LEASE_S)
+    return {"due": bool(guests), "guests": guests}
 
 
 def finish(run: UpgradeRun, name: str) -> None:
-    run.progress.nodes[name].guests = {}
+    """Record that the tasks have run for the guests that :func:`allow_after` has returned."""
+    forget(run, name, run.journal.pop("in_hook", []))
     run.save()
 
 
-def still_owed(run: UpgradeRun, name: str) -> list[str]:
-    """Return a sentence if the tasks after the drain have not run."""
-    vmids = ", ".join(map(str, sorted(_recorded(run, name))))
-    return [f"Your tasks for {AFTER} have not run for {name}, with the guests {vmids}."] if vmids else []
+def forget(run: UpgradeRun, name: str, vmids: list[int]) -> None:
+    if rest := owed_without(run.progress.owed.pop(name, {}), set(vmids)):
+        run.progress.owed[name] = rest
+
+
+def still_owed(task: UpgradeTask, progress: UpgradeProgress) -> list[str]:
+    """Return a sentence for each node whose tasks after the drain have not run for all guests."""
+    guests: tuple[Guest, ...] = ()
+    if progress.owed:
+        with suppress(MobilityError):
+            guests = task.resources().guests
+    return [not_run_for(name, owed, guests) for name, owed in progress.owed.items()]

@@ -10,12 +10,11 @@ from typing import Any
 from ...api.errors import ApiError, Invalid, MobilityError
 from ...compat.upgrade import is_unfinished_state
 from ...model.quantity import count, few
-from ...planning.placement.policy import Homing
 from ...planning.upgrade.next_step import may_be_released
 from ...planning.upgrade.progress import NodeStep, UpgradeProgress
 from ...work.owner import NotOwner
 from ...work.record import Lease
-from . import drain_hooks, guests, homes, lock_pool, moves, service
+from . import batches, drain_hooks, guests, homes, lock_pool, moves, service
 from .baseline import require_back
 from .effect import not_in_effect
 from .journal import read_journal, writable, write_journal
@@ -31,13 +30,11 @@ _BOOT_S = 300
 def complete(run: UpgradeRun, began: int) -> None:
     """Do what is left after the last node, if that is done. :param began: when this run did."""
     progress = run.progress
-    if len(progress.at(NodeStep.DONE)) < len(progress.nodes):
+    if not progress.all_done:
         return
-    moves.renew(run, window_of(run.task, began))
-    if progress.choices.homing is not Homing.NEVER:
-        moves.bring_home(run)
-    moves.restore_protection(run)
-    moves.restore_placement(run)
+    for purpose in batches.AT_END:
+        batches.move_all(run, purpose, began)
+    moves.name_what_is_not_restored(run)
     if run.lease.record.away:
         # The load in the report would otherwise be that before the last moves.
         run.session.clock.sleep(guests.LAG_S)
@@ -96,6 +93,7 @@ def close(task: UpgradeTask, began: int) -> dict[str, Any]:
             explain_stop(run, MobilityError("A task has failed; see the output of the playbook."))
     done = [step["number"] for step in journal["plan"]["steps"] if step["node"] not in waiting and not step["skipped"]]
     journal.update(finished=progress.complete, done=done, outstanding=not_in_effect(run), **homes.balance(run))
+    journal["owed"] = drain_hooks.still_owed(task, progress)
     write_journal(run.task.journal_path, journal)
     if progress.complete:
         run.lease.close()
@@ -129,13 +127,17 @@ def abandon(task: UpgradeTask) -> dict[str, Any]:
         left.append(f"Not moved back to the node in parentheses: {count(len(away), 'guest')}, {few(away, 30)}.")
     if waiting := run.progress.at(NodeStep.WAITING):
         left.append(f"Not upgraded: {', '.join(waiting)}.")
-    left += [text for name in run.progress.nodes for text in drain_hooks.still_owed(run, name)]
+    due = {name: rows for name in run.progress.owed if (rows := drain_hooks.due(run, name))}
+    for name, rows in due.items():
+        drain_hooks.forget(run, name, [row["vmid"] for row in rows])
+    left += drain_hooks.still_owed(task, run.progress)
     left += not_in_effect(run)
     if run.progress.marked:
         lock_pool.unlock(task)
     result = _given_up(task, left)
     run.lease.close()
-    return result
+    steps = [drain_hooks.step_between_rounds(name) | {"guests": rows} for name, rows in due.items()]
+    return result | {"steps": steps}
 
 
 def _only_checks_are_left(progress: UpgradeProgress, name: str) -> bool:

@@ -17,11 +17,11 @@ from ...model.protection import better_at_home
 from ...model.quantity import count, duration, few, gib
 from ...model.record import RecordedGuest
 from ...model.state import ClusterState
-from ...planning.placement.plan import How, Plan, Step
-from ...planning.placement.policy import NodeNeeds, Policy
+from ...planning.placement.plan import How, Plan
+from ...planning.placement.policy import Homing, NodeNeeds, Policy
+from ...planning.upgrade.batches import Batch, as_one_step
 from ...planning.upgrade.planner import plan_renewal, plan_repair, plan_return
 from ...planning.upgrade.progress import NodeStep, Reboot
-from ...planning.upgrade.window import Window
 from ...work.engine import wait
 from ...work.report import Report, Row, label_of
 from ..drain import drain
@@ -59,7 +59,7 @@ def empty(run: UpgradeRun, names: Sequence[str], plan: Plan | None) -> None:
     """Move the guests of the nodes as planned. Without a plan, plan for each node now."""
     if plan is not None:
         try:
-            _drain(run, names, plan=_as_one_step(plan, [step for step in plan.steps if step.node in names]))
+            _drain(run, names, plan=as_one_step(plan, [step for step in plan.steps if step.node in names]))
             return
         except TaskFailed:
             # A backup that started meanwhile may lock a guest for longer than a move waits.
@@ -79,8 +79,16 @@ def note_moves_by_ha(run: UpgradeRun, names: Sequence[str]) -> None:
             run.note(name, moves=moved, left=[item for item in row["left"] if item["vmid"] not in gone])
 
 
-def bring_home(run: UpgradeRun) -> None:
-    """Move guests back to the nodes that are not waiting for their upgrade. Those that cannot return are reported."""
+def plan_homing_after_round(run: UpgradeRun) -> list[Batch]:
+    return _plan_homing(run) if run.progress.choices.homing is Homing.EACH else []
+
+
+def plan_homing_at_end(run: UpgradeRun) -> list[Batch]:
+    return _plan_homing(run) if run.progress.choices.homing is not Homing.NEVER else []
+
+
+def _plan_homing(run: UpgradeRun) -> list[Batch]:
+    """Guests return to the nodes that are not waiting for their upgrade. Those that cannot are reported."""
     nodes, seen = run.progress.nodes, {guest.vmid: guest.node for guest in run.task.resources().guests}
     homes = {
         guest.vmid: guest.node
@@ -89,64 +97,81 @@ def bring_home(run: UpgradeRun) -> None:
         and (guest.node not in nodes or nodes[guest.node].step is NodeStep.DONE)
     }
     if not homes:
-        return
+        return []
     state, policy = _when_calm(run, homes)
-    name = f"homing {len(run.progress.at(NodeStep.DONE)) + 1}"
-    _carry_out(run, plan_return(state, homes, policy), name, "Moving guests back to their nodes")
+    return [
+        Batch(plan=plan_return(state, homes, policy), row=_row(run, 1), heading="Moving guests back to their nodes")
+    ]
 
 
-def renew(run: UpgradeRun, window: Window) -> None:
-    """Move the VMs that run an older QEMU than their node has. The report names those that stay."""
+def plan_new_qemu(run: UpgradeRun) -> list[Batch]:
+    """The VMs move that run an older QEMU than their node has. The report names those that stay."""
     old = {name: vms for name, vms in old_vms(run.task, run.progress.renew).items() if vms}
     if not old or run.progress.choices.reboot is Reboot.NEVER:
-        return
+        return []
     state, policy = _when_calm(run, {vmid: name for name, vms in old.items() for vmid in vms})
     needs = {name: NodeNeeds(upgrade=False, reboot=False, old_vms=frozenset(vms)) for name, vms in old.items()}
-    plan, node = plan_renewal(state, replace(policy, needs=needs)), ""
+    plan, node, batches = plan_renewal(state, replace(policy, needs=needs)), "", []
     for step in plan.steps:
-        part = replace(_as_one_step(plan, [step]), problems=())
-        if not step.renews:
-            _carry_out(run, part, f"homing {node}", f"Moving the VMs back to {node}, which has the newest QEMU")
-            continue
-        if window.until is not None and run.task.records.now() >= window.until:
-            run.task.report.say(f"No more VMs are moved after {window.until_text} (start_until).")
-            return
-        node = step.renews
-        leaving = (RecordedGuest(move.guest, move.source) for move in part.moves)
-        run.save(away=union(run.lease.record.away, leaving))
-        _move(run, part, f"renewing {node}", f"Moving the VMs of {node}, so that they run the new QEMU")
+        if step.renews:
+            node = step.renews
+            row, heading = f"renewing {node}", f"Moving the VMs of {node}, so that they run the new QEMU"
+        else:
+            row, heading = f"homing {node}", f"Moving the VMs back to {node}, which has the newest QEMU"
+        batches.append(Batch(plan=replace(as_one_step(plan, [step]), problems=()), row=row, heading=heading, node=node))
+    return batches
 
 
-def restore_protection(run: UpgradeRun) -> None:
-    """Bring the guests home whose backups or offsite copies are only made there, and name those that stay without."""
-    homes = {guest.vmid: guest.node for guest in run.lease.record.away}
+def plan_protection(run: UpgradeRun) -> list[Batch]:
+    """The guests return whose backups or offsite copies are only made at home."""
+    homes = _better_at_home(run)
     if not homes:
-        return
-    parts = frozenset({"nodes", "guests", "backup", "storages", "tasks"})
-    homes = better_at_home(collect(run.session, SnapshotParts(parts)), homes)
-    if not homes:
-        return
+        return []
     state, policy = _when_calm(run, homes)
-    name = f"homing {len(run.progress.at(NodeStep.DONE)) + 2}"
-    _carry_out(run, plan_return(state, homes, policy), name, "Moving guests back to their backup jobs")
-    still = unprotected(replace(state, guests=run.task.resources().guests), homes)
-    _warn(run, name, [f"{item.message}; {item.remedy}." for item in still if item.guest in homes])
+    heading = "Moving guests back to their backup jobs"
+    return [Batch(plan=plan_return(state, homes, policy), row=_row(run, 2), heading=heading)]
 
 
-def restore_placement(run: UpgradeRun) -> None:
-    """Let the placement rules that have yielded hold again. Only guests that the upgrade has moved are moved for it."""
+def _better_at_home(run: UpgradeRun) -> dict[int, str]:
+    homes = {guest.vmid: guest.node for guest in run.lease.record.away}
+    parts = frozenset({"nodes", "guests", "backup", "storages", "tasks"})
+    return better_at_home(collect(run.session, SnapshotParts(parts)), homes) if homes else {}
+
+
+def plan_placement(run: UpgradeRun) -> list[Batch]:
+    """The placement rules that have yielded hold again. Only guests that the upgrade has moved are moved for it."""
     seen = run.task.resources()
     placement = for_cluster(run.request.policy(run.progress.choices, {}), seen.guests, seen.nodes).judge.placement
     where = {guest.vmid: guest.node for guest in seen.guests}
     away = {guest.vmid: guest.node for guest in run.lease.record.away if where.get(guest.vmid) != guest.node}
     if all(rule.guests.isdisjoint(away) for rule in placement.broken(seen.guests)):
-        return
+        return []
     state, policy = _when_calm(run, away)
-    name = f"homing {len(run.progress.at(NodeStep.DONE)) + 3}"
-    _carry_out(run, plan_repair(state, policy, away), name, "Moving guests so that the placement rules hold again")
-    state = replace(state, guests=run.task.resources().guests)
-    still = [rule for rule in placement.broken(state.guests) if not rule.guests.isdisjoint(away)]
-    _warn(run, name, [f"The placement rule '{rule.name}' does not hold: {violation(rule, state)}." for rule in still])
+    heading = "Moving guests so that the placement rules hold again"
+    return [Batch(plan=plan_repair(state, policy, away), row=_row(run, 3), heading=heading)]
+
+
+def _row(run: UpgradeRun, offset: int) -> str:
+    return f"homing {len(run.progress.at(NodeStep.DONE)) + offset}"
+
+
+def name_what_is_not_restored(run: UpgradeRun) -> None:
+    """Warn of what the moves of :func:`plan_protection` and :func:`plan_placement` have not achieved."""
+    rows, protection, placement = run.journal["nodes"], _row(run, 2), _row(run, 3)
+    if protection not in rows and placement not in rows:
+        return
+    state = collect(run.session, SnapshotParts(EVERYTHING))
+    if protection in rows:
+        homes = _better_at_home(run)
+        still = [item for item in unprotected(state, homes) if item.guest in homes]
+        _warn(run, protection, [f"{item.message}; {item.remedy}." for item in still])
+    if placement in rows:
+        rules = for_cluster(run.request.policy(run.progress.choices, {}), state.guests, state.nodes).judge.placement
+        moved = {move["vmid"] for row in rows.values() for move in row["moves"]}
+        moved |= {guest.vmid for guest in run.lease.record.away}
+        broken = [rule for rule in rules.broken(state.guests) if not rule.guests.isdisjoint(moved)]
+        texts = [f"The placement rule '{rule.name}' does not hold: {violation(rule, state)}." for rule in broken]
+        _warn(run, placement, texts)
 
 
 def _warn(run: UpgradeRun, name: str, notes: list[str]) -> None:
@@ -162,21 +187,25 @@ def _when_calm(run: UpgradeRun, homes: Mapping[int, str]) -> tuple[ClusterState,
     return state, for_cluster(run.request.policy(run.progress.choices, {}), state.guests, state.nodes)
 
 
-def _carry_out(run: UpgradeRun, plan: Plan, name: str, heading: str) -> None:
-    """Move guests to where they stay. :param name: of the row in the report."""
-    _move(run, plan, name, heading)
-    # Whoever moves one of them later means it.
-    back = {move.guest for move in plan.moves}
-    run.save(away=tuple(guest for guest in run.lease.record.away if guest.vmid not in back))
+def carry_out(run: UpgradeRun, batch: Batch) -> None:
+    """Move the guests, and keep the record of those that are away."""
+    if batch.renews:
+        leaving = (RecordedGuest(move.guest, move.source) for move in batch.plan.moves)
+        run.save(away=union(run.lease.record.away, leaving))
+    _move(run, batch)
+    if not batch.renews:
+        # Whoever moves one of them later means it.
+        back = {move.guest for move in batch.plan.moves}
+        run.save(away=tuple(guest for guest in run.lease.record.away if guest.vmid not in back))
 
 
-def _move(run: UpgradeRun, plan: Plan, name: str, heading: str) -> None:
-    renews = any(step.renews for step in plan.steps)
+def _move(run: UpgradeRun, batch: Batch) -> None:
+    plan, name, renews = batch.plan, batch.row, batch.renews
     run.note(name, state="failed", round=run.task.records.now(), planned_s=sum(step.seconds for step in plan.steps))
     if plan.moves:
         if plan.problems:
             raise Blocked(f"Guests cannot be moved back: {plan.refusal}")
-        run.task.report.say(f"\n{heading}")
+        run.task.report.say(f"\n{batch.heading}")
         seconds = _drain(run, [], plan=plan, row=name).get("duration_s", 0)
         run.note(name, times={"drain" if renews else "home": seconds})
     fate = "it keeps its older QEMU" if renews else "it was not moved back"
@@ -196,29 +225,6 @@ def _wait_for_moves(run: UpgradeRun, homes: Mapping[int, str]) -> None:
 
     clock = run.session.clock
     wait(calm, clock, clock.monotonic() + run.request.settle_timeout, 5.0, "guests that are still moving")
-
-
-def _as_one_step(plan: Plan, steps: Sequence[Step]) -> Plan:
-    """Return a plan with the steps as one, so that their moves share the limits and the room on their targets."""
-    numbers = {step.number for step in steps}
-    moves = {move.id: move for move in plan.moves if move.step in numbers and move.how is not How.FAILBACK}
-    step = replace(
-        steps[0],
-        number=1,
-        node=steps[0].node if len(steps) == 1 else "",
-        moves=tuple(moves),
-        seconds=max(step.seconds for step in steps),
-        bytes=sum(move.bytes for move in moves.values()),
-    )
-    return replace(
-        plan,
-        steps=(step,),
-        moves=tuple(
-            replace(move, step=1, after=tuple(other for other in move.after if other in moves))
-            for move in sorted(moves.values(), key=lambda move: move.start)
-        ),
-        stays=tuple(replace(stay, step=1) for stay in plan.stays if stay.step in numbers),
-    )
 
 
 def _drain(run: UpgradeRun, names: Sequence[str], *, plan: Plan | None, row: str = "") -> dict[str, Any]:

@@ -14,14 +14,13 @@ from ...model.codec import plain
 from ...model.grouped import grouped
 from ...model.quantity import duration, few
 from ...planning.placement.plan import Plan, Step, StepKind, plan_from
-from ...planning.placement.policy import Homing
 from ...planning.upgrade.next_step import may_be_released, next_round, next_step
 from ...planning.upgrade.progress import NodeStep
 from ...planning.upgrade.rounds import obstacle
 from ..node.ready import CHECKS
 from ..node.restart import require_no_guests
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
-from . import drain_hooks, guests, moves, service
+from . import batches, drain_hooks, guests, moves, service
 from .baseline import remember_faults, require_back
 from .readiness import (
     ALL_BUT_CEPH,
@@ -67,7 +66,7 @@ def empty(run: UpgradeRun) -> None:
             for name in emptied:
                 service.set_maintenance(run, name, True, check=True)
                 if drain_hooks.AFTER in run.request.hooks:
-                    drain_hooks.remember_guests(run, name)
+                    drain_hooks.owe(run, name, drain_hooks.foresee(run, name))
                     run.save()
             if emptied:
                 # Guests first, maintenance mode second: what the HA manager moves on its own comes back.
@@ -231,8 +230,7 @@ def end(run: UpgradeRun) -> None:
         error = TaskFailed("\n".join(texts), nodes=progress.failed)
         error.kind = progress.nodes[progress.failed[0]].failure
         raise error
-    if progress.choices.homing is Homing.EACH:
-        moves.bring_home(run)
+    batches.move_all(run, batches.AFTER_ROUND)
 
 
 def _prove_healthy(run: UpgradeRun) -> None:
@@ -254,10 +252,6 @@ def _settle(run: UpgradeRun, names: list[str]) -> None:
         # Replication to a node that has failed cannot catch up. It is checked when that node is finished.
         require_back(run, names[-1], CHECKS, timeout=run.request.settle_timeout)
         progress.running, progress.affected, progress.round_began = (), (), 0
-    for name in names:
-        for text in drain_hooks.still_owed(run, name):
-            run.warn(name, text)
-        progress.nodes[name].guests = {}
     run.advance(names, NodeStep.DONE, "checks")
     for name in names:
         seconds = sum(run.journal["nodes"][name]["times"].values())

@@ -33,7 +33,7 @@ from ..node.ready import NODE_CHECKS
 from ..packages import major
 from ..packages.apt import Apt
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
-from . import effect, homes, lock_pool
+from . import drain_hooks, effect, homes, lock_pool
 from .baseline import refuse_late_failures
 from .policy import NEEDS, refuse_blind
 from .readiness import ALL_BUT_CEPH, backing_up, refuse_other_work, require_ready, window_of
@@ -97,6 +97,8 @@ def resume(task: UpgradeTask, operator: Operator) -> dict[str, Any]:
     task.report.say(f"Resuming the upgrade {origin}: {describe(progress)}. {ABANDON}")
     if missing := [name for name in progress.hooks if name not in task.request.hooks]:
         task.report.say(f"It was started with your own tasks for {joined(missing)}; this run has none.", "yellow")
+    for text in drain_hooks.still_owed(task, progress):
+        task.report.say(text, "yellow")
     if progress.open and task.check:
         task.report.say(f"{joined(progress.open)} would be finished first. The rest can only be planned after that.")
     elif progress.open:
@@ -282,7 +284,6 @@ def _record(task: UpgradeTask, found: UnfinishedUpgrade | None, made: Plan, need
     found = found or UnfinishedUpgrade(UpgradeProgress(uuid.uuid4().hex[:12], {}, request.choices, hooks=request.hooks))
     progress = found.progress
     progress.target = (made.goal or progress.target).strip()
-    owed = {name: node.guests for name, node in progress.nodes.items()}
     progress.nodes = {name: node for name, node in progress.nodes.items() if node.step is NodeStep.DONE}
     for step in made.steps:
         if step.node and not step.skipped:
@@ -290,7 +291,6 @@ def _record(task: UpgradeTask, found: UnfinishedUpgrade | None, made: Plan, need
                 before=step.before or "",
                 empties=step.kind is not StepKind.INSTALL,
                 reboot=request.reboot_of(step.node, progress.choices),
-                guests=owed.get(step.node, {}),
                 installs=request.installs_on(step.node, progress.choices),
             )
     if not progress.round_began:

@@ -7,9 +7,9 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from ...api.errors import Invalid, MobilityError
+from ...api.errors import Invalid, MobilityError, TaskFailed
 from ...work.owner import NotOwner
-from . import drain_hooks, finish, node, start
+from . import batches, drain_hooks, finish, node, start
 from . import round as rounds
 from .roles import refuse_to_drop_privileges
 from .run import UpgradeRun, UpgradeTask
@@ -27,6 +27,8 @@ _ON_CLUSTER: dict[str, Callable[[UpgradeRun], None]] = {
     "release": rounds.release,
     "end_round": rounds.end,
 }
+_ALSO_WITHOUT_WORK = ("find_owed", "plan_moves", "complete")
+"""The role also calls these if the plan had nothing to do."""
 
 
 def run_step(task: UpgradeTask, operator: start.Operator, options: Mapping[str, Any]) -> dict[str, Any]:
@@ -45,8 +47,8 @@ def run_step(task: UpgradeTask, operator: start.Operator, options: Mapping[str, 
             return _prepare(task, operator, options)
         case "close" if not task.check:
             return finish.close(task, options["began"])
-    if task.check or (step == "complete" and not task.owns(task.record())):
-        return {}
+    if task.check or (step in _ALSO_WITHOUT_WORK and not task.owns(task.record())):
+        return {"steps": []}
     # Earlier steps have changed the cluster.
     task.session.written.mention_none = False
     run = task.attach()
@@ -83,6 +85,15 @@ def _work(run: UpgradeRun, options: Mapping[str, Any]) -> dict[str, Any]:
     if step == "complete":
         finish.complete(run, options["began"])
         return {}
+    if step == "plan_moves":
+        return batches.queue(run, options["purpose"] or batches.AFTER_ROUND)
+    if step == "move":
+        batches.move_next(run, options["began"])
+        return {}
+    if step == "find_owed":
+        return {"steps": [drain_hooks.step_between_rounds(name) for name in run.progress.owed]}
+    if step.endswith("_hook") and not (run.progress.open or run.progress.failed):
+        return _hook_between_rounds(run, name or "", options)
     if step in _ON_CLUSTER:
         _ON_CLUSTER[step](run)
         return {}
@@ -93,7 +104,8 @@ def _work(run: UpgradeRun, options: Mapping[str, Any]) -> dict[str, Any]:
         return {}
     if step == "allow_hook" and options["hook"] in (drain_hooks.BEFORE, drain_hooks.AFTER):
         with run.failing(name):
-            return drain_hooks.allow(run, name, options["hook"])
+            allow = drain_hooks.allow_before if options["hook"] == drain_hooks.BEFORE else drain_hooks.allow_after
+            return allow(run, name)
     elif not run.progress.nodes[name].failure:
         with run.failing(name):
             if step == "allow_hook":
@@ -104,3 +116,15 @@ def _work(run: UpgradeRun, options: Mapping[str, Any]) -> dict[str, Any]:
                 _ON_NODE[step](run, name)
                 return {"due": True}
     return {"due": False}
+
+
+def _hook_between_rounds(run: UpgradeRun, name: str, options: Mapping[str, Any]) -> dict[str, Any]:
+    """The node is in service, and need not be part of the upgrade. So a failure is that of the whole run."""
+    if options["step"] == "fail_hook":
+        raise TaskFailed(f"{name}: your tasks for '{options['hook']}' failed: {options['why']}")
+    if options["step"] == "end_hook":
+        drain_hooks.finish(run, name)
+        return {}
+    if options["hook"] == drain_hooks.BEFORE:
+        return batches.allow_before(run, options["began"])
+    return drain_hooks.allow_after(run, name)

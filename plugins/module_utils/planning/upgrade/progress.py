@@ -12,7 +12,7 @@ from itertools import accumulate, pairwise
 from typing import Any
 
 from ...model.codec import Malformed, built, plain
-from ..fates import ACTIONS
+from ..fates import ACTIONS, Owed
 from ..placement.policy import Homing, Pinned
 
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.+~-]{0,127}")
@@ -53,7 +53,6 @@ class NodeProgress:
     :ivar maintenance, noout, onboot: what has to be undone: HA maintenance mode, flags of Ceph, and guests whose
         ``onboot`` was turned off. Each is recorded before it is done.
     :ivar faults: what did not work there before its round, such as ``storages:pbs``. None if that was not read.
-    :ivar guests: IDs by what happens to them, while the user's tasks after the drain are owed.
     :ivar installs: False if it is only restarted. :ivar outstanding: what of its update is not in effect, for people.
     """
 
@@ -72,7 +71,6 @@ class NodeProgress:
     faults: tuple[str, ...] | None = None
     installs: bool = True
     outstanding: str = ""
-    guests: dict[str, tuple[int, ...]] = field(default_factory=dict)
 
     @property
     def open(self) -> bool:
@@ -113,6 +111,7 @@ class UpgradeProgress:
     :ivar complete: only the report is left. :ivar target: the version of pve-manager that the plan expects.
     :ivar proven: guests that have passed their proof, and have to after each round.
     :ivar renew: nodes whose VMs move after the last node, if they run an older QEMU.
+    :ivar owed: by node, the guests for which the user's tasks after the drain have yet to run.
     """
 
     id: str
@@ -127,6 +126,7 @@ class UpgradeProgress:
     target: str = ""
     renew: tuple[str, ...] = ()
     proven: tuple[int, ...] = ()
+    owed: dict[str, Owed] = field(default_factory=dict)
 
     @property
     def open(self) -> list[str]:
@@ -136,6 +136,10 @@ class UpgradeProgress:
     @property
     def failed(self) -> list[str]:
         return [name for name, node in self.nodes.items() if node.failure]
+
+    @property
+    def all_done(self) -> bool:
+        return len(self.at(NodeStep.DONE)) == len(self.nodes)
 
     def at(self, step: NodeStep) -> list[str]:
         """Return the nodes at a step, except those that have failed."""
@@ -167,13 +171,13 @@ def from_record(data: Any) -> UpgradeProgress:
     progress.running = tuple(accumulate(progress.running))
     progress.proven = tuple(accumulate(progress.proven))
     choices, nodes = progress.choices, progress.nodes.values()
-    names = [progress.id, *progress.nodes, *progress.hooks, *progress.renew]
+    names = [progress.id, *progress.nodes, *progress.hooks, *progress.renew, *progress.owed]
     names += [*choices.nodes, *choices.to, *choices.order, *choices.last]
     names += filter(None, [choices.goal, *(text for node in nodes for text in (node.before, node.after, node.kernel))])
     names += [progress.target] if progress.target else []
     wrong = [name for name in names if not _NAME.fullmatch(name)]
     wrong += [flag for node in nodes for flag in node.noout if not _FLAG.fullmatch(flag)]
-    wrong += [action for node in nodes for action in node.guests if action not in ACTIONS]
+    wrong += [action for owed in progress.owed.values() for action in owed if action not in ACTIONS]
     wrong += [fault for node in nodes for fault in node.faults or () if not _FAULT.fullmatch(fault)]
     wrong += [text for node in nodes for text in (node.failure, node.outstanding) if not text.isprintable()]
     wrong += [f"{tag}={limit}" for tag, limit in choices.max_down.items() if limit < 0 or not tag.isprintable()]

@@ -1,0 +1,12 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+# GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
+"""The action of the module ``drain_hooks``."""
+
+from __future__ import annotations
+
+from ..plugin_utils.actions import ApiAction
+
+
+class ActionModule(ApiAction):
+    """It only talks to the API."""

@@ -1,0 +1,51 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Which guests are due for the user's tasks after a drain, and which still have to wait."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any
+
+from ..api.errors import ApiError
+from ..api.session import Session
+from ..model.cluster import Guest
+from ..model.ha import MOVING
+from ..model.record import WorkRecord
+from ..planning.fates import Owed, guest_rows, owed_fates
+
+
+def due_guests(session: Session, guests: Iterable[Guest], owed: Owed, work: WorkRecord | None) -> list[dict[str, Any]]:
+    """Return ``pve_guests``: those that run again, and those that were never to be started.
+
+    :param work: the record of the drain or upgrade, which knows the guests that were shut down.
+    """
+    planned = owed_fates(owed)
+    off = {item.vmid for item in work.stopped} if work is not None else set()
+
+    def is_due(guest: Guest) -> bool:
+        if guest.vmid in off:
+            return False
+        if planned[guest.vmid][0] in ("offline", "stay"):
+            return True
+        # The list of guests lags by ten seconds.
+        is_settled = guest.running and guest.lock != "migrate" and guest.hastate not in MOVING
+        return is_settled or _runs_now(session, guest)
+
+    return guest_rows([guest for guest in guests if guest.vmid in planned and is_due(guest)], planned)
+
+
+def _runs_now(session: Session, guest: Guest) -> bool:
+    try:
+        current = session.get(f"{guest.path}/status/current")
+    except ApiError:
+        return False
+    is_moving = current.get("lock") == "migrate" or (current.get("ha") or {}).get("state") in MOVING
+    return current.get("status") == "running" and not is_moving
+
+
+def not_run_for(node: str, owed: Owed, guests: Iterable[Guest] = ()) -> str:
+    """Return a sentence that names every guest."""
+    labels = {guest.vmid: guest.label for guest in guests}
+    names = [labels.get(vmid, str(vmid)) for vmid in sorted(owed_fates(owed))]
+    return f"Your tasks for after_drain have not run for {node}, with the guests {', '.join(names)}."

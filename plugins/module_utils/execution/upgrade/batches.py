@@ -1,0 +1,88 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Carries out the moves between and after the rounds: at once, or batch by batch between the user's own tasks."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from ...model.codec import built, plain
+from ...planning.fates import fates
+from ...planning.upgrade.batches import Batch, by_node
+from . import drain_hooks, moves
+from .readiness import window_of
+from .run import UpgradeRun
+
+AFTER_ROUND = "round"
+AT_END = {
+    "qemu": moves.plan_new_qemu,
+    "homing": moves.plan_homing_at_end,
+    "protection": moves.plan_protection,
+    "placement": moves.plan_placement,
+}
+"""The purposes of moves after the last node, in their order."""
+
+
+def _plan(run: UpgradeRun, purpose: str) -> list[Batch]:
+    if purpose == AFTER_ROUND:
+        return moves.plan_homing_after_round(run)
+    return AT_END[purpose](run) if run.progress.all_done else []
+
+
+def move_all(run: UpgradeRun, purpose: str, began: int = 0) -> None:
+    """Plan and move, unless the user has tasks to run around the moves. :param began: when this run did."""
+    if drain_hooks.are_given(run):
+        return
+    for batch in _plan(run, purpose):
+        if _is_too_late(run, batch, began):
+            return
+        moves.carry_out(run, batch)
+
+
+def queue(run: UpgradeRun, purpose: str) -> dict[str, Any]:
+    """Plan, and keep the batches in the journal. Return ``rolling_upgrade_step`` for each."""
+    queued = []
+    for batch in _plan(run, purpose):
+        if batch.plan.moves and batch.plan.ok:
+            queued += by_node(batch)
+        else:
+            # No guest moves: this only reports or refuses.
+            moves.carry_out(run, batch)
+    run.journal["batches"] = plain(queued)
+    run.save()
+    return {"steps": [drain_hooks.step_between_rounds(batch.node) for batch in queued]}
+
+
+def _next(run: UpgradeRun, began: int) -> Batch | None:
+    if run.journal.get("batches"):
+        batch = built(Batch, run.journal["batches"][0])
+        if not _is_too_late(run, batch, began):
+            return batch
+        run.journal["batches"] = []
+        run.save()
+    return None
+
+
+def allow_before(run: UpgradeRun, began: int) -> dict[str, Any]:
+    """Return whether the user's tasks before the next batch are to run, and their guests."""
+    batch = _next(run, began)
+    return drain_hooks.announce(run, batch.node, fates(batch.plan, 1)) if batch else {"due": False}
+
+
+def move_next(run: UpgradeRun, began: int) -> None:
+    if batch := _next(run, began):
+        drain_hooks.owe(run, batch.node, fates(batch.plan, 1))
+        del run.journal["batches"][0]
+        run.save()
+        moves.carry_out(run, batch)
+
+
+def _is_too_late(run: UpgradeRun, batch: Batch, began: int) -> bool:
+    """Return whether the window has closed for a renewal, and say so."""
+    if not batch.renews:
+        return False
+    window = window_of(run.task, began)
+    if window.until is None or run.task.records.now() < window.until:
+        return False
+    run.task.report.say(f"No more VMs are moved after {window.until_text} (start_until).")
+    return True

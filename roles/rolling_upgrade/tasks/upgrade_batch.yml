@@ -1,0 +1,19 @@
+---
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+#
+# Moves guests off rolling_upgrade_node for a new QEMU, or back to it.
+- name: Move guests between your tasks
+  block:
+    - name: Run your tasks before the first guest leaves
+      ansible.builtin.include_tasks: upgrade_hook.yml
+      vars: {rolling_upgrade_hook: before_drain}
+      when: &given rolling_upgrade_hook in rolling_upgrade_run.hooks
+    - name: Move the guests
+      pve.mobility.upgrade_step: {step: move, began: "{{ rolling_upgrade_run.began }}"}
+      delegate_to: "{{ rolling_upgrade_shell }}"
+  always:
+    - name: Run your tasks after the guests run again
+      ansible.builtin.include_tasks: upgrade_hook.yml
+      vars: {rolling_upgrade_hook: after_drain}
+      when: *given
