@@ -12,11 +12,14 @@ import random
 import sys
 from contextlib import suppress
 
+from pve_lab.pve.upgrade import has_old_qemu
+from pve_lab.rehearsal.loss import losses, take_stock
 from tests.chaos.wire import connected, scratch
 from tests.conformance.client import Lab
 from tests.integration.inprocess import Killed
 from tests.integration.upgrade_job import Job, operator_state, outdated, records
 
+VERDICTS = ("stranded", "not_finished", "refused_late", "old_qemu_not_named", "not_as_before")
 OFF = {"running": False, "onboot": 1}
 GUESTS = (
     {},
@@ -29,12 +32,13 @@ GUESTS = (
     {"running": {"qemu": "10.1.2"}},
     OFF | {"lock": "suspended"},
     OFF | {"lock": "snapshot"},
+    OFF | {"disk": "archive:4G"},
     {"disk": "tank:1G", "replicate": True},
 )
 QEMU = {"pve-qemu-kvm": "11.0.9-1"}
 UPDATES = (
     {"updates": QEMU},
-    {"updates": QEMU},
+    {"updates": {"pve-qemu-kvm": "11.0.0-3"}},
     {"updates": QEMU | {"intel-microcode": "3.2"}},
     {"reboot_required": True},
 )
@@ -57,6 +61,13 @@ def draw_cluster(dice):
             "shared": {"type": "rbd", "pool": "vms", "content": "images,rootdir", "size": "4T"},
             "tank": {"type": "zfspool", "pool": "tank", "size": "1T"},
             "pbs": {"type": "pbs", "server": "10.0.0.9", "datastore": "a", "size": "5T", "online": dice.random() < 0.3},
+            "archive": {
+                "type": "nfs",
+                "server": "10.0.0.5",
+                "export": "/a",
+                "content": "images",
+                "online": dice.random() < 0.5,
+            },
         },
         "guests": guests,
         "ha": {"settled": True},
@@ -64,11 +75,11 @@ def draw_cluster(dice):
 
 
 class UncleanUpgrade:
-    """:ivar wrong: sentences."""
+    """:param cluster: instead of a random one. :ivar wrong: pairs of a verdict and a sentence."""
 
-    def __init__(self, seed):
-        self.dice = random.Random(seed)
-        self.lab = Lab.from_dict(draw_cluster(self.dice))
+    def __init__(self, seed, cluster=None, kills=3):
+        self.dice, self.kills = random.Random(seed), kills
+        self.lab = Lab.from_dict(cluster or draw_cluster(self.dice))
         self.options = {
             "pinned": "stop",
             "keep_stopped": True,
@@ -84,46 +95,69 @@ class UncleanUpgrade:
             raise Killed
 
     def job(self):
+        """Run a job that has no reason to fail, and judge its result."""
         self.jobs.append(job := Job(self.lab, **self.options))
-        job.run()
-        if "stays out of service" in job.error:
-            self.wrong.append(f"a node was stranded: {job.error}")
-        return job
+        if job.run().error:
+            self.wrong.append(("stranded" if "stays out of service" in job.error else "not_finished", job.error))
+            return
+        said = job.report["answer"] if job.report else job.text
+        named = "".join(line for line in said.replace(". ", ".\n").splitlines() if "an older QEMU" in line)
+        for node in self.lab.cluster.nodes.values():
+            for vmid, process in node.running.items():
+                if has_old_qemu(node, process) and f"{vmid} g{vmid}" not in named:
+                    self.wrong.append(("old_qemu_not_named", f"{vmid} runs an older QEMU than {node.name} has"))
+
+    def expect_refusal(self, naming):
+        self.jobs.append(job := Job(self.lab, **self.options))
+        if naming not in job.run().error or self.lab.gateway.log.writes:
+            self.wrong.append(("refused_late", f"{naming} was not refused at the start: {job.error}"))
+
+    def lock_a_guest(self):
+        """A running guest with a lock can neither move nor stop. Its operator removes the lock after the refusal."""
+        cluster = self.lab.cluster
+        restarting = (node for node in cluster.nodes.values() if "intel-microcode" in node.packages_pending)
+        vmids = [vmid for node in restarting for vmid in node.running]
+        if not vmids or self.dice.random() < 0.5:
+            return
+        guest = cluster.guest(vmid := self.dice.choice(vmids))
+        cluster.set_lock(guest, self.dice.choice(("snapshot", "backup")))
+        self.lab.advance(15)
+        self.expect_refusal(f"{vmid} g{vmid}")
+        cluster.set_lock(guest, None)
+        self.lab.advance(15)
 
     def break_a_replication_job(self):
-        """It keeps failing, so the upgrade has to refuse until that is accepted."""
+        """The upgrade has to refuse until that is accepted. Its guest could not move if it failed for good."""
         jobs = self.lab.get("/cluster/replication")
         if not jobs or self.dice.random() < 0.5:
             return
         node, job = self.lab.cluster.nodes[jobs[0]["source"]], jobs[0]["id"]
         node.replication_state[job].update(fail_count=9, error="no route", last_try=int(self.lab.cluster.engine.now))
-        if job not in self.job().error or self.lab.gateway.log.writes:
-            self.wrong.append("a failing job was not refused at the start")
+        self.expect_refusal(job)
         self.options["accept_checks"] = ["replication"]
+
+    def places(self):
+        return {vmid: entry.node for vmid, entry in self.lab.cluster.fs.vmlist.items()}
 
     def run(self):
         lab = self.lab
         lab.advance(30)
-        before = operator_state(lab)
+        before, homes, stock = operator_state(lab), self.places(), take_stock(lab.cluster)
         with scratch(), connected(lab, self.request):
+            self.lock_a_guest()
             self.break_a_replication_job()
-            for _job in range(2):
-                self.requests_left = self.dice.randint(200, 1200)
+            for _job in range(self.kills):
+                self.requests_left = self.dice.randint(200, 2500)
                 with suppress(Killed):
                     self.job()
                 lab.advance(self.dice.choice((0, 20, 200)))
             self.requests_left = -1
-            last = self.job()
-        if last.error:
-            self.wrong.append(f"not finished: {last.error}")
+            self.job()
         if (after := (operator_state(lab), outdated(lab), list(records(lab)))) != (before, [], []):
-            self.wrong.append(f"it began with {before} and ended with {after}")
-        said = last.report["answer"] if last.report else last.text
-        named = "".join(line for line in said.replace(". ", ".\n").splitlines() if "an older QEMU" in line)
-        for node in lab.cluster.nodes.values():
-            for vmid, process in node.running.items():
-                if process.type == "qemu" and process.qemu != node.qemu and f"{vmid} g{vmid}" not in named:
-                    self.wrong.append(f"{vmid} runs QEMU {process.qemu} on {node.name}, and the result does not say so")
+            self.wrong.append(("not_as_before", f"it began with {before} and ended with {after}"))
+        if self.options["homing"] != "never" and self.places() != homes:
+            self.wrong.append(("not_as_before", f"the guests were on {homes} and are on {self.places()}"))
+        self.wrong += [("not_as_before", text) for text in losses(stock, take_stock(lab.cluster))]
         return self
 
 
@@ -138,8 +172,8 @@ def main():
         chaos = UncleanUpgrade(seed).run()
         for job in chaos.jobs if options.verbose else ():
             print(f"--- {job.owner.who}\n{job.text}{job.error}")
-        for text in chaos.wrong:
-            print(f"seed {seed}: {text}", flush=True)
+        for verdict, text in chaos.wrong:
+            print(f"seed {seed}: {verdict}: {text}", flush=True)
         wrong += bool(chaos.wrong)
     print(f"{options.runs} runs, {wrong} wrong")
     return int(wrong > 0)
