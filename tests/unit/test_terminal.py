@@ -44,6 +44,10 @@ def going(**values: Any) -> dict[str, Any]:
             "  104 billing-db  pve1 → pve3  done in 9 min 12 s, paused for 64 ms",
         ),
         (
+            {**MOVE, "type": "lxc", "state": "done", "duration_s": 7.0, "downtime_ms": 6000},
+            "  104 billing-db  pve1 → pve3  done in 7 s, down for 6 s",
+        ),
+        (
             {**MOVE, "name": "", "state": "done", "duration_s": 3.0, "elapsed_s": 4.0},
             "  104  pve1 → pve3  done in 3 s",
         ),

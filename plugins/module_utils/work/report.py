@@ -7,6 +7,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from ..model.quantity import duration
+
 Row = Mapping[str, Any]
 """How far a guest is: ``vmid``, ``name``, ``state``, and what ``plugin_utils/terminal/progress.py`` shows."""
 
@@ -14,6 +16,15 @@ Row = Mapping[str, Any]
 def label_of(row: Row) -> str:
     """``104 billing-db``, or only the number while the name is unknown."""
     return f"{row['vmid']} {row['name']}".rstrip()
+
+
+def downtime_of(row: Row) -> str:
+    """``, paused for 64 ms`` for a VM, ``, down for 6 s`` for a container, or nothing if it is unknown."""
+    if (downtime_ms := row.get("downtime_ms")) is None:
+        return ""
+    if row.get("type") == "lxc":
+        return f", down for {duration(downtime_ms / 1000)}"
+    return f", paused for {downtime_ms} ms"
 
 
 class Report:

@@ -48,7 +48,7 @@ def values(report: Facts, plan: Facts | None, cluster: Facts | None) -> dict[str
     rows = _by_node(report["nodes"], plan["steps"]) if plan else _by_move(report["nodes"])
     return {
         **{key: report[key] for key in ("title", "answer")},
-        "mood": "" if report["good"] else "block",
+        "mood": _mood(report),
         "about": page.about(**cluster or {"name": plan and plan["cluster"], "version": ", ".join(versions)}),
         "report": report,
         "plan": plan,
@@ -57,6 +57,12 @@ def values(report: Facts, plan: Facts | None, cluster: Facts | None) -> dict[str
         "rest": _rest(report),
         "packages": _packages(report["nodes"]),
     }
+
+
+def _mood(report: Facts) -> str:
+    if not report["good"]:
+        return "block"
+    return "warn" if report.get("outstanding") else ""
 
 
 def _packages(nodes: Iterable[Facts]) -> list[dict[str, Any]]:
@@ -284,7 +290,7 @@ def lines(report: Mapping[str, Any], *, guests: bool = True) -> list[str]:
 
 def outcome(row: Mapping[str, Any]) -> str:
     """``done  9.1.4 → 9.2.11  rebooted  2 moves  drain 2 min``."""
-    version = f"{row['before']} → {row['after']}" if row["after"] else row["before"]
+    version = row["before"] if row["after"] in ("", row["before"]) else f"{row['before']} → {row['after']}"
     moved = sum(move["state"] == "moved" for move in row["moves"])
     parts = [row["state"], version, "rebooted" if row["rebooted"] else ""]
     parts += [count(number, word) for number, word in ((len(row["packages"]), "package"), (moved, "move")) if number]

@@ -9,6 +9,7 @@ from typing import Any
 
 from ...module_utils.model.quantity import are, count, duration
 from ...module_utils.model.state import ClusterState
+from ...module_utils.planning.upgrade.renewal import OLD_QEMU
 from ...module_utils.planning.upgrade.window import WindowForecast
 from ..terminal.plan import interruptions, steps, title
 from ..terminal.progress import size
@@ -28,6 +29,7 @@ def values(
 ) -> dict[str, Any]:
     """Return what the page shows. :param headroom: percentage of a node's memory that must stay free."""
     window = forecast.text if forecast and not plan["problems"] else ""
+    staying = [stay for stay in plan["stays"] if stay["fate"] == "stays"]
     return {
         "plan": plan,
         "title": title(plan),
@@ -38,7 +40,8 @@ def values(
         "steps": steps(plan),
         "moves": [{**move, "note": _note(move)} for move in plan["moves"]],
         "held": [{**stay, "word": _FATES[stay["fate"]]} for stay in plan["stays"] if stay["fate"] != "stays"],
-        "quiet": [stay for stay in plan["stays"] if stay["fate"] == "stays"],
+        "old_qemu": [stay for stay in staying if OLD_QEMU in stay["findings"]],
+        "quiet": [stay for stay in staying if OLD_QEMU not in stay["findings"]],
         "timeline": plan_picture.timeline(plan, [node.name for node in state.nodes]),
         "memory": plan_picture.memory(plan, state, headroom),
         "made": f"Fingerprint {plan['fingerprint']}. {page.times(plan['rate'], plan['observed'])}",

@@ -24,7 +24,9 @@ def timeline(plan: Mapping[str, Any], names: Sequence[str]) -> dict[str, Any]:
     for span in _arrivals(plan):
         rows.setdefault(span["node"], []).append(span)
     for step in plan["steps"]:
-        if not step["skipped"] and step["kind"] != "home":
+        if step.get("renews"):
+            rows.setdefault(step["renews"], []).extend(_own({**step, "node": step["renews"]}))
+        elif not step["skipped"] and step["kind"] != "home":
             rows.setdefault(step["node"], []).extend(_own(step))
     return {
         "rows": [

@@ -25,10 +25,14 @@ ROWS = 30
 def title(plan: Mapping[str, Any]) -> str:
     """``Rolling upgrade of 5 nodes from 9.1.4 to 9.2.11``."""
     before = sorted({step["before"] for step in plan["steps"] if step["before"] and not step["skipped"]})
-    text = f"Rolling upgrade of {count(len(plan['nodes']), 'node')}"
-    if before:
-        text += f" from {joined(before)}"
-    return text + (f" to {plan['goal']}" if plan["goal"] else "")
+    return f"Rolling upgrade of {count(len(plan['nodes']), 'node')}{versions(before, plan['goal'])}"
+
+
+def versions(before: Sequence[str], after: str | None) -> str:
+    """Return `` from 9.1.4 to 9.2.11``, or `` on 9.2.11`` if pve-manager keeps its version."""
+    if list(before) == [after]:
+        return f" on {after}"
+    return (f" from {joined(before)}" if before else "") + (f" to {after}" if after else "")
 
 
 def figures(plan: Mapping[str, Any]) -> str:
@@ -125,6 +129,7 @@ def steps(plan: Mapping[str, Any]) -> list[dict[str, Any]]:
         moves = by_step.get(step["number"], [])
         found.append(
             {
+                "renews": "",
                 **step,
                 "heading": headings.get(step["number"], ""),
                 "what": _what(step),

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from ...module_utils.model.quantity import count, duration
-from ...module_utils.work.report import label_of
+from ...module_utils.work.report import downtime_of, label_of
 
 _UNITS = ("B", "KiB", "MiB", "GiB", "TiB", "PiB")
 
@@ -28,8 +28,7 @@ def line(row: Mapping[str, Any]) -> str:
         return f"  {label}{what}  {row['doing']} …"
     head = f"  {label}{what}  {row['source']} → {row['target']}"
     if state == "done":
-        pause = row.get("downtime_ms")
-        paused = f", paused for {pause} ms" if pause is not None else ""
+        paused = downtime_of(row)
         took = row.get("duration_s") or row.get("elapsed_s")
         return f"{head}  done" + (f" in {duration(took)}{paused}" if took is not None else paused)
     if state == "missed":

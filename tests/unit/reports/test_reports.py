@@ -111,6 +111,8 @@ def test_a_title_lists_versions() -> None:
     for count, words in enumerate(("9.0.11", "8.4.14 and 9.0.11", "8.4.14, 9.0.11 and 9.1.4"), 1):
         plan = {"steps": steps[:count], "nodes": ["pve1"], "goal": None}
         assert plan_show.title(plan) == f"Rolling upgrade of 1 node from {words}"
+    plan = {"steps": steps[:1], "nodes": ["pve1"], "goal": "9.0.11"}
+    assert plan_show.title(plan) == "Rolling upgrade of 1 node on 9.0.11"
 
 
 @pytest.mark.parametrize(

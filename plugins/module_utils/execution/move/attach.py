@@ -16,7 +16,7 @@ from ...api.upid import Upid
 from ...inputs.guests import select_guests, single_guests
 from ...model.cluster import Guest
 from ...work.engine import Group, drive
-from ...work.report import Report, Row
+from ...work.report import Report, Row, downtime_of
 from ..locate import find_guest, read_resources
 from . import outcome
 from .follow import POLL, Follower
@@ -166,7 +166,6 @@ def _row(move: Follower | Guest, error: MobilityError | None) -> dict[str, Any]:
     if not move.over:
         return row | {"summary": f"{moving.label} is still moving from {moving.source} to {moving.target}"}
     ended = outcome.moved(move)
-    pause = ended["downtime_ms"]
-    paused = f", paused for {pause} ms" if pause is not None else ""
+    paused = downtime_of({**ended, "type": moving.type})
     took = f"{ended['duration_s']:.0f} s"
     return row | ended | {"summary": f"{moving.label} moved from {moving.source} to {moving.target} in {took}{paused}"}
