@@ -43,6 +43,7 @@ CLUSTER = {
     "ha": {"settled": True},
 }
 SEVEN = {"nodes": {"pve1": CLUSTER["nodes"]["pve1"], **{f"pve{n}": {} for n in range(2, 8)}}, "ceph": None}
+STAGES = ("installing", "before-restart", "restarted", "verifying", "releasing", "settling", "canary", "homing")
 DPKG_FAILS = {"shell": "apt-get .*-y .*upgrade", "effect": {"fail": "E: no luck"}, "count": 1}
 
 
@@ -450,6 +451,21 @@ def test_an_upgrade_of_an_earlier_release_is_finished(release, scene, tmp_path):
     assert_finished(
         lab, {"running": [100, 101, 102, 110, 120, 200], "onboot": [], "maintenance": [], "flags": ([], {})}
     )
+
+
+@pytest.mark.parametrize("scene", STAGES)
+@pytest.mark.parametrize("release", WITH_RECORD)
+def test_a_record_of_an_earlier_release_is_enough_at_each_stage(release, scene, tmp_path):
+    lab = unpack(release, f"upgrade-{scene}", tmp_path)
+    lab.advance(60)
+    boots = {name: node.boot_time for name, node in lab.cluster.nodes.items() if name not in outdated(lab)}
+    with scratch(), connected(lab):
+        assert Job(lab, take_over=True, homing="end").succeed().report["answer"].startswith("2 of 2 nodes done")
+    assert_finished(
+        lab, {"running": [100, 101, 102, 110, 120, 200], "onboot": [], "maintenance": [], "flags": ([], {})}
+    )
+    assert places(lab) == {100: "pve1", 101: "pve1", 102: "pve1", 120: "pve1", 110: "pve2", 200: "pve2"}
+    assert {name: lab.cluster.nodes[name].boot_time for name in boots} == boots, "no node was restarted twice"
 
 
 def test_the_pool_of_an_earlier_release_is_given_up(start):

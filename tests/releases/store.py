@@ -35,14 +35,22 @@ SCENES = {
     "drain-moving": (DRAIN, "/migrate .*/migrate"),
     "drain-stopping": (DRAIN, "/120/status/shutdown"),
     "upgrade-emptied": (UPGRADE + " -e before={folder}/before.yml", "hook"),
+    "upgrade-installing": (UPGRADE, "installing on pve1"),
+    "upgrade-before-restart": (UPGRADE, "restarting pve1"),
+    "upgrade-restarted": (UPGRADE, "/nodes/pve1/status "),
+    "upgrade-verifying": (UPGRADE, "verifying pve1"),
+    "upgrade-releasing": (UPGRADE, "ending the maintenance of pve1"),
+    "upgrade-settling": (UPGRADE, "checking guests and replication after pve1"),
+    "upgrade-canary": (UPGRADE + " -e max_nodes=1", None),
     "upgrade-second-node": (UPGRADE, "/110/migrate"),
+    "upgrade-homing": (UPGRADE + " -e homing=end", "2 of 2 nodes done.*/migrate"),
     "recovery-starting": (RECOVER, "/status/start"),
     "recovery-finished": (RECOVER, None),
     "remote-detached": (REMOTE + " -e parallel=1", "/cluster/ha/resources/vm:100"),
     "remote-moving": (REMOTE + " -e parallel=1", "/remote_migrate"),
     "remote-finished": (REMOTE, None),
 }
-"""The arguments of ansible-playbook, and after which writes to the API it is killed."""
+"""The arguments of ansible-playbook, and after which writes to the API it is killed (see ``_written``)."""
 TASKS = {
     "before.yml": """
 - copy: {content: "", dest: "{folder}/hook"}
@@ -109,12 +117,17 @@ def _play(checkout: Path, scene: str, folder: Path, lab: Lab) -> None:
     command = ["ansible-playbook", "-i", "hosts/nodes.yml", *arguments.replace("{folder}", str(folder)).split()]
     with subprocess.Popen(command, cwd=folder, env=os.environ | lab.environment | own) as run:
         while kill_after and run.poll() is None:
-            if (folder / "hook").exists() or re.search(kill_after, " ".join(row["path"] for row in lab.writes())):
+            if (folder / "hook").exists() or re.search(kill_after, _written(lab)):
                 _kill(run.pid)
                 return
-            time.sleep(0.4)
+            time.sleep(0.2)
     assert run.returncode == 0
     assert not kill_after, "the run was not interrupted"
+
+
+def _written(lab: Lab) -> str:
+    """Return the paths of all writes in one line, with the sentences in which the record describes the work."""
+    return " ".join(f"{row['path']} {row['params'].get('comment', '')}" for row in lab.writes()).replace("\n", " ")
 
 
 def _kill(pid: int) -> None:
