@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import pytest
 
+from ansible_collections.pve.mobility.plugins.plugin_utils.reports import maintenance
 from pve_lab.control import execute
 from pve_lab.pve.upgrade import has_old_qemu
 from tests.integration import test_upgrade_steps as steps
@@ -43,6 +44,9 @@ def test_vms_move_once_for_a_new_qemu_and_nothing_else_is_disturbed(start):
     assert (old_vms(lab), restarted(lab), done.report["totals"]["moves"]) == ([120], [], 2)
     assert all(lab.cluster.nodes["pve1"].running[vmid] is process for vmid, process in others.items())
     assert "Not in effect: 120 gpu runs an older QEMU than pve1 has." in done.report["answer"]
+    assert done.report["title"] == "Rolling upgrade of 3 nodes on 9.2.11"
+    page = maintenance.values(done.report, done.result["journal"]["plan"], None)
+    assert (page["mood"], all(row["when"] for row in page["timeline"])) == ("warn", True)
     lab.gateway.log.clear()
     assert "120 gpu  keeps an older QEMU" in job(lab).succeed().text
     assert lab.gateway.log.writes == 0

@@ -8,8 +8,9 @@ from collections.abc import Mapping
 from math import inf
 from typing import Any
 
-from ...module_utils.model.quantity import count, joined
+from ...module_utils.model.quantity import count
 from ...module_utils.model.version import ordered
+from ..terminal.plan import versions
 from .maintenance import figures, left_by, of_nodes
 
 _HOMING = "ansible-playbook pve.mobility.rolling_upgrade -e homing=end"
@@ -20,7 +21,9 @@ def _balance(journal: Mapping[str, Any]) -> list[str]:
     load = ", ".join(f"{name} {percent} %" for name, percent in journal.get("load", {}).items())
     found = [f"Memory in use: {load}."] if load else []
     if (away := journal.get("away")) and journal["plan"]["homing"] == "never" and not journal["stopped"]:
-        when = "To move guests back within 7 days" if journal["finished"] else "To move guests back at the end"
+        when = "To move guests back at the end"
+        if journal["finished"]:
+            when = "To move guests back within 7 days, after upgrading any node that has updates by then"
         found.append(f"{count(away, 'guest')} changed nodes. {when}: {_HOMING}")
     return found
 
@@ -34,7 +37,7 @@ def of_journal(journal: Mapping[str, Any]) -> dict[str, Any]:
     before = sorted({row["before"] for row in nodes} - {""}, key=ordered)
     target = max({row["after"] for row in nodes} - {""}, key=ordered, default=plan["goal"])
     title = f"Rolling upgrade of {count(len(nodes), 'node')}" if nodes else "Rolling upgrade"
-    title += (f" from {joined(before)}" if before else "") + (f" to {target}" if target else "")
+    title += versions(before, target)
     report = of_nodes(title, rows, left_by(plan))
     outstanding = list(journal.get("outstanding", ()))
     sentences = [figures(report), *(["Not in effect:", *outstanding] if outstanding else []), *journal.get("owed", ())]

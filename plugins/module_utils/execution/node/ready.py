@@ -351,7 +351,7 @@ def _ceph(
     except ApiError as error:
         seen.ceph = seen.ceph or "unknown"
         if "ceph" in wanted.checks:
-            yield f"the state of Ceph is unknown: {error.message.rstrip('.')}", "see ceph -s"
+            yield f"the state of Ceph is unknown: {error.message.rstrip('.')}", "see ceph -s, or accept the check ceph"
 
 
 def _look_at_node(session: Session, wanted: ReadyRequest, node: str, seen: ClusterStatus) -> Iterator[Problem]:

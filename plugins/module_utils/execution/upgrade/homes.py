@@ -55,6 +55,9 @@ def remember(run: UpgradeRun) -> None:
         if homes or task.records.find(REMINDER, KIND):
             with task.records.acquire(REMINDER, KIND, take_over=True, discard=True) as lease:
                 lease.save(step="homing=end can bring guests home", data={"homes": plain(homes)} if homes else {})
+        else:
+            # A run may have been killed while it removed the note.
+            task.records.tidy()
     except MobilityError as error:
         task.report.say(f"A later homing=end may not know the homes of the guests: {error.message}", "yellow")
 

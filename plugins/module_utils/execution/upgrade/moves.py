@@ -11,6 +11,7 @@ from typing import Any
 from ...api.errors import Blocked, MobilityError, TaskFailed
 from ...checks.placement import violation
 from ...checks.protection import unprotected
+from ...model.grouped import grouped
 from ...model.ha import MOVING
 from ...model.propstring import natural
 from ...model.protection import better_at_home
@@ -107,18 +108,23 @@ def _plan_homing(run: UpgradeRun) -> list[Batch]:
 def plan_new_qemu(run: UpgradeRun) -> list[Batch]:
     """The VMs move that run an older QEMU than their node has. The report names those that stay."""
     old = {name: vms for name, vms in old_vms(run.task, run.progress.renew).items() if vms}
-    if not old or run.progress.choices.reboot is Reboot.NEVER:
+    returning = {vmid: name for name, vms in run.progress.returning.items() for vmid in vms}
+    if not (old or returning) or run.progress.choices.reboot is Reboot.NEVER:
         return []
-    state, policy = _when_calm(run, {vmid: name for name, vms in old.items() for vmid in vms})
+    state, policy = _when_calm(run, returning | {vmid: name for name, vms in old.items() for vmid in vms})
     needs = {name: NodeNeeds(upgrade=False, reboot=False, old_vms=frozenset(vms)) for name, vms in old.items()}
-    plan, node, batches = plan_renewal(state, replace(policy, needs=needs)), "", []
+    plan, node, batches = plan_renewal(state, replace(policy, needs=needs), returning), "", []
     for step in plan.steps:
         if step.renews:
             node = step.renews
             row, heading = f"renewing {node}", f"Moving the VMs of {node}, so that they run the new QEMU"
         else:
+            node = next((move.target for move in plan.moves_of(step)), node)
             row, heading = f"homing {node}", f"Moving the VMs back to {node}, which has the newest QEMU"
         batches.append(Batch(plan=replace(as_one_step(plan, [step]), problems=()), row=row, heading=heading, node=node))
+    back = grouped((move.target, move.guest) for batch in batches if not batch.renews for move in batch.plan.moves)
+    run.progress.returning = {name: tuple(vms) for name, vms in back.items()}
+    run.save()
     return batches
 
 
@@ -201,13 +207,14 @@ def carry_out(run: UpgradeRun, batch: Batch) -> None:
 
 def _move(run: UpgradeRun, batch: Batch) -> None:
     plan, name, renews = batch.plan, batch.row, batch.renews
-    run.note(name, state="failed", round=run.task.records.now(), planned_s=sum(step.seconds for step in plan.steps))
+    began = run.task.records.now()
+    run.note(name, state="failed", round=began, planned_s=sum(step.seconds for step in plan.steps))
     if plan.moves:
         if plan.problems:
             raise Blocked(f"Guests cannot be moved back: {plan.refusal}")
         run.task.report.say(f"\n{batch.heading}")
         seconds = _drain(run, [], plan=plan, row=name).get("duration_s", 0)
-        run.note(name, times={"drain" if renews else "home": seconds})
+        run.note(name, began=began, at=run.task.records.now(), times={"drain" if renews else "home": seconds})
     fate = "it keeps its older QEMU" if renews else "it was not moved back"
     left = [
         {"vmid": stay.guest, "name": stay.name, "node": stay.node, "why": f"{fate}: {stay.why}"} for stay in plan.stays

@@ -22,6 +22,11 @@ def proofs_of(task: UpgradeTask) -> Proofs:
     return replace(Proofs.from_options(task.request.options), inside=partial(_run_inside, task))
 
 
+def has_proofs(task: UpgradeTask) -> bool:
+    proofs = proofs_of(task)
+    return bool(proofs.usual or proofs.by_tag)
+
+
 def _run_inside(task: UpgradeTask, guest: Guest, command: str) -> None:
     if (output := task.host.run_on(task.session, guest.node, in_container(guest.vmid, command))[0]).rc:
         raise TaskFailed(output.text)
@@ -38,7 +43,7 @@ def failing_now(task: UpgradeTask, guests: Collection[Guest]) -> frozenset[int]:
 def remember_serving(run: UpgradeRun, name: str) -> None:
     """Read the proofs of the guests that have not passed yet. :param name: of the node that gets the note."""
     proofs, progress = proofs_of(run.task), run.progress
-    if not (proofs.usual or proofs.by_tag):
+    if not has_proofs(run.task):
         return
     known = set(progress.proven)
     asked = proofs.provable(guest for guest in run.task.resources().guests if guest.vmid not in known)

@@ -38,7 +38,7 @@ from .baseline import refuse_late_failures
 from .policy import NEEDS, refuse_blind
 from .readiness import ALL_BUT_CEPH, backing_up, refuse_other_work, require_ready, window_of
 from .run import UpgradeTask, describe
-from .serving import failing_now
+from .serving import failing_now, has_proofs
 from .unfinished import ABANDON, UnfinishedUpgrade, acquire, find_unfinished
 
 
@@ -97,6 +97,8 @@ def resume(task: UpgradeTask, operator: Operator) -> dict[str, Any]:
     task.report.say(f"Resuming the upgrade {origin}: {describe(progress)}. {ABANDON}")
     if missing := [name for name in progress.hooks if name not in task.request.hooks]:
         task.report.say(f"It was started with your own tasks for {joined(missing)}; this run has none.", "yellow")
+    if progress.proven and not has_proofs(task):
+        task.report.say("It was started with a proof; this run has none, and only checks that guests run.", "yellow")
     for text in drain_hooks.still_owed(task, progress):
         task.report.say(text, "yellow")
     if progress.open and task.check:
@@ -299,9 +301,11 @@ def _record(task: UpgradeTask, found: UnfinishedUpgrade | None, made: Plan, need
     progress.renew = tuple(step.renews for step in made.steps if step.renews)
     if new and lock_pool.refuse_foreign_lock(task):
         lock_pool.unlock(task)
+    if new:
+        # They are saved with the first progress, because a job that resumes it only looks into the record.
+        away = tuple(RecordedGuest(vmid, node) for vmid, node in sorted(homes.recall(task).items()))
+        found = replace(found, debts={"away": away})
     run = acquire(task, found)
-    if new and (away := homes.recall(task)):
-        run.save(away=tuple(RecordedGuest(vmid, node) for vmid, node in sorted(away.items())))
     if made.nodes or not run.journal["plan"]["steps"]:
         run.journal["plan"] = made.as_dict()
     for item in made.left:

@@ -28,7 +28,7 @@ ABANDON = "To give the upgrade up instead, add state=abandoned."
 
 @dataclass(frozen=True, slots=True)
 class UnfinishedUpgrade:
-    """:ivar record: None for an earlier release. :ivar debts: of that release, as fields of a record."""
+    """:ivar record: None for an earlier release. :ivar debts: not recorded yet, as fields of a record."""
 
     progress: UpgradeProgress
     record: WorkRecord | None = None

@@ -76,9 +76,14 @@ def plan_return(state: ClusterState, homes: Mapping[int, str], policy: Policy) -
     return _plan(state, policy, simulation, (), frozenset(), releases_only=True)
 
 
-def plan_renewal(state: ClusterState, policy: Policy) -> Plan:
-    """Plan only the moves of the VMs that ``policy.needs`` lists as running an older QEMU."""
+def plan_renewal(state: ClusterState, policy: Policy, returning: Mapping[int, str]) -> Plan:
+    """Plan only the moves of the VMs that ``policy.needs`` lists as running an older QEMU.
+
+    :param returning: vmid → the node with the newest QEMU, to which an interrupted run was to bring it back.
+    """
     simulation = _between_rounds(state, policy)
+    for node, vms in grouped((node, vmid) for vmid, node in returning.items()).items():
+        simulation.go_home(dict.fromkeys(vms, node))
     simulation.renew()
     return _plan(state, policy, simulation, (), frozenset(), releases_only=True)
 

@@ -111,6 +111,7 @@ class UpgradeProgress:
     :ivar complete: only the report is left. :ivar target: the version of pve-manager that the plan expects.
     :ivar proven: guests that have passed their proof, and have to after each round.
     :ivar renew: nodes whose VMs move after the last node, if they run an older QEMU.
+    :ivar returning: by node, the VMs that only get its newer QEMU by leaving it and coming back.
     :ivar owed: by node, the guests for which the user's tasks after the drain have yet to run.
     """
 
@@ -126,6 +127,7 @@ class UpgradeProgress:
     target: str = ""
     renew: tuple[str, ...] = ()
     proven: tuple[int, ...] = ()
+    returning: dict[str, tuple[int, ...]] = field(default_factory=dict)
     owed: dict[str, Owed] = field(default_factory=dict)
 
     @property
@@ -171,7 +173,7 @@ def from_record(data: Any) -> UpgradeProgress:
     progress.running = tuple(accumulate(progress.running))
     progress.proven = tuple(accumulate(progress.proven))
     choices, nodes = progress.choices, progress.nodes.values()
-    names = [progress.id, *progress.nodes, *progress.hooks, *progress.renew, *progress.owed]
+    names = [progress.id, *progress.nodes, *progress.hooks, *progress.renew, *progress.returning, *progress.owed]
     names += [*choices.nodes, *choices.to, *choices.order, *choices.last]
     names += filter(None, [choices.goal, *(text for node in nodes for text in (node.before, node.after, node.kernel))])
     names += [progress.target] if progress.target else []
