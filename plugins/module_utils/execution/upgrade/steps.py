@@ -47,8 +47,10 @@ def run_step(task: UpgradeTask, operator: start.Operator, options: Mapping[str, 
             return _prepare(task, operator, options)
         case "close" if not task.check:
             return finish.close(task, options["began"])
-    if task.check or (step in _ALSO_WITHOUT_WORK and not task.owns(task.record())):
+    if step in _ALSO_WITHOUT_WORK and (task.check or not task.owns(task.record())):
         return {"steps": []}
+    if task.check:
+        return {}
     # Earlier steps have changed the cluster.
     task.session.written.mention_none = False
     run = task.attach()
