@@ -10,5 +10,13 @@
   kubernetes.core.k8s_drain:
     name: "{{ item.name }}"
     state: drain
-    delete_options: {ignore_daemonsets: true, wait_timeout: 600}
+    # Evicted pods lose their emptyDir volumes. Without that option, one such pod fails the drain.
+    delete_options: {ignore_daemonsets: true, delete_emptydir_data: true, wait_timeout: 20}
+  # The module fails at once on a PodDisruptionBudget, and only warns if pods are left. So repeat it until it finds none:
+  # one retry is normal.
+  register: k8s_drained
+  until: k8s_drained is succeeded and 'deleted' not in k8s_drained.result
+  retries: 60
+  delay: 5
   loop: "{{ pve_guests | selectattr('tags', 'contains', 'k8s') | selectattr('action', 'in', ['restart', 'shutdown']) }}"
+  loop_control: {label: "{{ item.name }}"}
