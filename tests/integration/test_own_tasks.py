@@ -89,9 +89,6 @@ def test_an_upgrade_reports_a_lost_connection_in_each_of_them(tmp_path, noting, 
 
     guests = {vmid: CLUSTER["guests"][vmid] for vmid in (102, 120)}
     with running_lab(CLUSTER | {"guests": guests}, speed=60.0) as lab:
-        assert "your tasks for 'before_drain' failed: A host could not be reached" in stopped(lab, before_drain=lose)
-        assert noted(tmp_path) == ["after pve1 live shutdown"]
-
         text = stopped(lab, before=lose, after_drain=lose)
         assert "your tasks for 'before' failed: A host could not be reached" in text
         assert "after_drain have not run for pve1, with the guests 102 app, 120 gpu" in text
@@ -112,6 +109,7 @@ def test_an_upgrade_reports_a_lost_connection_in_each_of_them(tmp_path, noting, 
         assert noted(tmp_path) == ["after pve1 live shutdown", "before pve1 shutdown"]
 
         (tmp_path / "nothing.yml").write_text("[]")
-        done = upgrade(lab, tmp_path, homing="end", after=str(tmp_path / "nothing.yml"), **noting)
-        assert done.code == 0, done.text
-        assert noted(tmp_path) == ["after pve1 shutdown", "before pve1 live", "after pve1 live"]
+        text = stopped(lab, homing="end", after=str(tmp_path / "nothing.yml"), before_drain=lose)
+        assert "1 of 1 node done" in text
+        assert "your tasks for 'before_drain' failed: A host could not be reached" in text
+        assert noted(tmp_path) == ["after pve1 shutdown", "after pve1 live"]

@@ -129,7 +129,10 @@ def abandon(task: UpgradeTask) -> dict[str, Any]:
         left.append(f"Not upgraded: {', '.join(waiting)}.")
     due = {name: rows for name in run.progress.owed if (rows := drain_hooks.due(run, name))}
     for name, rows in due.items():
-        drain_hooks.forget(run, name, [row["vmid"] for row in rows])
+        vmids = [row["vmid"] for row in rows]
+        drain_hooks.forget(run, name, vmids)
+        # If they fail, no record is left to name the guests.
+        left.append(f"Your tasks for after_drain run next for {name}, with the guests {', '.join(map(str, vmids))}.")
     left += drain_hooks.still_owed(task, run.progress)
     left += not_in_effect(run)
     if run.progress.marked:
