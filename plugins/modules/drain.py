@@ -60,6 +60,7 @@ options:
     description:
       - What to do with running guests that cannot move. V(fail) fails before anything moves, V(skip) leaves them
         running on the node. V(stop) shuts them down after all others have left, and not if a move has failed.
+      - A guest that is locked or paused cannot be shut down, so V(stop) fails for it as V(fail) does.
     type: str
     choices: [fail, stop, skip]
     default: fail

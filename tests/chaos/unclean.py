@@ -109,7 +109,10 @@ class UncleanUpgrade:
 
     def expect_refusal(self, naming):
         self.jobs.append(job := Job(self.lab, **self.options))
-        if naming not in job.run().error or self.lab.gateway.log.writes:
+        job.run()
+        # A proof is read with a POST to the guest agent.
+        changes = [entry for entry in self.lab.gateway.log.since(0) if entry.write and "/agent/" not in entry.path]
+        if naming not in job.error or changes:
             self.wrong.append(("refused_late", f"{naming} was not refused at the start: {job.error}"))
 
     def lock_a_guest(self):

@@ -178,6 +178,23 @@ def test_the_plan_says_what_a_restart_does_to_locked_guests(start):
     assert operator_state(lab)["running"] == [101]
 
 
+@pytest.mark.parametrize("more", [{"ha": True}, {"type": "ct"}, {"hostpci0": "0000:41:00.0"}])
+def test_a_running_guest_with_a_lock_is_refused_because_it_cannot_be_shut_down(start, more):
+    lab = start(guests={100: VM | {"name": "web", "lock": "snapshot"} | more})
+    refused = job(lab).run()
+    assert "100 web cannot leave pve1: it has a snapshot lock, so it can neither move nor be shut down" in refused.error
+    assert f"{'pct' if 'type' in more else 'qm'} unlock 100" in refused.text
+    assert lab.gateway.log.writes == 0
+
+
+def test_no_guest_is_said_to_stay_off_after_a_shutdown_has_failed(start):
+    stuck = {"task": "qmshutdown", "vmid": 120, "effect": {"fail": "no luck"}}
+    lab = start(faults=[stuck], guests=GPU["guests"] | {121: VM | {"usb0": "host=1-1"}})
+    before, error = operator_state(lab), job(lab).run().error
+    assert "120 gpu: it did not shut down" in error
+    assert ("state=restored" in error, operator_state(lab)) == (False, before)
+
+
 def test_onboot_is_not_said_to_be_off_for_a_guest_that_was_locked_meanwhile(start):
     lab = start(guests={101: OFF})
     failed = job(lab, before=lambda _node: lab.cluster.set_lock(lab.cluster.guest(101), "backup")).run()

@@ -7,6 +7,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 
+from ..checks import locks
 from ..checks.finding import Finding, Severity
 from ..checks.nodes import UNREPORTED
 from ..checks.pinned import PINNED, UNPROVEN, no_target, pinned
@@ -147,6 +148,9 @@ def stay_of(held: Held, step: int, pinned: Pinned, cause: Finding | None = None)
         fate = Fate.HOLDS
     elif guest.condition is Condition.PAUSED:
         fate, why, remedy = Fate.HOLDS, f"{why}, and it is paused: a stop would lose its memory", "resume it"
+    elif guest.lock and is_running(guest):
+        fate, why = Fate.HOLDS, f"it has a {guest.lock} lock, so it can neither move nor be shut down"
+        remedy = locks.remedy(guest, guest.lock)
     else:
         fate = Fate.STOP if is_running(guest) else Fate.STAYS
     return replace(Stay.of(guest, step, why), fate=fate, findings=held.why.ids, remedy=remedy)

@@ -259,7 +259,7 @@ class DrainRun:
         step = DrainStep(work, self.request, state, view=self.view, other_runs=self.other_runs, report=self.report)
         result = step.run(self.started) | {"resumed": self.interrupted}
         result["warnings"] = [*work.warnings, *warnings, *result["warnings"]]
-        error = failure(state, result)
+        error = failure(state, result, borrowed=work.borrowed)
         if not work.borrowed and self.nodes:
             flags = [flag for flag in self.session.insist(self._flags) if error is None or flag.kind == EMPTIED]
             excused = self.request.policy.failing.intersection(item.vmid for item in lease.record.stopped)

@@ -181,8 +181,11 @@ def closing_line(result: Mapping[str, Any]) -> str:
     )
 
 
-def failure(state: DrainState, result: Mapping[str, Any]) -> MobilityError | None:
-    """Return the error for work that is not complete, with everything that was done."""
+def failure(state: DrainState, result: Mapping[str, Any], *, borrowed: bool) -> MobilityError | None:
+    """Return the error for work that is not complete, with everything that was done.
+
+    :param borrowed: it is part of larger work, which starts the guests again that were shut down.
+    """
     failed = [row for row in result["moves"] if row["state"] == "failed"]
     held = [row for row in result["left"] if row["vmid"] not in {item["vmid"] for item in failed}]
     held = [row for row in held if row["fate"] == "holds" and row["status"] != "stopped"]
@@ -200,7 +203,8 @@ def failure(state: DrainState, result: Mapping[str, Any]) -> MobilityError | Non
     spared = [label_of(row) for row in result["left"] if row["fate"] == Fate.STOP.value and row["status"] != "stopped"]
     if spared:
         moved += f". {few(spared)} {are(spared, 'was', 'were')} not shut down"
-    if off := [label_of(row) for row in result["stopped"]]:
+    off = [label_of(row) for row in result["stopped"] if row["state"] == "stopped"]
+    if off and not borrowed:
         moved += f". {few(off)} {are(off, 'stays', 'stay')} shut down until state=restored or state=returned"
     return TaskFailed(f"{what}: {first.rstrip('.')}.{more} {moved}. Fix the cause and run this again.", **result)
 

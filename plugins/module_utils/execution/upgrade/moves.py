@@ -12,7 +12,6 @@ from ...api.errors import Blocked, MobilityError, TaskFailed
 from ...checks.placement import violation
 from ...checks.protection import unprotected
 from ...model.grouped import grouped
-from ...model.ha import MOVING
 from ...model.propstring import natural
 from ...model.protection import better_at_home
 from ...model.quantity import count, duration, few, gib
@@ -23,7 +22,6 @@ from ...planning.placement.policy import Homing, NodeNeeds, Policy
 from ...planning.upgrade.batches import Batch, as_one_step
 from ...planning.upgrade.planner import plan_renewal, plan_repair, plan_return
 from ...planning.upgrade.progress import NodeStep, Reboot
-from ...work.engine import wait
 from ...work.report import Report, Row, label_of
 from ..drain import drain
 from ..drain.record import union
@@ -31,7 +29,7 @@ from ..drain.request import from_options
 from ..policy import for_cluster
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
 from .effect import old_vms
-from .readiness import wait_for_backups
+from .readiness import wait_for_backups, wait_for_moves
 from .run import UpgradeRun
 from .serving import proofs_of
 
@@ -188,7 +186,7 @@ def _warn(run: UpgradeRun, name: str, notes: list[str]) -> None:
 
 def _when_calm(run: UpgradeRun, homes: Mapping[int, str]) -> tuple[ClusterState, Policy]:
     wait_for_backups(run.task)
-    _wait_for_moves(run, homes)
+    wait_for_moves(run.task, homes)
     state = collect(run.session, SnapshotParts(EVERYTHING | {"history"}))
     return state, for_cluster(run.request.policy(run.progress.choices, {}), state.guests, state.nodes)
 
@@ -221,17 +219,6 @@ def _move(run: UpgradeRun, batch: Batch) -> None:
     ]
     run.note(name, state="done", left=left)
     run.save()
-
-
-def _wait_for_moves(run: UpgradeRun, homes: Mapping[int, str]) -> None:
-    """Wait for the moves of an interrupted run, because a guest that is locked cannot be planned for."""
-
-    def calm() -> bool:
-        guests = [guest for guest in run.task.resources().guests if guest.vmid in homes]
-        return not any(guest.lock == "migrate" or guest.hastate in MOVING for guest in guests)
-
-    clock = run.session.clock
-    wait(calm, clock, clock.monotonic() + run.request.settle_timeout, 5.0, "guests that are still moving")
 
 
 def _drain(run: UpgradeRun, names: Sequence[str], *, plan: Plan | None, row: str = "") -> dict[str, Any]:

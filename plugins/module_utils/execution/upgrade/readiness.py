@@ -13,6 +13,7 @@ from zoneinfo import ZoneInfo
 
 from ...api.errors import ApiError, Blocked, Conflict, Invalid, TimedOut
 from ...api.read import replication_on
+from ...model.ha import MOVING
 from ...model.propstring import natural
 from ...model.quantity import duration, few
 from ...planning.upgrade.next_step import NodeSeen
@@ -103,6 +104,17 @@ def wait_for_backups(task: UpgradeTask, nodes: Collection[str] | None = None, un
             " finished, or raise rolling_upgrade_backup_timeout."
         )
     return True
+
+
+def wait_for_moves(task: UpgradeTask, vmids: Collection[int]) -> None:
+    """Wait for the moves of an interrupted run, because a guest that is locked cannot be planned for."""
+
+    def calm() -> bool:
+        guests = [guest for guest in task.resources().guests if guest.vmid in vmids]
+        return not any(guest.lock == "migrate" or guest.hastate in MOVING for guest in guests)
+
+    clock = task.session.clock
+    wait(calm, clock, clock.monotonic() + task.request.settle_timeout, 5.0, "guests that are still moving")
 
 
 def look_at(task: UpgradeTask, node: str) -> NodeSeen:

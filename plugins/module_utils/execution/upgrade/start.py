@@ -36,7 +36,7 @@ from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
 from . import drain_hooks, effect, homes, lock_pool
 from .baseline import refuse_late_failures
 from .policy import NEEDS, refuse_blind
-from .readiness import ALL_BUT_CEPH, backing_up, refuse_other_work, require_ready, window_of
+from .readiness import ALL_BUT_CEPH, backing_up, refuse_other_work, require_ready, wait_for_moves, window_of
 from .run import UpgradeTask, describe
 from .serving import failing_now, has_proofs
 from .unfinished import ABANDON, UnfinishedUpgrade, acquire, find_unfinished
@@ -182,6 +182,9 @@ def _make_plan(
     forecast: Callable[[Plan], WindowForecast],
 ) -> Plan:
     choices = earlier.choices if earlier else task.request.choices
+    away = _homes(task, earlier)
+    if earlier is not None and away:
+        wait_for_moves(task, away)
     state = collect(task.session, SnapshotParts(EVERYTHING | {"history", "ceph"}))
     refuse_blind(state)
     if busy := backing_up(task):
@@ -192,7 +195,7 @@ def _make_plan(
     policy = replace(task.policy(choices, wanted), canary=not done, failing=failing_now(task, state.guests))
     if earlier is None and task.request.audit != "never":
         _audit(task, state, policy)
-    made = with_onboot(plan_upgrade(state, policy, _homes(task, earlier)), state, choices.keep_stopped)
+    made = with_onboot(plan_upgrade(state, policy, away), state, choices.keep_stopped)
     _ask_ceph(task, made)
     targets = filter(None, (needs.get(name, {}).get("target_version") for name in made.nodes))
     made = replace(

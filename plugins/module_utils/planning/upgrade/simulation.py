@@ -286,7 +286,9 @@ class UpgradeSimulation:
         self.left.append(Left(node, f"{first.label} cannot leave it: {first.why}{and_more(count - 1)}"))
         self.safe.add(node)
         self._step(node, StepKind.UPGRADE, 0.0, skipped=True)
-        if self.policy.pinned is Pinned.FAIL:
+        # A lock passes or is removed, so only pinned=skip gives the node up for it.
+        locked = any(guest.lock for guest in self.state.guests_on(node) if is_running(guest))
+        if self.policy.pinned is Pinned.FAIL or (self.policy.pinned is Pinned.STOP and locked):
             self.problems.append(f"{first.label} cannot leave {node}: {first.why}{and_more(count - 1)}.")
         self._home_after([node])
 
