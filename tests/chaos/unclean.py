@@ -46,16 +46,19 @@ UPDATES = (
 
 def draw_cluster(dice):
     names = [f"pve{number}" for number in range(1, dice.choice((3, 4)) + 1)]
-    guests = {}
+    guests, devices = {}, [f"0000:4{number}:00.0" for number in range(2 * len(names))]
     for vmid in range(100, 100 + 2 * len(names)):
         guest = {"node": dice.choice(names), "name": f"g{vmid}", "memory": "1G", "disk": "shared:4G"}
         guest |= dice.choice(GUESTS)
         if "replicate" in guest:
             guest["replicate"] = [name for name in names if name != guest["node"]]
+        if "hostpci0" in guest:
+            # Two VMs cannot run with the same device.
+            guest["hostpci0"] = devices[vmid - 100]
         guests[vmid] = guest | ({} if "type" in guest else {"agent": 1})
     return {
         "seed": dice.randrange(10**6),
-        "node_defaults": {"release": 9.2, "link_speed": "10Gbit", "pci": ["0000:41:00.0"], "boot": "40s"},
+        "node_defaults": {"release": 9.2, "link_speed": "10Gbit", "pci": devices, "boot": "40s"},
         "nodes": {name: dict(dice.choice(UPDATES)) for name in names},
         "storages": {
             "shared": {"type": "rbd", "pool": "vms", "content": "images,rootdir", "size": "4T"},
