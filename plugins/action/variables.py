@@ -146,7 +146,8 @@ class ActionModule(Action):
             return
         lookup: Any = lookup_loader.get("ansible.builtin.inventory_hostnames", loader=self._loader)
         groups = self._vars.get("groups", {"all": []})
-        if not lookup.run([pattern if isinstance(pattern, list) else str(pattern)], {"groups": groups}):
+        terms = pattern if isinstance(pattern, list) else [pattern]
+        if not lookup.run([str(term) for term in terms], {"groups": groups}):
             names = [*groups["all"], *groups]
             close = spelled(str(pattern), names)
             hint = f" Did you mean {close}?" if close in names else meant(close, names)
