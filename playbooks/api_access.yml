@@ -25,7 +25,9 @@
 #   state (present): use absent to remove everything again
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Manage an account with the least privileges
-  hosts: "{{ pve_hosts | default('localhost') if query('ansible.builtin.inventory_hostnames', pve_hosts | default('localhost')) else 'localhost' }}"
+  hosts: >-
+    {{ pve_hosts | default('localhost')
+       if query('ansible.builtin.inventory_hostnames', [pve_hosts | default('localhost')] | flatten | join(',')) else 'localhost' }}
   gather_facts: false
   tasks:
     - name: Read the variables

@@ -27,7 +27,9 @@
 #     migration_network_min_speed is set
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Repair the drift of a cluster
-  hosts: "{{ pve_hosts | default('localhost') if query('ansible.builtin.inventory_hostnames', pve_hosts | default('localhost')) else 'localhost' }}"
+  hosts: >-
+    {{ pve_hosts | default('localhost')
+       if query('ansible.builtin.inventory_hostnames', [pve_hosts | default('localhost')] | flatten | join(',')) else 'localhost' }}
   gather_facts: false
   tasks:
     - name: Read the variables

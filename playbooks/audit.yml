@@ -25,7 +25,9 @@
 #     replication, and for the speed of links, over SSH as root. Hosts of other clusters are skipped.
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Audit a cluster
-  hosts: "{{ pve_hosts | default('localhost') if query('ansible.builtin.inventory_hostnames', pve_hosts | default('localhost')) else 'localhost' }}"
+  hosts: >-
+    {{ pve_hosts | default('localhost')
+       if query('ansible.builtin.inventory_hostnames', [pve_hosts | default('localhost')] | flatten | join(',')) else 'localhost' }}
   gather_facts: false
   tasks:
     - name: Read the variables

@@ -28,7 +28,9 @@
 #   pve_notify_fields: more fields for it, such as the topic of ntfy or the chat_id of Telegram (dictionary)
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Empty a storage
-  hosts: "{{ pve_hosts | default('localhost') if query('ansible.builtin.inventory_hostnames', pve_hosts | default('localhost')) else 'localhost' }}"
+  hosts: >-
+    {{ pve_hosts | default('localhost')
+       if query('ansible.builtin.inventory_hostnames', [pve_hosts | default('localhost')] | flatten | join(',')) else 'localhost' }}
   gather_facts: false
   force_handlers: true
   handlers:

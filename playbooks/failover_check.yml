@@ -28,7 +28,9 @@
 #   offsite_hosts (the group pve_offsite, if it exists): inventory hosts with offsite copies, to list them, over SSH as root
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Check the effects of a failover
-  hosts: "{{ pve_hosts | default('localhost') if query('ansible.builtin.inventory_hostnames', pve_hosts | default('localhost')) else 'localhost' }}"
+  hosts: >-
+    {{ pve_hosts | default('localhost')
+       if query('ansible.builtin.inventory_hostnames', [pve_hosts | default('localhost')] | flatten | join(',')) else 'localhost' }}
   gather_facts: false
   module_defaults:
     pve.mobility.failover_info:

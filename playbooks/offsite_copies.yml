@@ -31,7 +31,9 @@
 #   state (present): absent removes the jobs, but no copies
 #   pve_hosts (pve_nodes): inventory hosts that are the nodes of the cluster
 - name: Copy guests to another host
-  hosts: "{{ pve_hosts | default('pve_nodes') if query('ansible.builtin.inventory_hostnames', pve_hosts | default('pve_nodes')) else 'localhost' }}"
+  hosts: >-
+    {{ pve_hosts | default('pve_nodes')
+       if query('ansible.builtin.inventory_hostnames', [pve_hosts | default('pve_nodes')] | flatten | join(',')) else 'localhost' }}
   gather_facts: false
   tasks:
     - name: Read the variables

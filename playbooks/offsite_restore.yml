@@ -34,7 +34,9 @@
 #   powered_off: for guests of dead nodes, your statement that these nodes have no power (list)
 #   fence: instead, a file with your tasks that cut the power of fence_node, as for recover_node
 - name: Restore guests from their offsite copies
-  hosts: "{{ node | default('localhost') if query('ansible.builtin.inventory_hostnames', node | default('localhost')) else 'localhost' }}"
+  hosts: >-
+    {{ node | default('localhost')
+       if query('ansible.builtin.inventory_hostnames', [node | default('localhost')] | flatten | join(',')) else 'localhost' }}
   gather_facts: false
   vars:
     restore_address: >-

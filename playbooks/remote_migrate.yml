@@ -39,7 +39,9 @@
 #   report: a file, .html, .md or .json
 #   pve_hosts (localhost): the inventory host that represents the source cluster
 - name: Move guests to another cluster
-  hosts: "{{ pve_hosts | default('localhost') if query('ansible.builtin.inventory_hostnames', pve_hosts | default('localhost')) else 'localhost' }}"
+  hosts: >-
+    {{ pve_hosts | default('localhost')
+       if query('ansible.builtin.inventory_hostnames', [pve_hosts | default('localhost')] | flatten | join(',')) else 'localhost' }}
   gather_facts: false
   tasks:
     - name: Read the variables

@@ -15,7 +15,9 @@
 # Variables, with defaults in parentheses (lists can be separated by commas):
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Show the work in progress
-  hosts: "{{ pve_hosts | default('localhost') if query('ansible.builtin.inventory_hostnames', pve_hosts | default('localhost')) else 'localhost' }}"
+  hosts: >-
+    {{ pve_hosts | default('localhost')
+       if query('ansible.builtin.inventory_hostnames', [pve_hosts | default('localhost')] | flatten | join(',')) else 'localhost' }}
   gather_facts: false
   tasks:
     - name: Read the variables

@@ -140,16 +140,16 @@ class ActionModule(Action):
             f"The inventory has no host {host}, so Ansible connects to that name with its default settings.{hint}"
         )
 
-    def _require_hosts(self, pattern: Any) -> None:
-        """:raises Invalid: the pattern matches no host of the inventory."""
+    def _require_hosts(self, given: Any) -> None:
+        """:raises Invalid: the pattern, or the list of them, matches no host of the inventory."""
+        pattern = ",".join(map(str, given)) if isinstance(given, list) else str(given or "")
         if not pattern or pattern in LOCALHOST or self._vars.get("inventory_hostname") != "localhost":
             return
         lookup: Any = lookup_loader.get("ansible.builtin.inventory_hostnames", loader=self._loader)
         groups = self._vars.get("groups", {"all": []})
-        terms = pattern if isinstance(pattern, list) else [pattern]
-        if not lookup.run([str(term) for term in terms], {"groups": groups}):
+        if not lookup.run([pattern], {"groups": groups}):
             names = [*groups["all"], *groups]
-            close = spelled(str(pattern), names)
+            close = spelled(pattern, names)
             hint = f" Did you mean {close}?" if close in names else meant(close, names)
             raise Invalid(
                 f"The inventory has no host or group {pattern}, so {self.playbook.stem} has nothing to work on."

@@ -305,7 +305,7 @@ def test_each_cluster_gets_its_reports_also_one_that_cannot_be_read(tmp_path):
     hosts = {"one": wanted, "two": wanted | {"pve_api_token_secret": "wrong"}, "three": {"replication_rule": [RULE]}}
     inventory.write_text(json.dumps({"clusters": {"hosts": hosts}}))
     with running_lab(CLUSTER) as lab:
-        variables = {"pve_hosts": "clusters", "report": "drift.json"}
+        variables = {"pve_hosts": ["one", "clusters"], "report": "drift.json"}
         outcome = play("pve.mobility.drift", lab, variables=variables, inventory=inventory, folder=tmp_path)
     states = {host: json.loads((tmp_path / f"drift-{host}.json").read_bytes())["state"] for host in hosts}
     assert (outcome.code, states) == (2, {"one": "ok", "two": "unknown", "three": "unknown"}), outcome.text
