@@ -103,6 +103,7 @@ releases:
         and is no longer blamed on a proxy.
       - A write that a gateway may have passed on, or whose answer is not TLS, is
         not repeated, and not reported as refused.
+      - After Ctrl-C, the line that says which moves continue was sometimes missing.
       - An ``api_host`` that redirects works again.
       - Leases are no longer an hour off when daylight saving time ends.
       - Moves, drains and restores count what small blocks take on a raidz and what
@@ -115,12 +116,13 @@ releases:
         that matches no host fails.
       - Playbooks refuse a variable that should limit their work and would be ignored,
         such as ``guests`` for ``evacuate_node``.
-      - Records of work are written through an API host of Proxmox VE 9 if there is
-        one, because a node of 8 drops the privileges of 9.
       - The headline of a report is one sentence, also after a long error.
       - The record of work no longer keeps nested pools, with which the inventory
         of community.proxmox lists no host. Update all controllers of a cluster together,
         because 0.3.0 does not see the new records.
+      - While a cluster runs both 8.4 and 9, pools are written through a node of 9,
+        so that roles keep their privileges. Without such a node in ``api_host``,
+        new work is recorded in a file.
       - audit - says if guests have to be started by hand after a failure, and advises
         shared storage only where disks are the cause.
       - drain - ``empty`` is ``null``, with a warning, if the account can read that
@@ -129,6 +131,9 @@ releases:
         or by the return.
       - drain - shuts no guest down after a move has failed, and its error names the
         first cause.
+      - drain, rolling_upgrade - with ``pinned=stop``, a running guest with a lock
+        is refused at the start. Its shutdown failed after the other guests had left,
+        and put an HA resource into the state ``error``.
       - failover_drill - clones of containers have ACLs and a size limit.
       - failover_drill - no longer claims that replication continues during a drill.
         Only the first run of a job works while its replica is cloned.
@@ -142,6 +147,8 @@ releases:
       - move_disk - ``progress`` always has ``number``, ``count``, ``size`` and ``progress``.
       - move_disk - refuses to move a TPM state to iSCSI where the VM would no longer
         start.
+      - move_disk, drain_storage - warn (``disk-replica-anew``) when a replicated
+        disk has to be replicated again in full.
       - node_restart, rolling_upgrade - a node is not restarted under a guest that
         the account may not see.
       - offsite_jobs - a command that fails half way is reported as a change.
@@ -200,6 +207,8 @@ releases:
         Put the name of the playbook or of its role in front, as the warning says.
         Nothing changes for ``-e``.
       minor_changes:
+      - A misspelt choice, such as a feature of ``api_access``, is refused with a
+        suggestion.
       - Each playbook names the features of ``api_access`` that its token needs. The
         guides are grouped by job, and have pages on notifications and on updating
         the collection.
@@ -250,6 +259,7 @@ releases:
         ``node_identity_info`` reads their speed with ``links``.
       - node_packages_info - replaces ``node_packages`` with ``state=inspected``,
         which keeps working.
+      - offsite_copies, offsite_restore - warn if ``host`` is not a host of the inventory.
       - offsite_info - lists the copies of all guests, with names, tags and sizes.
       - offsite_restore - obeys placement rules, and takes ``HOST:PORT`` as a proof.
       - offsite_restore - restores several guests by the usual selectors or ``all``,
@@ -275,6 +285,8 @@ releases:
         and the page of the plan shows how far it reaches.
       - rolling_upgrade - ``homing`` can be given to a later run, and for 7 days after
         the upgrade. The result shows the load of the nodes.
+      - rolling_upgrade - plans and reports name the version once if ``pve-manager``
+        does not change.
       - rolling_upgrade - restarts a node for microcode, ``/run/reboot-required``
         and what needrestart finds, and moves VMs that would keep an older QEMU. The
         plan gives the reason, and the result names what is not in effect. ``restart_only``
@@ -282,8 +294,10 @@ releases:
       - rolling_upgrade, drain, migrate - proofs are read before the work. What fails
         then is reported and stops nothing. An upgrade checks them after each round.
       - rolling_upgrade, evacuate_node - ``before_drain`` and ``after_drain`` run
-        your tasks with the list of guests. A task that loses its host no longer ends
-        the playbook without its report and message.
+        your tasks with the list of guests, also around moves home and moves for a
+        new QEMU. A task that loses its host no longer ends the playbook without its
+        report and message. In your own play, enable the callback ``pve.mobility.unreachable``
+        for that.
       - status, preflight - the finding ``left-behind`` names guests that were not
         recovered, kept datasets, kept sources, and a failback that is still off.
       - zfs_storage_info - ``assume_created`` judges the cluster as it will be when
@@ -318,8 +332,11 @@ releases:
     - policy.yml
     - recovery-proof.yml
     - remote-proof.yml
+    - review.yml
+    - roles-and-replicas.yml
     - scenario.yml
     - upgrade-in-effect.yml
+    - upgrade.yml
     - window-and-pve8to9.yml
     modules:
     - description: Manage an account and API token with the least privileges they
@@ -341,6 +358,10 @@ releases:
       namespace: ''
     - description: Move all guests off a node before maintenance
       name: drain
+      namespace: ''
+    - description: Internal \- remember the guests for which after\_drain has yet
+        to run
+      name: drain_hooks
       namespace: ''
     - description: Move all guest disks off a storage
       name: drain_storage
@@ -501,7 +522,14 @@ releases:
       - description: Print only what changes
         name: changes
         namespace: null
+      - description: Make a lost connection in your own tasks an ordinary failure
+        name: unreachable
+        namespace: null
       filter:
+      - description: Return a text as a chat message that names the cluster and has
+          no markup
+        name: chat_message
+        namespace: null
       - description: Return the findings that fail a run
         name: failing
         namespace: null
