@@ -76,7 +76,8 @@ def broken_off(seed: int) -> Outcome:
             limit = dice.randint(1, requests) if attempt < dice.randint(1, 3) else 10**9
 
             def stop(number: int, at: int = limit) -> None:
-                if number == at:
+                # A request that is refused has no 'after'.
+                if number >= at:
                     raise Killed
 
             used = session(lab, stop if early else None, None if early else stop)
