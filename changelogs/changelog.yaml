@@ -312,6 +312,8 @@ releases:
         Playbooks and stored files of 0.1.0 to 0.3.0 keep working. The page "Update
         the collection" of the documentation has the steps.'
       security_fixes:
+      - When a module refused a value before Ansible had checked the options, a secret
+        in that value or in ``target_cluster`` could show in the result.
       - offsite_copies - new SSH keys of nodes can only work on the copies in their
         dataset. Keys that are already on the server keep unrestricted root access
         until you delete their lines in ``authorized_keys`` and run the role again.
@@ -331,6 +333,7 @@ releases:
     - output.yml
     - policy.yml
     - recovery-proof.yml
+    - refused-values.yml
     - remote-proof.yml
     - review.yml
     - roles-and-replicas.yml

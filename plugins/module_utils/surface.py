@@ -292,7 +292,8 @@ def bad_value(spec: Spec, options: Any) -> str:
     """Return what is wrong with a value that Ansible's own check lets through, crashes on, or gives no hint for."""
     for name, row in spec.items():
         value, kind = options.get(name), row.get("elements") or row.get("type")
-        if "choices" in row and (wrong := no_choice(name, _texts(row, value), list(map(str, row["choices"])))):
+        choices = list(map(str, row.get("choices", ())))
+        if wrong := no_choice(name, [text for text in _texts(row, value) if meant(text, choices)], choices):
             return wrong
         for item in value if isinstance(value, list) else [] if value is None else [value]:
             if kind in ("int", "float") and str(item).strip("+-").lower() in ("inf", "infinity", "nan"):
@@ -301,7 +302,8 @@ def bad_value(spec: Spec, options: Any) -> str:
                 try:
                     inner = check_type_dict(item)
                 except TypeError:
-                    return f"{name}: {str(item)[:80]!r} is not a dictionary."
+                    # It may be a secret, and those are not known yet.
+                    return f"{name}: this value is not a dictionary."
                 if other := [key for key in inner if not isinstance(key, str)]:
                     return f"{name}: {other[0]} is not the name of an option."
                 if found := bad_value(row["options"], inner):
@@ -348,6 +350,13 @@ class _Module(AnsibleModule):
         return dict(masked({**result, "invocation": {"module_args": self.params}}, self.no_log_values))
 
 
+def _untyped(row: Mapping[str, Any]) -> dict[str, Any]:
+    """Return an option that takes any value. If a part of it is secret, all of it is."""
+    plain = {key: row[key] for key in {"aliases", "no_log"} & row.keys()} | {"type": "raw"}
+    has_secret = any(inner.get("no_log") for inner in row.get("options", {}).values())
+    return plain | {"no_log": True} if has_secret else plain
+
+
 def main(spec: Spec, work: Work) -> NoReturn:
     """Be an ordinary module: the way for every connection but the local one."""
     if "ANSIBLE_ASYNC_DIR" in os.environ:
@@ -357,9 +366,7 @@ def main(spec: Spec, work: Work) -> NoReturn:
     # ansible-test replaces the function by one that returns nothing.
     if wrong := bad_value(spec, _load_params() or {}):
         # The types are left out, because Ansible's own check of this value would end in a traceback.
-        kept = {"aliases", "no_log"}
-        plain = {name: {key: row[key] for key in kept & row.keys()} | {"type": "raw"} for name, row in spec.items()}
-        _Module(argument_spec=plain).fail_json(wrong)
+        _Module(argument_spec={name: _untyped(row) for name, row in spec.items()}).fail_json(wrong)
     module = _Module(argument_spec=spec, supports_check_mode=True)
     result = module.harmless(result_of(spec, work, module.params, check=module.check_mode, report=Report()))
     # The key belongs to Ansible: it shows what is in it, and keeps it in the registered result.

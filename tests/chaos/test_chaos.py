@@ -11,6 +11,8 @@ from dataclasses import replace
 from pathlib import Path
 from unittest import mock
 
+from ansible.module_utils.common.parameters import PASS_VARS
+
 from tests.chaos.bad_input import MODULES, tried
 from tests.chaos.bad_variables import tried as tried_variables
 from tests.chaos.controllers import Controllers
@@ -95,7 +97,7 @@ def test_a_module_that_runs_as_a_program_refuses_them_too(tmp_path: Path) -> Non
     arguments.write_text(json.dumps({"ANSIBLE_MODULE_ARGS": {"crs": 5}}), encoding="utf-8")
     command = [sys.executable, "-m", f"{MODULES}.cluster_options", str(arguments)]
     done = subprocess.run(command, capture_output=True, text=True, check=False, cwd=COLLECTIONS)
-    assert json.loads(done.stdout)["msg"] == "crs: '5' is not a dictionary.", done.stderr
+    assert json.loads(done.stdout)["msg"] == "crs: this value is not a dictionary.", done.stderr
 
 
 def test_the_judge_notices_what_is_lost_and_what_is_untrue() -> None:
@@ -117,3 +119,15 @@ def test_the_judge_notices_what_is_lost_and_what_is_untrue() -> None:
     lost = "\n".join(judge.lost())
     assert "scsi0 of 100 vm100 is gone" in lost and "scsi0 of 101 had" in lost
     assert list(run_twice(cluster)) == ["102 runs on pve1 and pve2 at the same time."]
+
+
+def test_a_refused_value_shows_no_secret_of_the_other_cluster(tmp_path):
+    arguments = tmp_path / "arguments.json"
+    given = {"target_cluster": {"api_token_secret": "very-secret"}, "parallel": "inf"}
+    if "inject_invocation" in PASS_VARS:
+        # Older versions of ansible-core always return the options.
+        given["_ansible_inject_invocation"] = True
+    arguments.write_text(json.dumps({"ANSIBLE_MODULE_ARGS": given}), encoding="utf-8")
+    command = [sys.executable, "-m", f"{MODULES}.remote_migrate", str(arguments)]
+    done = subprocess.run(command, capture_output=True, text=True, check=False, cwd=COLLECTIONS)
+    assert "not a finite number" in done.stdout and "very-secret" not in done.stdout + done.stderr

@@ -40,8 +40,13 @@ def no_node(name: str, nodes: Iterable[str]) -> str:
 
 
 def no_choice(option: str, values: Iterable[str], choices: Collection[str]) -> str:
-    """Return the message for the first value that is none of the choices; empty if all are valid."""
+    """Return the message for the first value that is none of the choices; empty if all are valid.
+
+    A value that resembles no choice is not repeated: it may be a secret in the wrong place.
+    """
     for value in values:
         if value not in choices:
-            return f"{option}: {value!r} is unknown.{meant(value, choices)} The choices are: {', '.join(choices)}."
+            hint = meant(value, choices)
+            shown = repr(value) if hint else "this value"
+            return f"{option}: {shown} is unknown.{hint} The choices are: {', '.join(choices)}."
     return ""
