@@ -68,8 +68,9 @@ def _by_target(moves: Sequence[Move]) -> Iterator[list[Move]]:
     """A node has several parts if some of its guests have to wait for others to make room."""
     waiting = {move.id: move for move in sorted(moves, key=lambda move: (move.start, move.id))}
     while waiting:
-        part = [waiting.pop(next(iter(waiting)))]
-        for move in list(waiting.values()):
-            if move.target == part[0].target and waiting.keys().isdisjoint(move.after):
+        first, *others = waiting.values()
+        part = [waiting.pop(first.id)]
+        for move in others:
+            if move.target == first.target and waiting.keys().isdisjoint(move.after):
                 part.append(waiting.pop(move.id))
         yield part
