@@ -147,7 +147,7 @@ releases:
       - move_disk - ``progress`` always has ``number``, ``count``, ``size`` and ``progress``.
       - move_disk - refuses to move a TPM state to iSCSI where the VM would no longer
         start.
-      - move_disk, drain_storage - warn (``disk-replica-anew``) when a replicated
+      - move_disk, drain_storage - warn (``disk-replica-lost``) when a replicated
         disk has to be replicated again in full.
       - node_restart, rolling_upgrade - a node is not restarted under a guest that
         the account may not see.

@@ -34,7 +34,7 @@ REPLICATION = Kind(
     Severity.BLOCK,
     "choose a ZFS storage that the replication targets also have, set replicate=0 for the disk, or remove the job",
 )
-REPLICA_ANEW = Kind("disk-replica-anew", Severity.WARN, "run the job afterwards, and wait for it")
+REPLICA_LOST = Kind("disk-replica-lost", Severity.WARN, "run the job afterwards, and wait for it")
 TPM = Kind("disk-tpm-running", Severity.BLOCK, "shut the VM down first, or move only the other disks")
 TPM_ISCSI = Kind("disk-tpm-iscsi", Severity.BLOCK, "upgrade the node first, or move only the other disks")
 IO_URING = Kind(
@@ -210,7 +210,7 @@ def replication(move: DiskMove) -> Iterator[Finding]:
         return
     missing = sorted({job.target for job in jobs if not place.on(job.target)}, key=natural)
     if place.type == ZFS and not missing:
-        yield from _replica_anew(move, jobs)
+        yield from _replica_lost(move, jobs)
         return
     listed = ", ".join(job.id for job in jobs)
     if place.type == ZFS:
@@ -229,7 +229,7 @@ def replication(move: DiskMove) -> Iterator[Finding]:
     )
 
 
-def _replica_anew(move: DiskMove, jobs: Sequence[ReplicationJob]) -> Iterator[Finding]:
+def _replica_lost(move: DiskMove, jobs: Sequence[ReplicationJob]) -> Iterator[Finding]:
     """A replica belongs to a volume ID. Its node deletes it also if the new ID means the same dataset."""
     disk, old = move.disk, move.disk.storage
     names = [job.id for job in jobs if not (move.renamed and job.disabled)]
@@ -242,7 +242,7 @@ def _replica_anew(move: DiskMove, jobs: Sequence[ReplicationJob]) -> Iterator[Fi
     else:
         harm = f"{disk.key} of {move.guest.label} has no replica on {move.target.id} ({listed})"
         remedy = None
-    yield REPLICA_ANEW.found(
+    yield REPLICA_LOST.found(
         f"{harm}, so the guest cannot fail over until the disk has been copied in full",
         remedy,
         storage=move.target.id,

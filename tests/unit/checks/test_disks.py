@@ -87,7 +87,7 @@ CASES: dict[str, tuple[str, DiskMove, DiskMove]] = {
         move("scsi0: tank:vm-104-disk-0,size=32G", replace(TANK, id="tank2", nodes=("pve1", "pve2")), jobs=(JOB,)),
     ),
     "to ZFS that the replica's node has": (
-        "disk-replica-anew",
+        "disk-replica-lost",
         move("scsi0: tank:vm-104-disk-0,size=32G", replace(TANK, id="tank2"), jobs=(JOB,)),
         move("scsi0: tank:vm-104-disk-0,size=32G,replicate=0", replace(TANK, id="tank2"), jobs=(JOB,)),
     ),
