@@ -172,8 +172,8 @@ class CallbackModule(Default):
 
     @_if_brief
     def _handle_exception(self, *arguments: Any, **named: Any) -> None:
-        """Do nothing: the message of a failure is in its result too."""
-        if self._display.verbosity:
+        """Print it only on request: the message of a failure is in its result too."""
+        if self._display.verbosity or {"error", "always"} & set(constants.config.get_config_value("DISPLAY_TRACEBACK")):
             super()._handle_exception(*arguments, **named)
 
 

@@ -124,3 +124,29 @@ def test_a_planned_upgrade_leaves_no_old_packages_that_would_make_a_return_look_
     state = snapshot(Lab.from_dict(CLUSTER), "pve1", EVERYTHING)
     assert state.facts("pve1").packages
     assert not after_upgrade(state, "pve1", "9.9.1").facts("pve1").packages
+
+
+BUGGY = """
+from ansible_collections.pve.mobility.plugins.module_utils.api.writes import Writes
+from ansible_collections.pve.mobility.plugins.module_utils.failure import bug_result
+from ansible.plugins.action import ActionBase
+
+class ActionModule(ActionBase):
+    def run(self, tmp=None, task_vars=None):
+        try:
+            return {}["oops"]
+        except KeyError as bug:
+            return bug_result(bug, Writes())
+"""
+
+
+@pytest.mark.parametrize("setting", ["error", "never"])
+def test_the_advised_setting_shows_the_traceback_of_an_internal_error(setting, tmp_path):
+    (tmp_path / "action_plugins").mkdir()
+    (tmp_path / "action_plugins" / "buggy.py").write_text(BUGGY)
+    (tmp_path / "site.yml").write_text("- {hosts: localhost, gather_facts: false, tasks: [{buggy: {}}]}\n")
+    environment = {"ANSIBLE_STDOUT_CALLBACK": "pve.mobility.changes", "ANSIBLE_DISPLAY_TRACEBACK": setting}
+    with running_lab(CLUSTER) as lab:
+        said = play(tmp_path / "site.yml", lab, environment=environment)
+    assert "ANSIBLE_DISPLAY_TRACEBACK=error" in said
+    assert ('buggy.py", line' in said) == (setting == "error"), said.text

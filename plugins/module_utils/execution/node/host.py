@@ -100,7 +100,8 @@ class ScriptHost(Host):
 
     def run_lines(self, lines: Sequence[str]) -> list[Output]:
         mark = f"pve-mobility-{secrets.token_hex(8)}:"
-        script = f'export LC_ALL=C PATH="$PATH:/usr/sbin:/sbin"; echo {mark}0'
+        # ps and pgrep list the shell that runs this script, so its own text must have no mark with a number.
+        script = f'export LC_ALL=C PATH="$PATH:/usr/sbin:/sbin"; echo {mark}$?'
         for line in lines:
             script += f'; printf "%s\\n" "$( ( {line} ) 2>&1 </dev/null; echo {mark}$?)"'
         answer = self._send(script)
