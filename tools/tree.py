@@ -8,6 +8,7 @@ what changed is copied again, and what is gone from the checkout goes from the c
 
 from __future__ import annotations
 
+import contextlib
 import fnmatch
 import os
 import shutil
@@ -27,6 +28,9 @@ def sync(clean: bool = False) -> Path:
         before = set(_MANIFEST.read_text(encoding="utf-8").split("\0")) if _MANIFEST.exists() else set()
         for name in before - wanted:
             (TREE / name).unlink(missing_ok=True)
+            # Ansible would load an empty folder instead of a new file of its name.
+            with contextlib.suppress(OSError):
+                (TREE / name).parent.rmdir()
         # Written before the copying: a file of a run that was cut short is then known to the next one.
         TREE.mkdir(parents=True, exist_ok=True)
         _MANIFEST.write_text("\0".join(sorted(wanted)), encoding="utf-8")

@@ -23,8 +23,8 @@ from ..module_utils.inputs.placement import parse_placement, placement_of
 from ..module_utils.model.quantity import and_more
 from ..module_utils.model.snapshot import to_plain
 from ..module_utils.model.state import ClusterState
-from ..module_utils.planning.preflight.request import Options
-from ..module_utils.planning.preflight.verdict import PreflightVerdict, check_cluster, check_drain, check_move
+from ..module_utils.planning.placement.options import Options
+from ..module_utils.planning.preflight import PreflightVerdict, check_cluster, check_drain, check_move
 from ..plugin_utils import preflight_result, rules
 from ..plugin_utils.action import failed
 from ..plugin_utils.judging import JudgingAction

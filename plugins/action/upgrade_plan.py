@@ -15,8 +15,8 @@ from ..module_utils.api.connection import from_options
 from ..module_utils.api.errors import Blocked, Invalid
 from ..module_utils.api.session import Session
 from ..module_utils.execution.controller import controller_warnings
+from ..module_utils.execution.move.policy import for_cluster
 from ..module_utils.execution.node.api_hosts import api_nodes
-from ..module_utils.execution.policy import for_cluster
 from ..module_utils.execution.upgrade.policy import refuse_blind, upgrade_policy
 from ..module_utils.inputs.files import parse_json, read_text
 from ..module_utils.model.state import ClusterState

@@ -14,7 +14,7 @@ from ansible.errors import AnsibleError
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible.utils.vars import load_extra_vars
 
-from ..module_utils.execution.policy import POLICY, WHOLE
+from ..module_utils.execution.move.policy import POLICY, WHOLE
 from ..module_utils.execution.upgrade.request import from_variables
 from ..module_utils.execution.upgrade.run import UpgradeTask
 from ..module_utils.execution.upgrade.steps import run_step

@@ -19,7 +19,7 @@ from ansible.utils.display import Display
 from ansible.utils.vars import load_extra_vars
 
 from ..module_utils.execution.drift.wanted import VARIABLES
-from ..module_utils.execution.policy import POLICY, WHOLE
+from ..module_utils.execution.move.policy import POLICY, WHOLE
 from ..module_utils.inputs.files import read_text
 from ..module_utils.inputs.guests import SELECTING, as_conditions
 from ..module_utils.model.errors import Invalid

@@ -1,7 +1,7 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
 # GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
-"""Documentation of the policy by which guests move. ``module_utils/execution/policy.py`` specifies and reads it."""
+"""Documentation of the policy by which guests move. ``execution/move/policy.py`` specifies and reads it."""
 
 from __future__ import annotations
 

@@ -108,7 +108,7 @@ from typing import Any
 
 from ..module_utils.execution.drift.apply import run as repair
 from ..module_utils.execution.drift.wanted import WANTED_OPTIONS
-from ..module_utils.execution.policy import WHOLE
+from ..module_utils.execution.move.policy import WHOLE
 from ..module_utils.execution.status import HostOf
 from ..module_utils.inputs.host_facts import port_speeds
 from ..module_utils.surface import Call, main, spec

@@ -302,7 +302,7 @@ from ..module_utils.execution.drain.drain import run as drain
 from ..module_utils.execution.drain.fates import guests_of
 from ..module_utils.execution.drain.request import from_options
 from ..module_utils.execution.drain.restore import abandon, bring_back, restore
-from ..module_utils.execution.policy import WHOLE
+from ..module_utils.execution.move.policy import WHOLE
 from ..module_utils.surface import THRESHOLDS, Call, main, spec
 from ..module_utils.work.record import RECORD_OPTIONS
 

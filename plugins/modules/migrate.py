@@ -257,9 +257,9 @@ from ..module_utils.compat.handles import await_move
 from ..module_utils.compat.short_calls import FOLLOW
 from ..module_utils.execution.locate import read_resources
 from ..module_utils.execution.move.migrate import run as migrate
+from ..module_utils.execution.move.policy import WHOLE, move_policy
 from ..module_utils.execution.move.request import from_options
-from ..module_utils.execution.move.several import migrate_all
-from ..module_utils.execution.policy import WHOLE, move_policy
+from ..module_utils.execution.moving.several import migrate_all
 from ..module_utils.inputs.guests import select_guests, single_guests
 from ..module_utils.surface import FINDINGS, Call, main, spec
 

@@ -219,8 +219,8 @@ failure:
 
 from typing import Any
 
+from ..module_utils.execution.move.policy import WHOLE
 from ..module_utils.execution.node.host import Host
-from ..module_utils.execution.policy import WHOLE
 from ..module_utils.execution.recovery.request import from_options
 from ..module_utils.execution.recovery.run import run
 from ..module_utils.planning.recovery.plan import RISKS

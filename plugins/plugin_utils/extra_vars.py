@@ -12,7 +12,7 @@ from ansible.module_utils.parsing.convert_bool import BOOLEANS_FALSE
 from ansible.parsing.dataloader import DataLoader
 from ansible.parsing.splitter import parse_kv, split_args
 
-from ..module_utils.execution.policy import WHOLE
+from ..module_utils.execution.move.policy import WHOLE
 from ..module_utils.inputs.guests import SELECTING, selector_key
 from ..module_utils.model.errors import Invalid
 from ..module_utils.model.meant import misspelt

@@ -12,7 +12,7 @@ from ..module_utils.checks.finding import Severity
 from ..module_utils.model.codec import plain
 from ..module_utils.model.state import ClusterState
 from ..module_utils.planning.failover.node_failure import NodeFailure, RestartFate
-from ..module_utils.planning.preflight.verdict import PreflightVerdict, TargetProposal
+from ..module_utils.planning.preflight import PreflightVerdict, TargetProposal
 
 
 def result(state: ClusterState, verdict: PreflightVerdict, who: Mapping[str, Any]) -> dict[str, Any]:

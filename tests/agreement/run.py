@@ -13,8 +13,8 @@ from typing import Any
 
 from ansible_collections.pve.mobility.plugins.module_utils.checks.finding import Finding
 from ansible_collections.pve.mobility.plugins.module_utils.checks.judge import kinds
-from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight.request import Options
-from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight.verdict import check_move
+from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.options import Options
+from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_move
 from tests.agreement import foretold
 from tests.agreement.carry import Outcome, carry_out
 from tests.agreement.case import Case

@@ -19,7 +19,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.anonymize impor
 from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import to_plain
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import PARTS
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Policy
-from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight.verdict import check_cluster, check_drain
+from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_cluster, check_drain
 from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.planner import plan_upgrade
 from ansible_collections.pve.mobility.plugins.plugin_utils import preflight_result
 from pve_lab.cluster_file import load

@@ -16,9 +16,9 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.drain
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.request import DrainRequest, from_options
 from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.collect import SnapshotParts, collect
 from ansible_collections.pve.mobility.plugins.module_utils.planning.drain import plan_drain
+from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.options import Options
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Policy
-from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight.request import Options
-from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight.verdict import check_drain
+from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_drain
 from ansible_collections.pve.mobility.plugins.plugin_utils import preflight_result
 from tests.agreement.draw import draw
 from tests.agreement.run import BEFORE, BEFORE_WITH_HA

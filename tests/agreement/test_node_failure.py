@@ -15,7 +15,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.failover.nod
     RestartFate,
 )
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.moves import Movers
-from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight.request import Options
+from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.options import Options
 from tests.agreement.session import snapshot
 from tests.conformance.client import Lab
 

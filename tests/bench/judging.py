@@ -12,7 +12,7 @@ from pathlib import Path
 
 from ansible_collections.pve.mobility.plugins.module_utils.inputs.files import read_document
 from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import from_plain
-from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight.verdict import check_cluster, check_drain
+from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_cluster, check_drain
 
 
 def main(path: Path) -> dict[str, float]:

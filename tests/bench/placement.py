@@ -8,7 +8,7 @@ import random
 import time
 from dataclasses import replace
 
-from ansible_collections.pve.mobility.plugins.module_utils.execution.policy import for_cluster
+from ansible_collections.pve.mobility.plugins.module_utils.execution.move.policy import for_cluster
 from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.collect import EVERYTHING
 from ansible_collections.pve.mobility.plugins.module_utils.inputs.placement import parse_placement
 from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.planner import plan_upgrade

@@ -60,7 +60,7 @@ def test_strict_rules_hold_and_lost_backups_are_reported() -> None:
 
 def test_the_judge_notices_a_collection_that_ignores_both() -> None:
     ignoring = mock.patch(
-        f"{MODULES.removesuffix('modules')}module_utils.execution.policy.parse_placement", lambda _: ()
+        f"{MODULES.removesuffix('modules')}module_utils.execution.move.policy.parse_placement", lambda _: ()
     )
     blind = mock.patch(f"{MODULES.removesuffix('modules')}module_utils.model.protection._saves", lambda *_: True)
     with ignoring, blind:

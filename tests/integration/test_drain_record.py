@@ -14,7 +14,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
     TaskFailed,
 )
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Pinned, Policy
-from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight.verdict import check_cluster
+from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_cluster
 from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.planner import plan_upgrade
 from ansible_collections.pve.mobility.plugins.module_utils.work.owner import NotOwner
 from ansible_collections.pve.mobility.plugins.module_utils.work.record import Records

@@ -13,9 +13,9 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.move.migrat
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.request import MoveRequest
 from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.collect import SnapshotParts, collect
 from ansible_collections.pve.mobility.plugins.module_utils.planning.drain import plan_drain
+from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.options import Options, storage_map
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Pinned, Policy
-from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight.request import Options, storage_map
-from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight.verdict import check_move
+from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_move
 from tests.conformance.client import Lab
 from tests.integration.inprocess import LabSession, reading
 

@@ -8,7 +8,7 @@ from unittest import mock
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.execution.policy import POLICY
+from ansible_collections.pve.mobility.plugins.module_utils.execution.move.policy import POLICY
 from tests.chaos.wire import connected
 from tests.integration import recovery_case
 from tests.integration.as_user import call

@@ -19,7 +19,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.upgrade.pol
 from ansible_collections.pve.mobility.plugins.module_utils.model.privileges import USES, Lack, Need, needs_of
 from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import from_plain
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import ClusterState
-from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight.verdict import check_cluster
+from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_cluster
 from tests.integration.as_user import ACCOUNT, Grant, Outcome, call, grant
 from tests.integration.privilege_cases import CLUSTER, Case, cases
 from tools.area import CHECKOUT

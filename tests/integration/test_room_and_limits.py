@@ -11,7 +11,7 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import to_plain
 from ansible_collections.pve.mobility.plugins.module_utils.planning.drain import plan_drain
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Policy
-from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight.verdict import check_move
+from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_move
 from pve_lab.snapshot import document
 from tests.agreement.session import snapshot
 from tests.conformance.client import Lab

@@ -9,7 +9,7 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blocked
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node import ready
 from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import from_plain
-from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight.verdict import check_cluster
+from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_cluster
 from pve_lab.snapshot import document
 from tests.conformance.client import Lab
 from tests.integration.as_user import call

@@ -16,8 +16,8 @@ import yaml
 from ansible_collections.pve.mobility.plugins.module_utils.api.connection import Connection
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import MobilityError
 from ansible_collections.pve.mobility.plugins.module_utils.api.session import Session
+from ansible_collections.pve.mobility.plugins.module_utils.execution.move.policy import POLICY, WHOLE
 from ansible_collections.pve.mobility.plugins.module_utils.execution.packages import run as packages
-from ansible_collections.pve.mobility.plugins.module_utils.execution.policy import POLICY, WHOLE
 from ansible_collections.pve.mobility.plugins.module_utils.execution.upgrade.request import from_variables
 from ansible_collections.pve.mobility.plugins.module_utils.execution.upgrade.run import UpgradeTask
 from ansible_collections.pve.mobility.plugins.module_utils.execution.upgrade.steps import run_step

@@ -8,6 +8,7 @@ import ast
 import sys
 from collections.abc import Iterator
 from dataclasses import dataclass
+from functools import cache
 from graphlib import CycleError, TopologicalSorter
 from pathlib import Path
 
@@ -157,16 +158,34 @@ def test_the_rule_lets_the_allowed_pass(tmp_path: Path) -> None:
     assert trespasses(LAYERS[1], tmp_path) == []
 
 
-def circle(root: Path = CHECKOUT) -> list[str]:
-    """Files of plugins/ that import each other in a circle, if only for types or inside a function."""
+@cache
+def imported_files(root: Path = CHECKOUT) -> dict[str, set[str]]:
+    """What each file of plugins/ imports, if only for types or inside a function."""
     paths = {
         ".".join((COLLECTION, *path.relative_to(root).with_suffix("").parts)).removesuffix(".__init__"): path
         for path in (root / "plugins").rglob("*.py")
     }
-    graph = {
+    return {
         module: {name if name in paths else name.rpartition(".")[0] for _line, name in imports(path, module)}
         for module, path in paths.items()
     }
+
+
+def imported_folders(parent: str, root: Path = CHECKOUT) -> dict[str, set[str]]:
+    """What the folders and files directly in a package import of each other."""
+
+    def child(module: str) -> str:
+        return module.removeprefix(f"{parent}.").partition(".")[0]
+
+    graph: dict[str, set[str]] = {}
+    for module, names in imported_files(root).items():
+        if module.startswith(f"{parent}."):
+            others = {child(name) for name in names if name.startswith(f"{parent}.")} - {child(module)}
+            graph.setdefault(child(module), set()).update(others)
+    return graph
+
+
+def circle(graph: dict[str, set[str]]) -> list[str]:
     try:
         TopologicalSorter(graph).prepare()
     except CycleError as error:
@@ -175,11 +194,43 @@ def circle(root: Path = CHECKOUT) -> list[str]:
 
 
 def test_no_files_import_each_other_in_a_circle() -> None:
-    assert circle() == []
+    assert circle(imported_files()) == []
+
+
+@pytest.mark.parametrize("layer", ["execution", "planning"])
+def test_no_folders_import_each_other_in_a_circle(layer: str) -> None:
+    assert circle(imported_folders(f"{UTILS}.{layer}")) == []
+
+
+ROWS = (
+    "drift upgrade",
+    "drain storage recovery remote imports offsite failover",
+    "moving",
+    "move replication datacenter",
+    "guest",
+    "node zfs snapshot packages",
+)
+"""The folders of execution, from those that are made of other features down to those that all of them use."""
+
+
+def test_no_folder_of_execution_imports_from_a_row_above_its_own() -> None:
+    row = {folder: number for number, folders in enumerate(ROWS) for folder in folders.split()}
+    folders = {path.parent.name for path in CHECKOUT.glob("plugins/module_utils/execution/*/__init__.py")}
+    assert folders == row.keys()
+    graph = imported_folders(f"{UTILS}.execution")
+    assert [(folder, other) for folder in row for other in graph[folder] & folders if row[other] < row[folder]] == []
+
+
+def test_the_rule_sees_a_circle_of_folders(tmp_path: Path) -> None:
+    for name, text in {"a/one": "from ..b import two", "a/three": "", "b/two": "from ..a import three"}.items():
+        (tmp_path / "plugins" / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / "plugins" / f"{name}.py").write_text(text, encoding="utf-8")
+    assert circle(imported_files(tmp_path)) == []
+    assert set(circle(imported_folders(f"{COLLECTION}.plugins", tmp_path))) == {"a", "b"}
 
 
 def test_the_rule_sees_a_circle(tmp_path: Path) -> None:
     (tmp_path / "plugins").mkdir()
     (tmp_path / "plugins/one.py").write_text("from . import two\n", encoding="utf-8")
     (tmp_path / "plugins/two.py").write_text("if TYPE_CHECKING:\n    from .one import Thing\n", encoding="utf-8")
-    assert set(circle(tmp_path)) == {"plugins.one", "plugins.two"}
+    assert set(circle(imported_files(tmp_path))) == {"plugins.one", "plugins.two"}

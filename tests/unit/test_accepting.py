@@ -15,7 +15,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.drain impor
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move import request
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import drain_storage
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import request as disk_request
-from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight.request import storage_map
+from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.options import storage_map
 
 
 def migrate(accept: list[str]) -> Any:

@@ -12,7 +12,7 @@ from ..model.errors import Invalid
 from ..model.meant import meant
 from ..model.unknown import Unknown
 from ..model.zfs_facts import zfs_facts
-from ..planning.preflight.request import Options, storage_map, thresholds
+from ..planning.placement.options import Options, storage_map, thresholds
 
 Request = TypeVar("Request")
 

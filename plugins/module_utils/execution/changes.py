@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from ..api.errors import Blocked
 from ..checks.finding import Finding, Severity
 from ..model.quantity import and_more
-from ..planning.preflight.request import Options
+from ..planning.placement.options import Options
 
 
 def refuse_blocking(what: str, findings: Sequence[Finding], accept: frozenset[str], preflight: str) -> None:

@@ -284,3 +284,8 @@ def _container(row: Mapping[str, Any], keys: Iterable[str]) -> dict[str, Any]:
         "ties": container_ties(row),
         "disks": tuple(ct_disk(key, str(row[key])) for key in keys if CT_KEYS.match(key)),
     }
+
+
+def config_path(node: str, guest_type: str, vmid: int) -> str:
+    """Return the configuration file of a guest."""
+    return f"/etc/pve/nodes/{node}/{'qemu-server' if guest_type == 'qemu' else 'lxc'}/{vmid}.conf"

@@ -285,3 +285,9 @@ def _validate(record: WorkRecord) -> None:
     ]
     if wrong:
         raise Malformed(f"{wrong[0]!r} is not valid in a record of work")
+
+
+def union(first: Iterable[RecordedGuest], more: Iterable[RecordedGuest]) -> tuple[RecordedGuest, ...]:
+    """Return each guest once, with the node of its first entry."""
+    found = {guest.vmid: guest for guest in reversed([*first, *more])}
+    return tuple(found[vmid] for vmid in sorted(found))

@@ -9,12 +9,12 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from ..model.boot import FIRMWARE_READS, SYSTEM_READS
 from ..model.disk_move import MIB, StoragePlace
 from ..model.errors import Invalid
 from ..model.foreign_vm import ForeignCard, ForeignVm, NewCard, NewDisk, NewVm
 from ..model.propstring import whole
 from ..model.quantity import count, gib
-from .failover.boot import FIRMWARE_READS, SYSTEM_READS
 
 _FIRMWARE = {"bios": "seabios", "uefi": "ovmf"}
 _MODELS = frozenset({"e1000", "e1000e", "vmxnet3"})

@@ -11,7 +11,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.checks.finding import
 from ansible_collections.pve.mobility.plugins.module_utils.checks.judge import judge_move, judge_scope
 from ansible_collections.pve.mobility.plugins.module_utils.checks.scope import Scope
 from ansible_collections.pve.mobility.plugins.module_utils.model.move import MoveFacts
-from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight.verdict import PreflightVerdict
+from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import PreflightVerdict
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from ansible_collections.pve.mobility.plugins.module_utils.model.replication import ReplicationJob
 from ansible_collections.pve.mobility.plugins.module_utils.model.votes import QDevice, Votes
-from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight.verdict import check_cluster, check_drain
+from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_cluster, check_drain
 
 from .fixtures import Fixture
 from .made import NODES, VM, cluster, move, scope

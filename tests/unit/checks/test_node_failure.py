@@ -21,11 +21,8 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.failover.nod
     RestartFate,
 )
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.moves import Movers
-from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight.request import Options
-from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight.verdict import (
-    PreflightVerdict,
-    check_cluster,
-)
+from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.options import Options
+from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import PreflightVerdict, check_cluster
 from ansible_collections.pve.mobility.plugins.plugin_utils import preflight_result
 from ansible_collections.pve.mobility.plugins.plugin_utils.reports import node_failures
 

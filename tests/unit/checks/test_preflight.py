@@ -19,8 +19,8 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.replication imp
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import ClusterState
 from ansible_collections.pve.mobility.plugins.module_utils.model.storage import Storage
 from ansible_collections.pve.mobility.plugins.module_utils.model.thresholds import Thresholds
-from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight.request import Options
-from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight.verdict import (
+from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.options import Options
+from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import (
     PreflightVerdict,
     check_cluster,
     check_drain,

@@ -9,7 +9,7 @@ import subprocess
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.execution.failover.boot import OTHER_INIT, SERVICES
+from ansible_collections.pve.mobility.plugins.module_utils.execution.guest.boot import OTHER_INIT, SERVICES
 
 
 @pytest.mark.parametrize(

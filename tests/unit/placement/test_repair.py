@@ -8,8 +8,8 @@ from dataclasses import replace
 
 from ansible_collections.pve.mobility.plugins.module_utils.model.guest_config import guest_config
 from ansible_collections.pve.mobility.plugins.module_utils.model.placement import Placement, PlacementRule
+from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.options import Options
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Policy
-from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight.request import Options
 from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.planner import plan_repair
 from tests.unit.checks.made import VM, cluster
 

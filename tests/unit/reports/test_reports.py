@@ -15,7 +15,7 @@ from ansible import context
 
 from ansible_collections.pve.mobility.plugins.module_utils.checks.judge import kinds
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Policy
-from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight.verdict import check_cluster, check_drain
+from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_cluster, check_drain
 from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.planner import plan_upgrade
 from ansible_collections.pve.mobility.plugins.plugin_utils import preflight_result
 from ansible_collections.pve.mobility.plugins.plugin_utils.reports import maintenance as work_report

@@ -14,26 +14,26 @@ from ...model.codec import plain
 from ...model.move import Mode
 from ...model.protection import RUNNING, Loss
 from ...model.quantity import count
-from ...model.record import EMPTIED, RESTORED, RecordFlag
+from ...model.record import EMPTIED, RESTORED, RecordFlag, union
 from ...planning.placement.plan import Fate
 from ...work.engine import wait
 from ...work.record import Lease
 from ...work.report import SILENT, Report, label_of
 from ..locate import read_resources
-from ..policy import read_proofs
+from ..move.policy import read_proofs
+from ..moving.arrivals import Arrivals
+from ..moving.journal import Journal
+from ..moving.other_runs import OtherRuns
+from ..moving.state import DrainState
+from ..moving.view import ClusterView
 from ..rights import hidden_guests_path
-from .arrivals import Arrivals
 from .earlier_moves import EarlierMoves
-from .journal import Journal
-from .other_runs import OtherRuns
 from .prepare import PreparedDrain, prepare, resolve_guests
-from .record import UNPROVEN, DrainRecord, OpenMoves, open_moves, union
+from .record import UNPROVEN, DrainRecord, OpenMoves, open_moves
 from .request import DrainRequest
 from .result import check_mode_result, closing_line, failure, summarize_plan
-from .state import DrainState
 from .step import DrainStep
 from .stop import guest_row, restart_containers, start_stopped
-from .view import ClusterView
 
 
 def run(

@@ -28,7 +28,7 @@ from ...planning.placement.versions import one_way
 from ...work.report import Report
 from ..controller import is_controller
 from ..locate import read_resources
-from ..policy import for_cluster
+from ..move.policy import for_cluster
 from ..rights import Rights, read_rights, require
 from ..selector import Selector
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect

@@ -13,15 +13,15 @@ from ...api.errors import Conflict, Invalid
 from ...api.session import Session
 from ...model.cluster import Guest
 from ...model.codec import Malformed, built
-from ...model.record import RESTORED, RecordedGuest, WorkRecord, printable, summaries
+from ...model.record import RESTORED, RecordedGuest, WorkRecord, printable, summaries, union
 from ...planning.placement.plan import How, Move, Plan
 from ...work.record import Lease, Records
 from ...work.stores import state_folder
 from ..locate import checked
+from ..moving.journal import Journal
+from ..moving.state import DrainState
 from ..plan_origin import is_for_cluster
-from .journal import Journal
 from .request import DrainRequest
-from .state import DrainState
 
 KIND = "drain"
 UNPROVEN = "failed-proof"
@@ -205,12 +205,6 @@ def unrecorded_drains(session: Session, recorded: Iterable[WorkRecord]) -> list[
 
 def _id_of(state: DrainState) -> str:
     return state.id or (state.plan.fingerprint if state.plan is not None else "")
-
-
-def union(first: Iterable[RecordedGuest], more: Iterable[RecordedGuest]) -> tuple[RecordedGuest, ...]:
-    """Return each guest once, with the node of its first entry."""
-    found = {guest.vmid: guest for guest in reversed([*first, *more])}
-    return tuple(found[vmid] for vmid in sorted(found))
 
 
 def require_same_cluster(session: Session, plan: Plan | None, what: str) -> None:

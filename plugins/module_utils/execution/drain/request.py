@@ -14,8 +14,8 @@ from ...inputs.files import read_document
 from ...planning.placement.plan import Plan, Step, plan_from
 from ...planning.placement.policy import Pinned, Policy
 from ..accepting import check_minimum, requested
+from ..move.policy import each_move, move_policy
 from ..move.request import MoveRequest
-from ..policy import each_move, move_policy
 
 
 @dataclass(frozen=True, slots=True)

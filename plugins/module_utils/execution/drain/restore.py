@@ -22,15 +22,15 @@ from ...work.engine import wait
 from ...work.report import SILENT, Report, label_of
 from ..locate import find_node, read_resources
 from ..move.in_progress import MOVE_TASKS
-from .arrivals import Arrivals
+from ..moving.arrivals import Arrivals
+from ..moving.journal import Journal
+from ..moving.view import ClusterView
 from .drain import DrainRun
-from .journal import Journal
 from .prepare import resolve_guests, snapshots
 from .record import DrainRecord
 from .request import DrainRequest
 from .result import explain_refusal
 from .stop import POLL, guest_row, restart_containers, start_stopped, status_of
-from .view import ClusterView
 
 RECENT_S = 7 * 86400
 """A node whose guests have left within this time may have been drained by a run without a record in the cluster."""

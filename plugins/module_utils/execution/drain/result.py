@@ -18,10 +18,10 @@ from ...model.quantity import are, count, duration, few
 from ...planning.placement.plan import Fate, Move, Plan, Step
 from ...planning.placement.targets import EXCLUDED
 from ...work.report import Report, Row, label_of
-from .moves import StepMoves
-from .state import DONE, FAILED, MAINTENANCE, SYNCING, DrainState, cause
+from ..moving.moves import StepMoves
+from ..moving.state import DONE, FAILED, MAINTENANCE, SYNCING, DrainState, cause
+from ..moving.view import ClusterView
 from .stop import Shutdowns
-from .view import ClusterView
 
 
 def check_mode_result(plan: Plan, step: Step, journal: Path) -> dict[str, Any]:

@@ -8,20 +8,21 @@ from dataclasses import replace
 from typing import Any
 
 from ...model.propstring import natural
+from ...model.record import union
 from ...planning.drain import plan_drain
 from ...planning.placement.plan import Fate, Move
 from ...work.engine import drive
 from ...work.report import Report, Row
+from ..moving.arrivals import LIST_LAG_S, Arrivals
+from ..moving.moves import PATIENCE, StepMoves
+from ..moving.other_runs import OtherRuns
+from ..moving.state import FAILED, MAINTENANCE, DrainState, added
+from ..moving.view import ClusterView
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
-from .arrivals import LIST_LAG_S, Arrivals
-from .moves import PATIENCE, StepMoves
-from .other_runs import OtherRuns
-from .record import DrainRecord, union
+from .record import DrainRecord
 from .request import DrainRequest
 from .result import final_result, total
-from .state import FAILED, MAINTENANCE, DrainState, added
 from .stop import POLL, Shutdowns
-from .view import ClusterView
 
 ROUNDS = 4
 """How often guests that have come to a node meanwhile are planned for."""

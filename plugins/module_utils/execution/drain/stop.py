@@ -18,7 +18,7 @@ from ...api.session import Session
 from ...model.cluster import Guest
 from ...model.condition import Condition, guest_status
 from ...model.quantity import are, few
-from ...model.record import RecordedGuest
+from ...model.record import RecordedGuest, union
 from ...planning.placement.budgets import budgets_of
 from ...planning.placement.plan import Fate
 from ...work.engine import Group, wait
@@ -26,14 +26,14 @@ from ...work.owner import NotOwner
 from ...work.record import Lease
 from ...work.report import Report
 from ...work.steps import ClusterSteps, Lane, Steps
-from ..failover.boot import QUEUED_S, start_guest
+from ..guest.proofs import NO_PROOFS, Proofs
+from ..guest.start import QUEUED_S, start_guest
 from ..locate import read_resources
-from ..proofs import NO_PROOFS, Proofs
+from ..moving.arrivals import LIST_LAG_S
+from ..moving.state import DrainState
+from ..moving.view import ClusterView
 from ..rights import read_rights, require
-from .arrivals import LIST_LAG_S
-from .record import open_moves, union
-from .state import DrainState
-from .view import ClusterView
+from .record import open_moves
 
 POLL = 3.0
 SLACK = 60.0

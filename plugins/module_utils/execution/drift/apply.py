@@ -16,7 +16,7 @@ from ...model.quantity import and_more, count, duration, gib
 from ...planning.drift.found import DRIFTED, OK, Item
 from ...work.record import Records
 from ...work.report import Report
-from ..policy import for_cluster, move_policy
+from ..move.policy import for_cluster, move_policy
 from ..rights import read_rights, require
 from ..status import HostOf
 from .compare import items_of, verdict

@@ -22,7 +22,7 @@ from ..drain import drain
 from ..drain.record import default_journal
 from ..drain.request import from_options
 from ..locate import read_resources
-from ..policy import WHOLE, for_cluster
+from ..move.policy import WHOLE, for_cluster
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
 from .run import MOVES, STOPS, ApplyRun, ApplyStep, impossible
 

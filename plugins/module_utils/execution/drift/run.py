@@ -18,7 +18,7 @@ from ...planning.placement.policy import Policy
 from ...work.owner import NotOwner
 from ...work.record import Lease, Records
 from ...work.report import Report, Row
-from ..proofs import Proofs
+from ..guest.proofs import Proofs
 from ..status import HostOf
 from .debts import KIND
 from .resolve import Comparison

@@ -22,12 +22,12 @@ from ...planning.failover.drill import StandIn, lifetimes, stand_in, worst_age
 from ...work.engine import Group, drive
 from ...work.report import Report, Row, label_of
 from ...work.steps import Lane, Steps
+from ..guest.proofs import Proofs
+from ..guest.start import POLL
 from ..locate import find_guest, read_resources
 from ..node.shell import Shell
-from ..proofs import Proofs
 from ..rights import read_rights, require
 from ..selector import Selector
-from .boot import POLL
 from .drill_guest import Trial, copy_of, worded
 from .drill_replication import catch_up
 from .drill_steps import Site

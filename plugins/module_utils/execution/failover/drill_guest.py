@@ -12,13 +12,14 @@ from typing import Any
 from ...api import read
 from ...api.errors import ApiError, Conflict, MobilityError, NotFound, TaskFailed
 from ...api.session import Session
+from ...model.boot import SYSTEM_READS, is_empty
 from ...model.cluster import Guest
 from ...model.replication import ReplicationJob
-from ...planning.failover.boot import SYSTEM_READS, is_empty
 from ...planning.failover.drill import StandIn
 from ...work.report import Report
 from ...work.steps import Steps
-from .boot import POLL, Boot, in_container
+from ..guest.boot import Boot, in_container
+from ..guest.start import POLL
 from .drill_replication import CatchUp, catch_up
 from .drill_steps import Site
 

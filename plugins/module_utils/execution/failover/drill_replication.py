@@ -11,8 +11,8 @@ from ...api.errors import MobilityError, NotFound
 from ...model.cluster import Guest
 from ...model.replication import ReplicationJob
 from ...work.steps import Steps
+from ..guest.start import POLL
 from ..replication.log import cause
-from .boot import POLL
 from .drill_steps import Site
 
 PATIENCE = 600.0

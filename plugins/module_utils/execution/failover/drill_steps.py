@@ -14,8 +14,8 @@ from dataclasses import dataclass
 from ...api.errors import ApiError, NotFound, TaskFailed
 from ...planning.failover.drill import mark
 from ...work.steps import ClusterSteps, Steps
+from ..guest.start import POLL
 from ..node.shell import Shell, between_nodes
-from .boot import POLL
 
 PATIENCE = 120.0
 """Seconds for which removing is tried again. After a stop, a guest may be locked for 30."""

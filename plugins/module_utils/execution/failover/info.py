@@ -26,11 +26,11 @@ from ...planning.failover.copies import Starts
 from ...planning.failover.loss import Copy, Demands, Outlook, Outlooks, newest_snapshots
 from ...planning.replication.freshness import AgeLimits
 from ..locate import find_node
+from ..node.last_seen import died_at
 from ..replication.info import earlier_jobs, facts_by_host, offsite_rows, read, unread
 from ..rights import hidden, read_rights
 from ..selector import Selector
 from ..snapshot.reader import Reader
-from .last_seen import died_at
 
 BACKUP = "backup"
 

@@ -29,7 +29,8 @@ from ...work.owner import require_controller
 from ...work.record import Lease
 from ...work.report import Report, Row
 from ...work.steps import ClusterSteps, Steps
-from ..failover.boot import POLL, Boot
+from ..guest.boot import Boot
+from ..guest.start import POLL
 from ..node.cordon import require_in_service, require_uncordoned
 from .existing import ImportedVms, copied_disks, may_be_used, outdated
 from .live_lock import acquire_lock, remove_stale_lock

@@ -11,7 +11,7 @@ from ...api.session import Session
 from ...work.owner import require_controller
 from ...work.record import Records
 from ...work.steps import ClusterSteps, Steps
-from ..failover.boot import POLL
+from ..guest.start import POLL
 
 LOCK_KIND = "import"
 """Its record only serves as a lock: it never holds anything to finish."""

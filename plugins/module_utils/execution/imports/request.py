@@ -18,9 +18,9 @@ from ...inputs.tables import SUFFIXES
 from ...inputs.vm_table import VmList, read_vm_table
 from ...model.placement import WantedRule
 from ...planning.imports import ImportWish, networks
-from ...planning.preflight.request import storage_map
+from ...planning.placement.options import storage_map
 from ..accepting import accepted, requested
-from ..proofs import is_address
+from ..guest.proofs import is_address
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -20,7 +20,7 @@ from ...work.engine import Group, drive
 from ...work.report import Report, Row
 from ...work.steps import ClusterSteps, Lane
 from ..changes import refuse_blocking, warnings_of
-from ..failover.boot import POLL
+from ..guest.start import POLL
 from ..rights import read_rights, require
 from .importing import VmImport
 from .prepare import ImportPlan, ImportPlanner

@@ -13,7 +13,7 @@ from ...api.progress import Phase
 from ...api.upid import Upid
 from ...work.report import Row
 from ...work.steps import ClusterSteps, Lane
-from ..proofs import Inside, Proofs
+from ..guest.proofs import Inside, Proofs
 from . import outcome
 from .observe import POLL, MoveObserver
 from .verdict import MoveState

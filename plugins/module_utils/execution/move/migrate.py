@@ -18,11 +18,11 @@ from ...work.engine import drive
 from ...work.report import SILENT, Report
 from ..locate import find_guest, read_resources
 from ..node.cordon import require_in_service
-from ..policy import for_cluster, read_proofs
 from ..replication.read import check_rights
 from ..rights import read_rights, require
 from . import outcome
 from .follow import Follower
+from .policy import for_cluster, read_proofs
 from .prepare import Around, MoveDecision, decide
 from .request import MoveRequest
 from .start import start

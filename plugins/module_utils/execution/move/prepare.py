@@ -46,7 +46,7 @@ from ...model.release import parse_version
 from ...model.replication import ReplicationJob
 from ...model.state import ClusterState
 from ...planning.placement.moves import check_storages, find_mode, judge_around
-from ...planning.preflight.request import Options
+from ...planning.placement.options import Options
 from ..locate import find_guest, find_node, read_resources
 from ..selector import Selector
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect

@@ -12,9 +12,9 @@ from typing import Any
 from ...api.connection import Connection
 from ...api.errors import Invalid, Unsupported
 from ...checks.judge import kinds
-from ...planning.preflight.request import storage_map
+from ...planning.placement.options import storage_map
 from ..accepting import accepted, check_minimum, names, requested
-from ..proofs import Proofs
+from ..guest.proofs import Proofs
 
 
 @dataclass(frozen=True, slots=True)

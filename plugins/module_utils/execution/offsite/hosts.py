@@ -44,11 +44,6 @@ def checked(option: str, value: str) -> str:
     return value
 
 
-def config_path(node: str, guest_type: str, vmid: int) -> str:
-    """Return the configuration file of a guest."""
-    return f"/etc/pve/nodes/{node}/{'qemu-server' if guest_type == 'qemu' else 'lxc'}/{vmid}.conf"
-
-
 class LoginRefused(MobilityError):
     """The node and the server do not know each other's keys."""
 

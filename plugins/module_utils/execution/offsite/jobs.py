@@ -10,6 +10,7 @@ from dataclasses import asdict, dataclass, field, replace
 from typing import Any
 
 from ...api.errors import Invalid, MobilityError
+from ...model.guest_config import config_path
 from ...model.quantity import joined, kib
 from ...planning.offsite.cron import check_schedule
 from ...planning.offsite.jobs import (
@@ -25,7 +26,7 @@ from ...planning.offsite.jobs import (
 from ...planning.offsite.layout import Datasets, by_owner, disks_of, is_sent, owner, volume_lines
 from ..changes import file_diff
 from ..zfs.other_tools import ZSYNC_CRON, ZSYNC_STATE, zsync_jobs
-from .hosts import FULL, REFUSED, UNREACHABLE, Command, LoginRefused, ZfsHost, checked, config_path
+from .hosts import FULL, REFUSED, UNREACHABLE, Command, LoginRefused, ZfsHost, checked
 from .info import from_result
 
 _UNREACHABLE, _REFUSED, _RUNNING = "node_unreachable", "permission", "locked"

@@ -21,6 +21,7 @@ from ...api.errors import Blocked, Conflict, Invalid, Lost, MobilityError, NotFo
 from ...inputs.guests import select_guests, single_guests
 from ...inputs.placement import parse_placement, placement_of
 from ...model.cluster import Guest
+from ...model.guest_config import config_path
 from ...model.placement import Placement, WantedRule
 from ...model.propstring import words
 from ...model.quantity import are, count, few, gib, joined, seconds
@@ -28,9 +29,9 @@ from ...model.zfs_space import SpaceNeed, ZfsPlace
 from ...planning.offsite.jobs import split_destination
 from ...planning.offsite.restore import SavedCopy, as_time, down_to_complete, plan_restore, space_of
 from ..changes import file_diff
-from ..failover.boot import BootResult
-from ..proofs import Proofs
-from .hosts import Command, JobCopies, LoginRefused, ZfsHost, checked, config_path
+from ..guest.boot import BootResult
+from ..guest.proofs import Proofs
+from .hosts import Command, JobCopies, LoginRefused, ZfsHost, checked
 from .info import ListedCopies, from_result, one_id
 from .restore_guest import Restore, Target
 from .restore_start import NodeSession, RestoredStarts, StartRequest

@@ -16,6 +16,7 @@ from functools import cached_property
 from typing import Any
 
 from ...api.errors import Blocked, Conflict, Invalid, NotFound, TaskFailed
+from ...model.guest_config import config_path
 from ...model.meant import meant
 from ...model.propstring import truth, words
 from ...model.quantity import gib
@@ -25,7 +26,7 @@ from ...planning.offsite.layout import Datasets
 from ...planning.offsite.restore import RestoredDisk, RestorePlan, SavedCopy, quota_for
 from ..node.host import Output
 from ..node.life import sign_of_life, still_alive
-from .hosts import FULL, JobCopies, ZfsHost, config_path
+from .hosts import FULL, JobCopies, ZfsHost
 
 _STAGING = "restoring-"
 _TAKEN = "Another guest got the ID {} during the restore. Give that guest another ID, and run this again."

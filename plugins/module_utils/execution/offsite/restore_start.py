@@ -24,8 +24,9 @@ from ...planning.offsite.restore import SavedCopy
 from ...work.engine import Group, drive
 from ...work.report import SILENT, Row
 from ...work.steps import ClusterSteps, Lane, Steps
-from ..failover.boot import POLL, Boot, BootResult, in_container
-from ..proofs import NO_PROOFS, Proofs, is_address
+from ..guest.boot import Boot, BootResult, in_container
+from ..guest.proofs import NO_PROOFS, Proofs, is_address
+from ..guest.start import POLL
 from .restore_guest import Target
 
 

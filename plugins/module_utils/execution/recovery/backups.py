@@ -10,12 +10,12 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Any
 
+from ...model.guest_config import config_path
 from ...model.record import utc
 from ...model.storage import DISK_CONTENT, Storage, takes_disks
 from ...model.storage_types import ZFS
 from ...planning.offsite.copies import offsite_copies, unread_servers
 from ...planning.recovery.plan import Casualty
-from ..offsite.hosts import config_path
 from .context import Recovery
 
 _OTHER_TYPE = {"qemu": ":backup/(ct/|vzdump-(lxc|openvz)-)", "lxc": ":backup/(vm/|vzdump-qemu-)"}

@@ -15,6 +15,7 @@ from ...api.session import Session
 from ...inputs.guests import select_guests
 from ...model.cluster import Guest
 from ...model.codec import plain
+from ...model.guest_config import config_path
 from ...model.quantity import few
 from ...model.record import RecordedGuest, RecordFlag, WorkRecord
 from ...model.recovery import HELD, KIND, RETIRING, held_jobs, is_retiring
@@ -22,7 +23,6 @@ from ...model.state import ClusterState
 from ...planning.recovery.plan import Casualty, casualty
 from ...work.record import Lease, Records
 from ...work.report import Report, Row
-from ..offsite.hosts import config_path
 from ..snapshot.collect import SnapshotParts, collect
 from .request import RecoveryRequest
 from .result import RecoveryResult

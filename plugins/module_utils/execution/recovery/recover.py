@@ -14,6 +14,7 @@ from dataclasses import replace
 
 from ...api.errors import Blocked, Conflict, Lost
 from ...model.grouped import grouped
+from ...model.guest_config import config_path
 from ...model.left_behind import failback_command
 from ...model.mapped_devices import wanted
 from ...model.quantity import count, few, gib, joined
@@ -23,10 +24,9 @@ from ...planning.recovery.ha import failbacks, standstills
 from ...planning.recovery.old_disks import OldDisk
 from ...planning.recovery.plan import Casualty, Rescue, RescuePlanner, RescuePolicy
 from ...planning.recovery.set_back import align_commands
-from ..failover.last_seen import died_at, were_running
 from ..locate import read_resources
-from ..offsite.hosts import config_path
-from ..policy import for_cluster
+from ..move.policy import for_cluster
+from ..node.last_seen import died_at, were_running
 from . import holds
 from .backups import name_backups
 from .context import Recovery, read_state

@@ -13,8 +13,8 @@ from ...api.errors import Invalid
 from ...inputs.guests import parse_guests
 from ...planning.placement.policy import Policy
 from ..accepting import check_minimum, names, requested
+from ..move.policy import each_move, move_policy
 from ..move.request import MoveRequest
-from ..policy import each_move, move_policy
 from ..replication.info import facts_by_host
 
 

@@ -17,7 +17,7 @@ from ...model.quantity import are, few
 from ...model.record import cordons
 from ...model.recovery import held_jobs, holder, unsaved_copies
 from ...work.report import SILENT
-from ..move.several import migrate_all
+from ..moving.several import migrate_all
 from . import holds
 from .context import Recovery
 from .keys import with_loaded_keys

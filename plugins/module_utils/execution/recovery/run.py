@@ -19,9 +19,9 @@ from ...model.state import ClusterState
 from ...planning.replication.replica_set import JobChange
 from ...work.record import Records
 from ...work.report import SILENT, Report
-from ..failover.last_seen import was_member
 from ..locate import find_node
 from ..node.host import Host
+from ..node.last_seen import was_member
 from ..replication.read import check_rights
 from ..replication.writes import write
 from ..rights import read_rights, require

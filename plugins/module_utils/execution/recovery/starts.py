@@ -11,16 +11,17 @@ from functools import partial
 from ...api import read
 from ...api.errors import PermissionDenied, TaskFailed
 from ...model.cluster import Guest
+from ...model.guest_config import config_path
 from ...model.record import RecordedGuest
 from ...planning.recovery.datasets import locked_roots
 from ...planning.recovery.plan import Casualty, dataset_name
 from ...work.engine import Group, drive, wait
 from ...work.report import Row
 from ...work.steps import ClusterSteps, Lane, Steps
-from ..failover.boot import Boot, in_container, start_guest
+from ..guest.boot import Boot, in_container
+from ..guest.proofs import is_address
+from ..guest.start import start_guest
 from ..locate import read_resources
-from ..offsite.hosts import config_path
-from ..proofs import is_address
 from .context import Recovery
 
 

@@ -17,7 +17,7 @@ from ...checks.finding import Finding
 from ...checks.remote import SOURCE_KEPT
 from ...model.cluster import Guest
 from ...model.quantity import count
-from ...planning.preflight.request import Options
+from ...planning.placement.options import Options
 from ...planning.remote.plan import PlannedTransfer, RemotePlanner
 from ...planning.remote.rebuild import TOGETHER_OR_APART
 from ...work.engine import Group, drive

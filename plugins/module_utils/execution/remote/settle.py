@@ -18,7 +18,7 @@ from ...model.remote import GuestCopy, Transfer
 from ...model.storage import takes_disks
 from ...work.owner import NotOwner
 from ...work.steps import ClusterSteps, Steps
-from ..failover.boot import start_guest
+from ..guest.start import start_guest
 from . import belongings, deletion
 from .attempt import Attempt, Reception, reception
 from .result import TransferResult

@@ -34,7 +34,7 @@ from ...model.guest_config import GuestConfig, guest_config
 from ...work.owner import require_controller
 from ...work.report import Row
 from ...work.steps import ClusterSteps, Lane
-from ..failover.boot import start_guest
+from ..guest.start import start_guest
 from ..move.start import find_started
 from . import outcome as disk_outcome
 from .in_progress import MOVE_TASKS, running_move, take_up

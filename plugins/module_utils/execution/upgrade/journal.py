@@ -16,7 +16,7 @@ from typing import Any
 
 from ...api.errors import Invalid
 from ...inputs.files import read_json
-from ..drain.journal import private
+from ..moving.journal import private
 
 VERSION = 2
 

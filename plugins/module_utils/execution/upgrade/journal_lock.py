@@ -15,7 +15,7 @@ from typing import Any
 from ...api.errors import Conflict
 from ...model.record import OwnerProcess
 from ...work.owner import is_dead, playbook_owner
-from ..drain.journal import private
+from ..moving.journal import private
 from .journal import writable
 
 

@@ -15,7 +15,7 @@ from ...model.grouped import grouped
 from ...model.propstring import natural
 from ...model.protection import better_at_home
 from ...model.quantity import count, duration, few, gib
-from ...model.record import RecordedGuest
+from ...model.record import RecordedGuest, union
 from ...model.state import ClusterState
 from ...planning.placement.plan import How, Plan
 from ...planning.placement.policy import Homing, NodeNeeds, Policy
@@ -24,9 +24,8 @@ from ...planning.upgrade.planner import plan_renewal, plan_repair, plan_return
 from ...planning.upgrade.progress import NodeStep, Reboot
 from ...work.report import Report, Row, label_of
 from ..drain import drain
-from ..drain.record import union
 from ..drain.request import from_options
-from ..policy import for_cluster
+from ..move.policy import for_cluster
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
 from .effect import old_vms
 from .readiness import wait_for_backups, wait_for_moves

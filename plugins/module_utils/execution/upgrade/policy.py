@@ -13,7 +13,7 @@ from ...model.codec import Malformed, built
 from ...model.state import ClusterState
 from ...planning.placement.policy import Homing, NodeNeeds, Policy
 from ...planning.upgrade.rounds import parse_parallel_nodes
-from ..policy import move_policy
+from ..move.policy import move_policy
 from ..rights import FIX
 
 NEEDS = frozenset(item.name for item in fields(NodeNeeds))

@@ -26,9 +26,9 @@ from ...work.owner import NotOwner
 from ...work.record import Lease, Records
 from ...work.report import Report
 from ..locate import checked, read_resources
+from ..move.policy import for_cluster
 from ..node.api_hosts import api_nodes
 from ..node.host import Host
-from ..policy import for_cluster
 from .journal import VERSION, add_facts, read_journal, write_journal
 from .request import UpgradeRequest
 

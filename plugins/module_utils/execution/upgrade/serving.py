@@ -11,8 +11,8 @@ from functools import partial
 from ...api.errors import TaskFailed
 from ...model.cluster import Guest
 from ...model.quantity import are, few
-from ..failover.boot import in_container
-from ..proofs import Proofs, failed_before
+from ..guest.boot import in_container
+from ..guest.proofs import Proofs, failed_before
 from .request import GUESTS_CHECK
 from .run import UpgradeRun, UpgradeTask
 

@@ -20,7 +20,7 @@ from ...model.state import ClusterState
 from ...model.version import ordered
 from ...planning.placement.plan import Plan, StepKind
 from ...planning.placement.policy import Policy
-from ...planning.preflight.verdict import check_cluster
+from ...planning.preflight import check_cluster
 from ...planning.upgrade.next_step import may_be_released
 from ...planning.upgrade.onboot import with_onboot
 from ...planning.upgrade.planner import plan_upgrade

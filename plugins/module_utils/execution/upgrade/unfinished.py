@@ -15,7 +15,7 @@ from ...model.record import WorkRecord
 from ...planning.placement.plan import plan_from
 from ...planning.upgrade.next_step import resumed_choices
 from ...planning.upgrade.progress import Reboot, UpgradeProgress
-from ..drain.journal import Journal
+from ..moving.journal import Journal
 from ..node.ceph import read_ceph_of
 from ..node.noout import CLUSTER
 from ..plan_origin import is_for_cluster

@@ -14,7 +14,7 @@ from ...model.guest_config import GuestConfig
 from ...model.move import Mode
 from ...model.state import ClusterState
 from ..placement.moves import Movers
-from ..preflight.request import Options
+from ..placement.options import Options
 
 PARTS = frozenset({"nodes", "guests", "guest_configs", "node_facts", "storages", "network", "mappings", "ha"})
 """What has to be known of the cluster."""

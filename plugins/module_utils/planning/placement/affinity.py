@@ -12,7 +12,7 @@ from ...model.cluster import Guest
 from ...model.ha_config import HaRule
 from ...model.placement import APART
 from ...model.state import ClusterState
-from ..preflight.request import Options
+from .options import Options
 
 
 @dataclass(frozen=True, slots=True)

@@ -17,7 +17,7 @@ from ...model.meant import meant, no_node, spelled
 from ...model.move import Mode, MoveFacts, natural_mode
 from ...model.precondition import Precondition
 from ...model.state import ClusterState
-from ..preflight.request import Options
+from .options import Options
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 
 from ...model.placement import WantedRule
 from ...model.release import Version, parse_version
-from ..preflight.request import Options
+from .options import Options
 from .plan import ParallelLimits
 
 AUTO = 0

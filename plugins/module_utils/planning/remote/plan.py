@@ -19,7 +19,7 @@ from ...model.remote import ClusterFacts, Departure, Transfer
 from ...model.running import RunningVm
 from ...model.state import ClusterState
 from ..placement.capacity import Ledger, need_of
-from ..preflight.request import Options
+from ..placement.options import Options
 from .rebuild import TOGETHER_OR_APART, Rebuild, namesake, suits
 
 _ON_SOURCE = (condition.condition, locks.guest_lock, tasks.guest_tasks, devices.passthrough, ties.controller)

@@ -7,7 +7,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from ...model.quantity import gib
+from .quantity import gib
 
 FIRMWARE_READS = 4 * 2**20
 """Bytes below which no kernel was loaded. The firmware reads 512 even from an empty disk."""

@@ -8,16 +8,16 @@ from collections.abc import Collection, Mapping
 from dataclasses import replace
 from typing import Any
 
-from ..api.session import Session
-from ..checks.judge import kinds
-from ..inputs.placement import parse_placement, placement_of
-from ..model.cluster import Guest, Node
-from ..planning.placement.budgets import budgets_of, parse_max_down
-from ..planning.placement.plan import ParallelLimits
-from ..planning.placement.policy import Pinned, Policy
-from .accepting import check_minimum, judging, names, requested
-from .move.request import MoveRequest
-from .proofs import Proofs, failed_before
+from ...api.session import Session
+from ...checks.judge import kinds
+from ...inputs.placement import parse_placement, placement_of
+from ...model.cluster import Guest, Node
+from ...planning.placement.budgets import budgets_of, parse_max_down
+from ...planning.placement.plan import ParallelLimits
+from ...planning.placement.policy import Pinned, Policy
+from ..accepting import check_minimum, judging, names, requested
+from ..guest.proofs import Proofs, failed_before
+from .request import MoveRequest
 
 PLACEMENT: dict[str, dict[str, Any]] = {"placement": {"type": "raw"}}
 POLICY: dict[str, dict[str, Any]] = {

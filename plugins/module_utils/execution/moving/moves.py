@@ -13,15 +13,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from ...api import read
-from ...api.errors import (
-    Blocked,
-    Conflict,
-    Locked,
-    MobilityError,
-    NotFound,
-    TimedOut,
-    TransientError,
-)
+from ...api.errors import Blocked, Conflict, Locked, MobilityError, NotFound, TimedOut, TransientError
 from ...api.session import Session
 from ...checks.condition import stranded
 from ...model.cluster import Guest
@@ -30,7 +22,7 @@ from ...model.grouped import grouped
 from ...model.ha import MOVING as HA_MOVING
 from ...model.move import Mode
 from ...model.quantity import and_more, count
-from ...model.record import RecordedGuest
+from ...model.record import RecordedGuest, union
 from ...planning.placement.budgets import budgets_of
 from ...planning.placement.plan import ParallelLimits
 from ...work.engine import Group, WaitNotice
@@ -47,7 +39,6 @@ from ..move.start import start
 from ..node.cordon import FRESH_S
 from .move_queue import MoveQueue
 from .other_runs import OtherRuns
-from .record import union
 from .replicas import ReplicaUpdates
 from .state import ALONG, DONE, FAILED, MOVING, WAITING, DrainMove, DrainState, cause
 from .view import ClusterView

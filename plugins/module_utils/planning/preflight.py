@@ -7,20 +7,20 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 
-from ...checks.finding import Finding, Severity
-from ...checks.pinned import pinned
-from ...model.cluster import Guest
-from ...model.propstring import natural
-from ...model.quantity import count
-from ...model.state import ClusterState
-from ..drain import judge_drain
-from ..failover.node_failure import NodeFailure, NodeFailures
-from ..placement.estimate import Estimate, Rates, estimate_move, total
-from ..placement.moves import Movers, find_guest, find_mode, find_node, judge_around
-from ..placement.plan import Plan
-from ..placement.policy import Policy
-from ..upgrade.planner import plan_repair
-from .request import Options
+from ..checks.finding import Finding, Severity
+from ..checks.pinned import pinned
+from ..model.cluster import Guest
+from ..model.propstring import natural
+from ..model.quantity import count
+from ..model.state import ClusterState
+from .drain import judge_drain
+from .failover.node_failure import NodeFailure, NodeFailures
+from .placement.estimate import Estimate, Rates, estimate_move, total
+from .placement.moves import Movers, find_guest, find_mode, find_node, judge_around
+from .placement.options import Options
+from .placement.plan import Plan
+from .placement.policy import Policy
+from .upgrade.planner import plan_repair
 
 
 @dataclass(frozen=True, slots=True)

@@ -23,17 +23,17 @@ from ...work.engine import OUTAGE, drive
 from ...work.record import Records
 from ...work.report import Report
 from ..changes import refuse_blocking
-from ..drain.journal import UnsavedJournal
-from ..drain.moves import StepMoves, is_calm
-from ..drain.other_runs import OtherRuns
-from ..drain.state import DONE, DrainMove, DrainState
-from ..drain.view import ClusterView
 from ..locate import find_guest, find_node, read_resources
-from ..policy import for_cluster, read_proofs
-from . import outcome
-from .migrate import require_budgets, run
-from .prepare import Around, MoveDecision, note_untouched, snapshot_for
-from .request import MoveRequest
+from ..move import outcome
+from ..move.migrate import require_budgets, run
+from ..move.policy import for_cluster, read_proofs
+from ..move.prepare import Around, MoveDecision, note_untouched, snapshot_for
+from ..move.request import MoveRequest
+from .journal import UnsavedJournal
+from .moves import StepMoves, is_calm
+from .other_runs import OtherRuns
+from .state import DONE, DrainMove, DrainState
+from .view import ClusterView
 
 Result = dict[str, Any]
 

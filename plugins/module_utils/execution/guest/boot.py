@@ -8,15 +8,13 @@ import contextlib
 import socket
 from collections.abc import Callable
 from dataclasses import dataclass
-from functools import partial
 from typing import Any
 
-from ...api.errors import ApiError, MaybeSent, MobilityError, PermissionDenied, TaskFailed
-from ...model.condition import guest_status
-from ...planning.failover.boot import boot_problem, counter, is_empty
+from ...api.errors import ApiError, MobilityError, PermissionDenied, TaskFailed
+from ...model.boot import boot_problem, counter, is_empty
 from ...work.steps import ClusterSteps, Steps
+from .start import POLL, start_guest
 
-POLL = 3.0
 STILL = 60.0
 """Seconds for which a guest is watched that has nothing to prove that it has booted."""
 _NO_SYSTEMD = "[ ! -d /run/systemd/system ]"
@@ -30,45 +28,11 @@ SERVICES = (
 """One succeeds in a container when its services have started: that for systemd, or that for OpenRC and SysV init."""
 OTHER_INIT = f"{_NO_SYSTEMD} && [ ! -d /run/openrc ] && ! runlevel"
 """Succeeds in a container that has none of these, such as one that runs a single program."""
-LOST_ANSWER_S = 10.0
-"""Time for a start whose answer was lost."""
-QUEUED_S = 240.0
-"""Time for a start that the HA manager has only queued."""
 
 
 def in_container(vmid: int, command: str) -> list[str]:
     """Return the words that run the command of a proof in a container, from the shell of its node."""
     return ["timeout", "10", "pct", "exec", str(vmid), "--", "sh", "-c", command]
-
-
-def start_guest(cluster: ClusterSteps, path: str, *, ask: Callable[[], Any] | None = None, ha: bool = False) -> Steps:
-    """Start a guest unless it runs, and wait until it does. Return whether it was asked to start.
-
-    :param ask: sends the request, and returns its task if there is one. :raises MobilityError: it does not run.
-    """
-    session = cluster.session
-
-    def runs() -> bool:
-        return guest_status(session.get(f"{path}/status/current")) == "running"
-
-    if (yield from cluster.ask(runs)):
-        return False
-    failure: MobilityError | None = None
-    patience = QUEUED_S if ha else 0.0
-    try:
-        if task := (yield from cluster.ask(ask or partial(session.post, f"{path}/status/start"))):
-            yield from cluster.follow(task)
-    except MaybeSent as error:
-        failure, patience = error, max(patience, LOST_ANSWER_S)
-    except (ApiError, TaskFailed) as error:
-        # An interrupted run may have asked for it too.
-        failure, patience = error, 0.0
-    until = session.clock.monotonic() + patience
-    while not (yield from cluster.ask(runs)):
-        if session.clock.monotonic() >= until:
-            raise failure or TaskFailed("It was started, but does not run.")
-        yield POLL
-    return True
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

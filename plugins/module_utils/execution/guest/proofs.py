@@ -10,14 +10,14 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any
 
-from ..api.errors import Lost, PermissionDenied, TaskFailed, TransientError, Unsupported
-from ..api.session import Session
-from ..model.cluster import Guest
-from ..model.quantity import are, few
-from ..work.engine import Group, wait
-from ..work.steps import ClusterSteps, Lane, Steps
-from .failover.boot import Boot
-from .rights import read_rights, require
+from ...api.errors import Lost, PermissionDenied, TaskFailed, TransientError, Unsupported
+from ...api.session import Session
+from ...model.cluster import Guest
+from ...model.quantity import are, few
+from ...work.engine import Group, wait
+from ...work.steps import ClusterSteps, Lane, Steps
+from ..rights import read_rights, require
+from .boot import Boot
 
 FIRST_LOOK_S = 6.0
 """Before the work, a guest gets a few attempts, so that one lost packet does not excuse it later."""

@@ -1,0 +1,49 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Starts a guest, and waits until it runs."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+from typing import Any
+
+from ...api.errors import ApiError, MaybeSent, MobilityError, TaskFailed
+from ...model.condition import guest_status
+from ...work.steps import ClusterSteps, Steps
+
+POLL = 3.0
+LOST_ANSWER_S = 10.0
+"""Time for a start whose answer was lost."""
+QUEUED_S = 240.0
+"""Time for a start that the HA manager has only queued."""
+
+
+def start_guest(cluster: ClusterSteps, path: str, *, ask: Callable[[], Any] | None = None, ha: bool = False) -> Steps:
+    """Start a guest unless it runs, and wait until it does. Return whether it was asked to start.
+
+    :param ask: sends the request, and returns its task if there is one. :raises MobilityError: it does not run.
+    """
+    session = cluster.session
+
+    def runs() -> bool:
+        return guest_status(session.get(f"{path}/status/current")) == "running"
+
+    if (yield from cluster.ask(runs)):
+        return False
+    failure: MobilityError | None = None
+    patience = QUEUED_S if ha else 0.0
+    try:
+        if task := (yield from cluster.ask(ask or partial(session.post, f"{path}/status/start"))):
+            yield from cluster.follow(task)
+    except MaybeSent as error:
+        failure, patience = error, max(patience, LOST_ANSWER_S)
+    except (ApiError, TaskFailed) as error:
+        # An interrupted run may have asked for it too.
+        failure, patience = error, 0.0
+    until = session.clock.monotonic() + patience
+    while not (yield from cluster.ask(runs)):
+        if session.clock.monotonic() >= until:
+            raise failure or TaskFailed("It was started, but does not run.")
+        yield POLL
+    return True
