@@ -22,13 +22,14 @@ from .api.connection import from_options
 from .api.errors import Blocked, Invalid, MobilityError, NotFound
 from .api.session import Session
 from .api.writes import Writes
+from .execution.move.policy import UNITS
 from .execution.rights import explained
 from .failure import BUGS, bug_result, failure_result, with_changes
 from .inputs.guests import KEYS, SELECTING, as_conditions, parse_guests
 from .inputs.nodes import respell_nodes, typed_nodes
 from .inputs.storages import filters_by_storage, respell_storages, typed_storages
 from .model.meant import meant, no_choice, spelled
-from .model.quantity import kib, megabytes, seconds
+from .model.quantity import megabytes, seconds
 from .model.thresholds import Thresholds
 from .work.report import Report
 
@@ -50,12 +51,12 @@ CONNECTION_SPEC: dict[str, dict[str, Any]] = {
 }
 
 _DURATIONS = """
-    api_timeout timeout boot_timeout restart_timeout stop_timeout sync_max_age start_for rpo rpo_by_tag warn_after
-    crit_after clock_offset replica_interval max_pause max_lifetime expire
+    api_timeout timeout stop_timeout start_for rpo rpo_by_tag warn_after crit_after clock_offset replica_interval
+    max_lifetime expire
 """
 _TYPED: dict[str, Callable[[Any], float]] = {
     **dict.fromkeys(_DURATIONS.split(), seconds),
-    "bwlimit": kib,
+    **UNITS,
     "rate": megabytes,
 }
 """How the value of an option becomes a number, by the name that it has in every module."""

@@ -10,8 +10,9 @@ from dataclasses import replace
 
 from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.collect import EVERYTHING
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import ClusterState
-from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import AUTO, Pinned, Policy
+from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Pinned
 from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.planner import plan_upgrade
+from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.policy import AUTO, UpgradePolicy
 from pve_lab.cluster_file.generate import generate
 from tests.agreement.session import snapshot
 from tests.conformance.client import Lab
@@ -19,7 +20,9 @@ from tests.unit.placement.witness import Witness
 from tools.debian import provide
 
 MUST_BE_ZERO = ("upgrade_rounds_breaches",)
-POLICY = Policy(stopped=False, pinned=Pinned.STOP, parallel_nodes=AUTO, api_nodes=frozenset({"pve1", "pve2", "pve3"}))
+POLICY = UpgradePolicy(
+    stopped=False, pinned=Pinned.STOP, parallel_nodes=AUTO, api_nodes=frozenset({"pve1", "pve2", "pve3"})
+)
 GROUP = "00000000-0000-0000-0000-000000000001"
 
 

@@ -11,8 +11,8 @@ import sys
 import time
 
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.plan import Plan
-from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Homing, Policy
 from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.planner import plan_upgrade
+from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.policy import Homing, UpgradePolicy
 from tests.unit.placement.exact import gap
 from tests.unit.placement.witness import Witness
 from tests.unit.placement.world import Wish, draw
@@ -24,7 +24,7 @@ SEEDS = range(3)
 BIG = 32
 GUESTS = (500, 2000, 5000)
 INSTANCES = range(40)
-NEVER = Policy(homing=Homing.NEVER, stopped=False)
+NEVER = UpgradePolicy(homing=Homing.NEVER, stopped=False)
 
 
 def upgrade(seed: int, wish: Wish) -> Plan:

@@ -13,9 +13,10 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
     NotFound,
     TaskFailed,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Pinned, Policy
+from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Pinned
 from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_cluster
 from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.planner import plan_upgrade
+from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.policy import UpgradePolicy
 from ansible_collections.pve.mobility.plugins.module_utils.work.owner import NotOwner
 from ansible_collections.pve.mobility.plugins.module_utils.work.record import Records
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.printer import Terminal
@@ -213,7 +214,8 @@ def test_a_budget_that_cannot_be_kept_is_a_problem_of_the_plan(journal, guests):
     with pytest.raises(Blocked, match="max_down allows 1 of the guests with the tag dns"):
         drain(lab, journal(), max_down={"dns": 1}, pinned="stop")
     plans = [
-        plan_upgrade(snapshot(lab, "pve1"), Policy(pinned=Pinned.STOP, max_down={"dns": limit})) for limit in (1, 2)
+        plan_upgrade(snapshot(lab, "pve1"), UpgradePolicy(pinned=Pinned.STOP, max_down={"dns": limit}))
+        for limit in (1, 2)
     ]
     assert [plan.ok for plan in plans] == [False, True]
 

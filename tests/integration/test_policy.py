@@ -4,11 +4,13 @@
 
 import itertools
 from contextlib import contextmanager, nullcontext
+from dataclasses import fields
 from unittest import mock
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.execution.move.policy import POLICY
+from ansible_collections.pve.mobility.plugins.module_utils.execution.move.policy import KEPT, POLICY
+from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.progress import UpgradeChoices
 from tests.chaos.wire import connected
 from tests.integration import recovery_case
 from tests.integration.as_user import call
@@ -186,6 +188,10 @@ def test_a_proof_that_failed_before_stops_nothing_but_counts_as_down(command):
 
 def test_no_option_is_left_out():
     assert OBEYED.keys() == POLICY.keys()
+
+
+def test_the_record_of_an_upgrade_has_a_field_for_each_option_that_is_kept():
+    assert POLICY.keys() & {field.name for field in fields(UpgradeChoices)} == set(KEPT)
 
 
 @pytest.mark.parametrize("playbook", ["migrate", "evacuate_node", "rolling_upgrade", "recover_node", "apply"])

@@ -17,13 +17,13 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.co
     collect,
 )
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.plan import Plan, Step, StepKind
-from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import (
+from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Pinned
+from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.planner import plan_upgrade
+from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.policy import (
     Homing,
     NodeNeeds,
-    Pinned,
-    Policy,
+    UpgradePolicy,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.planner import plan_upgrade
 from pve_lab.pve.upgrade import install
 from tests.conformance.client import Lab
 from tests.integration.drain_case import MOVED, drain, start, where
@@ -62,7 +62,7 @@ def cluster(seed: int, versions: tuple[str, ...] = (OLD,)) -> Lab:
     return lab
 
 
-def plan(lab: Lab, policy: Policy) -> Plan:
+def plan(lab: Lab, policy: UpgradePolicy) -> Plan:
     session = LabSession(lab)
     with reading(session):
         return plan_upgrade(collect(session, SnapshotParts(EVERYTHING)), policy)
@@ -91,7 +91,7 @@ def test_no_guest_returns_from_a_new_node_to_an_old_one(seed: int | None, tmp_pa
     lab = cluster(seed) if seed is not None else Lab.from_file(DEMO)
     lab.advance(240.0)
     before = where(lab)
-    found = plan(lab, Policy(homing=list(Homing)[(seed or 0) % 3], goal=NEW, pinned=Pinned.STOP))
+    found = plan(lab, UpgradePolicy(homing=list(Homing)[(seed or 0) % 3], goal=NEW, pinned=Pinned.STOP))
     assert found.ok, found.problems
     seen_on_new: set[int] = set()
     for step in found.steps:
@@ -118,7 +118,7 @@ def test_nothing_is_refused_that_was_planned_for_mixed_versions(seed: int, tmp_p
 def test_a_stopped_upgrade_says_first_that_guests_cannot_leave(tmp_path: Path) -> None:
     """The first node has new packages and its guests, but was not restarted."""
     lab = cluster(0)
-    old = plan(lab, Policy(goal=NEW))
+    old = plan(lab, UpgradePolicy(goal=NEW))
     first = old.steps[0].node
     install(lab.cluster, lab.cluster.nodes[first])
     for vmid in lab.cluster.nodes[first].running:
@@ -129,11 +129,11 @@ def test_a_stopped_upgrade_says_first_that_guests_cannot_leave(tmp_path: Path) -
     lab.gateway.log.clear()
     with pytest.raises(Blocked, match="Upgrade another node first"):
         drain(lab, tmp_path / "old", node=first, plan=old.as_dict(), step=1)
-    alone = plan(lab, Policy(only=(first,)))
+    alone = plan(lab, UpgradePolicy(only=(first,)))
     assert any(f"cannot leave {first}" in problem for problem in alone.problems)
     assert lab.gateway.log.writes == 0
 
-    new = plan(lab, Policy(goal=NEW, needs={first: NodeNeeds(upgrade=False)}))
+    new = plan(lab, UpgradePolicy(goal=NEW, needs={first: NodeNeeds(upgrade=False)}))
     assert new.ok and new.steps[-1].node == first
     for step in new.steps:
         carry_out(lab, new, step, tmp_path)

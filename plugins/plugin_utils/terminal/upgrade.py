@@ -15,7 +15,7 @@ from ansible.utils.display import Display
 from ...module_utils.model.errors import Invalid
 from ...module_utils.model.state import ClusterState
 from ...module_utils.planning.placement.plan import Plan
-from ...module_utils.planning.placement.policy import Policy
+from ...module_utils.planning.upgrade.policy import UpgradePolicy
 from ...module_utils.planning.upgrade.window import WindowForecast
 from ...module_utils.work.report import Report
 from ..reports import maintenance as work_report
@@ -49,7 +49,7 @@ class UpgradeTerminal:
         if not self.variables["auto"] and _ask(f"\n{question} Type yes to start:") != b"yes":
             raise Invalid(f"Nothing was started: the answer was not yes. {_AUTO}")
 
-    def show_plan(self, plan: Plan, state: ClusterState, policy: Policy, forecast: WindowForecast) -> None:
+    def show_plan(self, plan: Plan, state: ClusterState, policy: UpgradePolicy, forecast: WindowForecast) -> None:
         plain = plan.as_dict()
         self.report.say("")
         for text, colour in plan_show.upgrade_lines(plain):

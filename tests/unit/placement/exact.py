@@ -18,8 +18,9 @@ import highspy
 
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import ClusterState
-from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Pinned, Policy
+from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Pinned
 from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.planner import plan_upgrade
+from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.policy import UpgradePolicy
 
 from .world import Wish, draw
 
@@ -94,7 +95,7 @@ def gap(seed: int) -> float | None:
     state = draw(seed, wish)
     busy = (str(state.ha.master), str(state.local)) if state.ha is not None else ()
     best = fewest_moves(state, last=tuple(dict.fromkeys(busy)))
-    plan = plan_upgrade(state, Policy(stopped=False, pinned=Pinned.SKIP))
+    plan = plan_upgrade(state, UpgradePolicy(stopped=False, pinned=Pinned.SKIP))
     if not best:
         return None
     assert not plan.left, f"seed {seed}: the planner gives up {plan.left[0].node}, and there is a way"

@@ -22,8 +22,9 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.pl
     StepKind,
     plan_from,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Homing, Pinned, Policy
+from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Pinned
 from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.planner import plan_upgrade
+from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.policy import Homing, UpgradePolicy
 
 from .witness import Witness
 from .world import NEW_MIX, OLD_MIX, Wish, draw
@@ -71,7 +72,7 @@ def explained(state: ClusterState, plan: Plan, node: str) -> None:
 @given(SEEDS, WISHES)
 def test_drain(seed: int, wish: Wish) -> None:
     state = draw(seed, wish)
-    policy = Policy(pinned=Pinned.SKIP)
+    policy = UpgradePolicy(pinned=Pinned.SKIP)
     node = state.guests[0].node if state.guests else state.nodes[0].name
     plan = plan_drain(state, node, policy)
     assert not plan.proof.broken
@@ -89,7 +90,7 @@ def test_drain(seed: int, wish: Wish) -> None:
 @given(SEEDS, WISHES, st.sampled_from(list(Pinned)), st.sampled_from(list(Homing)), st.booleans())
 def test_upgrade(seed: int, wish: Wish, pinned: Pinned, homing: Homing, stopped: bool) -> None:
     state = draw(seed, wish)
-    policy = Policy(pinned=pinned, homing=homing, stopped=stopped)
+    policy = UpgradePolicy(pinned=pinned, homing=homing, stopped=stopped)
     plan = plan_upgrade(state, policy)
     assert not plan.proof.broken
     assert Witness(state, plan, policy).watch() == []
@@ -116,7 +117,7 @@ def test_upgrade_of_many_nodes(seed: int, nodes: int, rules: int) -> None:
     state = draw(
         seed, Wish(nodes=nodes, guests=nodes * 8, rules=rules, versions=(("9.1.4",), OLD_MIX, NEW_MIX)[seed % 3])
     )
-    policy = Policy(pinned=Pinned.SKIP, stopped=False)
+    policy = UpgradePolicy(pinned=Pinned.SKIP, stopped=False)
     plan = plan_upgrade(state, policy)
     assert not plan.proof.broken
     assert Witness(state, plan, policy).watch() == []

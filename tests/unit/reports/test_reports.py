@@ -14,9 +14,9 @@ import pytest
 from ansible import context
 
 from ansible_collections.pve.mobility.plugins.module_utils.checks.judge import kinds
-from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Policy
 from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_cluster, check_drain
 from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.planner import plan_upgrade
+from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.policy import UpgradePolicy
 from ansible_collections.pve.mobility.plugins.plugin_utils import preflight_result
 from ansible_collections.pve.mobility.plugins.plugin_utils.reports import maintenance as work_report
 from ansible_collections.pve.mobility.plugins.plugin_utils.reports import page
@@ -45,7 +45,7 @@ def of_preflight() -> str:
 
 
 def of_plan() -> str:
-    plan = plan_upgrade(STATE, Policy(only=("pve1",))).as_dict()
+    plan = plan_upgrade(STATE, UpgradePolicy(only=("pve1",))).as_dict()
     return page.render("plan", plan_page.values(plan, STATE, 10.0))
 
 
@@ -85,7 +85,7 @@ def test_the_timeline_compares_plan_and_work() -> None:
         ("104", (0.0, 5.0), [(0, 9.0)]),
         ("105", (0.0, 5.0), [(20, 9.0)]),
     ]
-    plan = plan_upgrade(STATE, Policy()).as_dict()
+    plan = plan_upgrade(STATE, UpgradePolicy()).as_dict()
     first, second = (step["node"] for step in plan["steps"][:2])
     upgrade = work_report.of_nodes("", [{"name": first, "state": "done", "times": {"drain": 60, "reboot": 90}}])
     rows = work_report.values(upgrade, plan, None)["timeline"]

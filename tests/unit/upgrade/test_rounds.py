@@ -13,15 +13,15 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.errors import I
 from ansible_collections.pve.mobility.plugins.module_utils.model.ha_config import HaRule
 from ansible_collections.pve.mobility.plugins.module_utils.model.votes import Votes
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.plan import rounds_of
-from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import (
+from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.policy import Pinned
+from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.proof import prove
+from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.planner import plan_upgrade
+from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.policy import (
     AUTO,
     Homing,
     NodeNeeds,
-    Pinned,
-    Policy,
+    UpgradePolicy,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.proof import prove
-from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.planner import plan_upgrade
 from ansible_collections.pve.mobility.plugins.module_utils.planning.upgrade.rounds import obstacle, parse_parallel_nodes
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.plan import upgrade_lines
 from tests.agreement.session import snapshot
@@ -31,7 +31,7 @@ from tests.unit.placement.witness import Witness
 from tests.unit.placement.world import draw
 
 NAMES = [f"pve{number}" for number in range(1, 13)]
-POLICY = Policy(stopped=False, parallel_nodes=AUTO, api_nodes=frozenset(NAMES))
+POLICY = UpgradePolicy(stopped=False, parallel_nodes=AUTO, api_nodes=frozenset(NAMES))
 REPLICATED = {"node": "pve2", "name": "db", "disk": "tank:4G", "replicate": {"pve3": {"last_sync": "1m"}}}
 
 
@@ -117,7 +117,7 @@ def test_shutdowns_of_a_round_keep_to_the_budget():
 def test_the_replay_refuses_a_round_that_is_too_large():
     state = cluster(3, [REPLICATED])
     plan = plan_upgrade(state, POLICY)
-    broken = " ".join(prove(state, plan.moves, [replace(step, round=1) for step in plan.steps], Policy()).broken)
+    broken = " ".join(prove(state, plan.moves, [replace(step, round=1) for step in plan.steps], UpgradePolicy()).broken)
     assert all(words in broken for words in ("no vote", "no API host", "no copy of guest 100", "would still run"))
 
 
@@ -132,7 +132,7 @@ def test_other_values_are_refused(value):
 def test_random_clusters(seed, wish, pinned, homing, parallel):
     state = draw(seed, replace(wish, nodes=wish.nodes + 4))
     state = replace(state, votes=Votes({node.name: 1 for node in state.nodes}), parts=(*state.parts, "ceph"))
-    policy = Policy(stopped=False, pinned=pinned, homing=homing, parallel_nodes=parallel)
+    policy = UpgradePolicy(stopped=False, pinned=pinned, homing=homing, parallel_nodes=parallel)
     plan = plan_upgrade(state, policy)
     assert not plan.proof.broken
     assert Witness(state, plan, policy).watch() == []

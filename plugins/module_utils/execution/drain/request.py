@@ -14,7 +14,7 @@ from ...inputs.files import read_document
 from ...planning.placement.plan import Plan, Step, plan_from
 from ...planning.placement.policy import Pinned, Policy
 from ..accepting import check_minimum, requested
-from ..move.policy import each_move, move_policy
+from ..move.policy import KEPT, each_move, move_policy
 from ..move.request import MoveRequest
 
 
@@ -66,8 +66,14 @@ class DrainRequest:
             "to": ",".join(sorted(policy.to or ())) or "all nodes",
             "stopped": str(policy.stopped).lower(),
             "exclude": ",".join(map(str, sorted(policy.exclude))) or "none",
-            "max_down": ",".join(f"{tag}={limit}" for tag, limit in sorted(policy.max_down.items())) or "none",
+            **{name: _as_text(getattr(policy if hasattr(policy, name) else self.move, name)) for name in KEPT},
         }
+
+
+def _as_text(value: Any) -> str:
+    if isinstance(value, Mapping):
+        return ",".join(f"{key}={item}" for key, item in sorted(value.items())) or "none"
+    return str(value)
 
 
 def from_options(options: Mapping[str, Any]) -> DrainRequest:

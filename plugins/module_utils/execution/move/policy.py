@@ -4,14 +4,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
-from dataclasses import replace
-from typing import Any
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import dataclass, replace
+from typing import Any, TypeVar
 
 from ...api.session import Session
 from ...checks.judge import kinds
 from ...inputs.placement import parse_placement, placement_of
 from ...model.cluster import Guest, Node
+from ...model.quantity import kib, seconds
 from ...planning.placement.budgets import budgets_of, parse_max_down
 from ...planning.placement.plan import ParallelLimits
 from ...planning.placement.policy import Pinned, Policy
@@ -19,27 +20,51 @@ from ..accepting import check_minimum, judging, names, requested
 from ..guest.proofs import Proofs, failed_before
 from .request import MoveRequest
 
-PLACEMENT: dict[str, dict[str, Any]] = {"placement": {"type": "raw"}}
-POLICY: dict[str, dict[str, Any]] = {
-    "parallel": {"type": "int", "default": 4},
-    "parallel_target": {"type": "int"},
-    "parallel_cluster": {"type": "int"},
-    "max_down": {"type": "dict"},
-    "max_pause": {"type": "str"},
-    "bwlimit": {"type": "str"},
-    "target_storage": {"type": "raw"},
-    "with_conntrack_state": {"type": "bool"},
-    "restart_timeout": {"type": "str"},
-    "sync_first": {"type": "bool"},
-    "sync_max_age": {"type": "str", "default": "15m"},
-    "proof": {"type": "str", "default": ""},
-    "proof_by_tag": {"type": "dict", "default": {}},
-    "boot_timeout": {"type": "str", "default": "5m"},
-    **PLACEMENT,
+_Policy = TypeVar("_Policy", bound=Policy)
+
+
+@dataclass(frozen=True, slots=True)
+class Option:
+    """All that is to say about one option of the policy.
+
+    :ivar type: as Ansible names it.
+    :ivar unit: reads what people type, such as ``88s``, as a number.
+    :ivar kept: work that is resumed keeps the value with which it started.
+    """
+
+    type: str
+    default: Any = None
+    unit: Callable[[Any], float] | None = None
+    kept: bool = False
+
+    @property
+    def spec(self) -> dict[str, Any]:
+        return {"type": self.type} if self.default is None else {"type": self.type, "default": self.default}
+
+
+POLICY = {
+    "parallel": Option("int", 4),
+    "parallel_target": Option("int"),
+    "parallel_cluster": Option("int"),
+    "max_down": Option("dict", kept=True),
+    "max_pause": Option("str", unit=seconds),
+    "bwlimit": Option("str", unit=kib),
+    "target_storage": Option("raw"),
+    "with_conntrack_state": Option("bool"),
+    "restart_timeout": Option("str", unit=seconds),
+    "sync_first": Option("bool"),
+    "sync_max_age": Option("str", "15m", unit=seconds),
+    "proof": Option("str", ""),
+    "proof_by_tag": Option("dict", {}),
+    "boot_timeout": Option("str", "5m", unit=seconds),
+    "placement": Option("raw"),
 }
 """Every module and playbook that moves guests takes these. ``doc_fragments/policy.py`` describes them."""
-WHOLE: dict[str, dict[str, Any]] = {**POLICY, "policy": {"type": "dict"}}
-"""With the option by which roles and playbooks hand them on; see ``surface.with_policy``."""
+UNITS = {name: option.unit for name, option in POLICY.items() if option.unit}
+KEPT = tuple(name for name, option in POLICY.items() if option.kept)
+PLACEMENT = {"placement": POLICY["placement"].spec}
+WHOLE = {name: option.spec for name, option in POLICY.items()} | {"policy": {"type": "dict"}}
+"""As Ansible checks them, with the option by which roles and playbooks hand them on; see ``surface.with_policy``."""
 
 
 def move_policy(options: Mapping[str, Any], *, parallel_in_all: bool = False) -> Policy:
@@ -98,7 +123,9 @@ def read_proofs(
     return request, replace(policy, failing=vmids), [failed_before(failing)] if failing else []
 
 
-def for_cluster(policy: Policy, guests: Collection[Guest], nodes: Collection[Node], *, lenient: bool = False) -> Policy:
+def for_cluster(
+    policy: _Policy, guests: Collection[Guest], nodes: Collection[Node], *, lenient: bool = False
+) -> _Policy:
     """Return the policy with the guests of its placement rules. See :func:`placement_of`."""
     placement = placement_of(policy.rules, policy.max_down, guests, [node.name for node in nodes], lenient=lenient)
     return replace(policy, judge=replace(policy.judge, placement=placement))

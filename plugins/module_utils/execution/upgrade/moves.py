@@ -18,9 +18,9 @@ from ...model.quantity import count, duration, few, gib
 from ...model.record import RecordedGuest, union
 from ...model.state import ClusterState
 from ...planning.placement.plan import How, Plan
-from ...planning.placement.policy import Homing, NodeNeeds, Policy
 from ...planning.upgrade.batches import Batch, as_one_step
 from ...planning.upgrade.planner import plan_renewal, plan_repair, plan_return
+from ...planning.upgrade.policy import Homing, NodeNeeds, UpgradePolicy
 from ...planning.upgrade.progress import NodeStep, Reboot
 from ...work.report import Report, Row, label_of
 from ..drain import drain
@@ -183,7 +183,7 @@ def _warn(run: UpgradeRun, name: str, notes: list[str]) -> None:
     run.note(name, notes=notes)
 
 
-def _when_calm(run: UpgradeRun, homes: Mapping[int, str]) -> tuple[ClusterState, Policy]:
+def _when_calm(run: UpgradeRun, homes: Mapping[int, str]) -> tuple[ClusterState, UpgradePolicy]:
     wait_for_backups(run.task)
     wait_for_moves(run.task, homes)
     state = collect(run.session, SnapshotParts(EVERYTHING | {"history"}))

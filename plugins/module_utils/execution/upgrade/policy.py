@@ -11,7 +11,7 @@ from typing import Any
 from ...api.errors import Invalid, PermissionDenied
 from ...model.codec import Malformed, built
 from ...model.state import ClusterState
-from ...planning.placement.policy import Homing, NodeNeeds, Policy
+from ...planning.upgrade.policy import Homing, NodeNeeds, UpgradePolicy
 from ...planning.upgrade.rounds import parse_parallel_nodes
 from ..move.policy import move_policy
 from ..rights import FIX
@@ -20,10 +20,10 @@ NEEDS = frozenset(item.name for item in fields(NodeNeeds))
 """What the planner takes from a result of ``node_packages``."""
 
 
-def upgrade_policy(options: Mapping[str, Any]) -> Policy:
+def upgrade_policy(options: Mapping[str, Any]) -> UpgradePolicy:
     """Return the policy for the options of ``upgrade_plan``. :raises Invalid: one of them is wrong."""
     return replace(
-        move_policy(options),
+        UpgradePolicy.of(move_policy(options)),
         homing=Homing(options["homing"]),
         only=tuple(options["nodes"]) if options["nodes"] else None,
         order=tuple(options["order"]),

@@ -12,12 +12,13 @@ from typing import Any
 from ...api.errors import Invalid
 from ...model.codec import built, plain
 from ...model.meant import meant
-from ...model.quantity import kib, seconds
+from ...model.quantity import seconds
 from ...planning.placement.budgets import parse_max_down
-from ...planning.placement.policy import Policy
+from ...planning.upgrade.policy import UpgradePolicy
 from ...planning.upgrade.progress import Reboot, UpgradeChoices
 from ...work.stores import state_folder
 from ..accepting import check_minimum, requested
+from ..move.policy import UNITS
 from ..node.ready import CHECKS, NODE_CHECKS
 from ..packages.major import is_acceptance
 from .policy import upgrade_policy
@@ -60,8 +61,8 @@ class UpgradeRequest:
         """Return the options with what an earlier run has chosen."""
         return {**self.options, **plain(choices)}
 
-    def policy(self, choices: UpgradeChoices, needs: Mapping[str, Any]) -> Policy:
-        usual = Policy()
+    def policy(self, choices: UpgradeChoices, needs: Mapping[str, Any]) -> UpgradePolicy:
+        usual = UpgradePolicy()
         estimates = {"restart_seconds": usual.restart, "install_seconds": usual.install}
         return upgrade_policy(self.options_for(choices) | estimates | {"goal": choices.goal or None, "needs": needs})
 
@@ -79,16 +80,9 @@ def from_variables(variables: Mapping[str, Any], explicit: Collection[str] = ())
     options = {**variables, "target_storage": variables["target_storage"] or None}
     options["goal"] = options["goal"].strip()
     options["max_down"] = parse_max_down(options["max_down"])
-    for name, read in {
-        "bwlimit": kib,
-        "max_pause": seconds,
-        **{
-            name: seconds
-            for name in ("restart_timeout", "sync_max_age", "boot_timeout")
-            if options.get(name) is not None
-        },
-        **{f"{name}_timeout": seconds for name in _TIMEOUTS},
-    }.items():
+    units = {name: read for name, read in UNITS.items() if options.get(name) is not None}
+    units |= {f"{name}_timeout": seconds for name in _TIMEOUTS}
+    for name, read in units.items():
         try:
             options[name] = read(options[name])
         except ValueError as problem:

@@ -20,7 +20,7 @@ from ...model.grouped import grouped
 from ...model.quantity import count, few
 from ...model.record import RecordFlag, RecordOwner, WorkRecord, printable
 from ...planning.placement.plan import Plan
-from ...planning.placement.policy import Policy
+from ...planning.upgrade.policy import UpgradePolicy
 from ...planning.upgrade.progress import NodeStep, UpgradeChoices, UpgradeProgress, from_record, to_record
 from ...work.owner import NotOwner
 from ...work.record import Lease, Records
@@ -80,7 +80,7 @@ class UpgradeTask:
     def resources(self) -> Resources:
         return self.session.insist(lambda: read_resources(self.session))
 
-    def policy(self, choices: UpgradeChoices, needs: Mapping[str, Any]) -> Policy:
+    def policy(self, choices: UpgradeChoices, needs: Mapping[str, Any]) -> UpgradePolicy:
         """Return the policy for planning and judging rounds."""
         seen = self.resources()
         policy = for_cluster(self.request.policy(choices, needs), seen.guests, seen.nodes)

@@ -19,11 +19,11 @@ from ...model.record import RecordedGuest, utc
 from ...model.state import ClusterState
 from ...model.version import ordered
 from ...planning.placement.plan import Plan, StepKind
-from ...planning.placement.policy import Policy
 from ...planning.preflight import check_cluster
 from ...planning.upgrade.next_step import may_be_released
 from ...planning.upgrade.onboot import with_onboot
 from ...planning.upgrade.planner import plan_upgrade
+from ...planning.upgrade.policy import UpgradePolicy
 from ...planning.upgrade.progress import NodeProgress, NodeStep, Reboot, UpgradeProgress
 from ...planning.upgrade.window import WindowForecast
 from ...work.stores import FileStore
@@ -45,7 +45,7 @@ from .unfinished import ABANDON, UnfinishedUpgrade, acquire, find_unfinished
 class Operator(Protocol):
     """The person or job that runs the upgrade."""
 
-    def show_plan(self, plan: Plan, state: ClusterState, policy: Policy, forecast: WindowForecast) -> None:
+    def show_plan(self, plan: Plan, state: ClusterState, policy: UpgradePolicy, forecast: WindowForecast) -> None:
         """Print the plan, and write its report."""
 
     def confirm(self, question: str) -> None:
@@ -261,7 +261,7 @@ def _after_backups(state: ClusterState, nodes: list[str]) -> ClusterState:
     )
 
 
-def _audit(task: UpgradeTask, state: ClusterState, policy: Policy) -> None:
+def _audit(task: UpgradeTask, state: ClusterState, policy: UpgradePolicy) -> None:
     """:raises Blocked: something is wrong with the cluster itself."""
     verdict = check_cluster(state, policy.judge)
     serious = frozenset({Severity.BLOCK, Severity.WARN})

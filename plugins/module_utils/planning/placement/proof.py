@@ -16,14 +16,14 @@ from ...model.cluster import Guest
 from ...model.grouped import grouped
 from ...model.move import Mode
 from ...model.quantity import gib, joined
-from ...model.release import Version, parse_version
+from ...model.release import Version
 from ...model.state import ClusterState
 from ...model.storage_types import ZFS
 from ...model.travel import Route, travelling
 from .affinity import Affinity
 from .plan import Fate, How, Move, Proof, Room, Stay, Step, StepKind, rounds_of
 from .policy import Policy
-from .versions import beyond, levels
+from .versions import levels
 
 Place = tuple[str, str]
 """A node, and a storage on it; the storage is empty for memory."""
@@ -58,13 +58,21 @@ def prove(
     policy: Policy,
     stays: Iterable[Stay] = (),
     releases_only: bool = False,
+    *,
+    upgraded: Mapping[str, Version] | None = None,
+    api_nodes: Collection[str] = (),
 ) -> Proof:
-    """:param releases_only: 9.2.4 and 9.2.11 count as the same. :returns: rooms that are touched, and what breaks."""
+    """Return the rooms that are touched, and what breaks.
+
+    :param releases_only: 9.2.4 and 9.2.11 count as the same.
+    :param upgraded: by node, its version after its step.
+    :param api_nodes: nodes through which the API can be reached; empty for the one that gave the snapshot.
+    """
     replay = _begin(state, policy, releases_only)
     stopped = grouped((stay.step, stay.guest) for stay in stays if stay.fate is Fate.STOP)
     by_step = grouped((move.step, move) for move in moves)
     rooms: list[Room] = []
-    newest = beyond(replay.known)
+    upgraded = upgraded or {}
     for group in rounds_of(steps):
         replay.touched = {}
         before = dict(replay.used)
@@ -72,12 +80,12 @@ def prove(
         # What a failback brings back moves after the node was worked on.
         _carry(replay, [move for move in own if move.how is not How.FAILBACK])
         if len(group) > 1:
-            _together(replay, [step.node for step in group])
+            _together(replay, [step.node for step in group], api_nodes)
         for step in group:
             if step.kind is StepKind.UPGRADE and not step.skipped:
                 _empty(replay, step, stopped.get(step.number, ()))
-            if step.kind in (StepKind.UPGRADE, StepKind.INSTALL) and not step.skipped and policy.upgrades(step.node):
-                replay.known[step.node] = policy.level_after(step.node, parse_version(policy.goal) or newest)
+            if step.kind in (StepKind.UPGRADE, StepKind.INSTALL) and not step.skipped and step.node in upgraded:
+                replay.known[step.node] = upgraded[step.node]
         _carry(replay, [move for move in own if move.how is How.FAILBACK])
         rooms += _rooms(replay, group[0].number, before)
     return Proof(tuple(rooms), tuple(replay.broken))
@@ -199,14 +207,14 @@ def _empty(replay: _Replay, step: Step, stopped: Collection[int]) -> None:
             replay.say(f"{guest.label} would still run on {step.node} when it restarts.")
 
 
-def _together(replay: _Replay, nodes: Sequence[str]) -> None:
+def _together(replay: _Replay, nodes: Sequence[str], api_nodes: Collection[str]) -> None:
     """Check what depends on several nodes being away at once."""
     state, without = replay.state, f"Without {joined(nodes)},"
     if state.spare_votes(nodes) < 1:
         replay.say(f"{without} no vote would be left to spare.")
     if state.ceph is not None and (why := state.ceph.obstacle(nodes)):
         replay.say(f"{without} {why}.")
-    if all(name in nodes for name in replay.policy.api_nodes or (state.local,)):
+    if all(name in nodes for name in api_nodes or (state.local,)):
         replay.say(f"{without} no API host would be left.")
     for vmid, holders in replay.data.items():
         if state.guest(vmid) and holders.issubset(nodes):

@@ -17,7 +17,7 @@ from ...model.propstring import natural
 from ...model.release import Version
 from ...model.state import ClusterState
 from ..placement.affinity import Affinity, is_running
-from ..placement.policy import Policy
+from .policy import UpgradePolicy
 
 Choices = Mapping[tuple[str, frozenset[str]], int]
 """(node, nodes to which its guests may go) → how many of its guests."""
@@ -31,7 +31,9 @@ _PASSES = 3
 """Times that all places are tried for all nodes."""
 
 
-def choices(state: ClusterState, affinity: Affinity, policy: Policy, only: Container[int] | None = None) -> Choices:
+def choices(
+    state: ClusterState, affinity: Affinity, policy: UpgradePolicy, only: Container[int] | None = None
+) -> Choices:
     """Return possible targets by replicas, rules and storages: quick, never too few. :param only: these guests."""
     everywhere = frozenset(
         node.name for node in state.nodes if node.takes_guests and (policy.to is None or node.name in policy.to)
@@ -79,7 +81,7 @@ def orders(
     safe: frozenset[str],
     found: Choices,
     known: Mapping[str, Version],
-    policy: Policy,
+    policy: UpgradePolicy,
     most: int,
 ) -> list[tuple[str, ...]]:
     """Return up to ``most`` orders, the most promising first. :param safe: nodes that will not restart."""

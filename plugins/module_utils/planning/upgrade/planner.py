@@ -20,12 +20,13 @@ from ..placement.budgets import budget_problems
 from ..placement.estimate import Rates
 from ..placement.moves import find_node, judge_around
 from ..placement.plan import Bounds, How, Left, Plan, StepKind, fingerprint, rounds_of
-from ..placement.policy import Homing, NodeNeeds, Policy
+from ..placement.policy import Policy
 from ..placement.proof import prove
 from ..placement.repair import Repair
 from ..placement.versions import beyond, levels
 from .onboot import with_onboot
 from .order import choices, orders
+from .policy import Homing, NodeNeeds, UpgradePolicy
 from .simulation import UpgradeSimulation
 
 TRIES = 12
@@ -34,12 +35,14 @@ ENOUGH_WORK = 2400
 """Guests, all orders together, after which no further order is tried."""
 
 
-def plan_upgrade(state: ClusterState, policy: Policy | None = None, homes: Mapping[int, str] | None = None) -> Plan:
+def plan_upgrade(
+    state: ClusterState, policy: UpgradePolicy | None = None, homes: Mapping[int, str] | None = None
+) -> Plan:
     """Plan the upgrade of all nodes that need it.
 
     :param homes: vmid → the node from which an earlier run has moved it. :raises Invalid: a named node does not exist.
     """
-    policy = policy or Policy(stopped=False)
+    policy = policy or UpgradePolicy(stopped=False)
     # Nodes that an interrupted upgrade has left open take guests again in later steps.
     nodes = tuple(replace(node, cordon="") if node.cordon == "upgrade" else node for node in state.nodes)
     state = replace(state, nodes=nodes)
@@ -71,12 +74,12 @@ def plan_upgrade(state: ClusterState, policy: Policy | None = None, homes: Mappi
 
 def plan_return(state: ClusterState, homes: Mapping[int, str], policy: Policy) -> Plan:
     """Plan the return of guests to where they were. :param homes: vmid → that node."""
-    simulation = _between_rounds(state, policy)
+    simulation = _between_rounds(state, UpgradePolicy.of(policy))
     simulation.go_home(homes)
-    return _plan(state, policy, simulation, (), frozenset(), releases_only=True)
+    return _plan(state, simulation.policy, simulation, (), frozenset(), releases_only=True)
 
 
-def plan_renewal(state: ClusterState, policy: Policy, returning: Mapping[int, str]) -> Plan:
+def plan_renewal(state: ClusterState, policy: UpgradePolicy, returning: Mapping[int, str]) -> Plan:
     """Plan only the moves of the VMs that ``policy.needs`` lists as running an older QEMU.
 
     :param returning: vmid → the node with the newest QEMU, to which an interrupted run was to bring it back.
@@ -88,7 +91,7 @@ def plan_renewal(state: ClusterState, policy: Policy, returning: Mapping[int, st
     return _plan(state, policy, simulation, (), frozenset(), releases_only=True)
 
 
-def _between_rounds(state: ClusterState, policy: Policy) -> UpgradeSimulation:
+def _between_rounds(state: ClusterState, policy: UpgradePolicy) -> UpgradeSimulation:
     known = levels(state, releases_only=True)
     return UpgradeSimulation(
         state=state,
@@ -107,7 +110,7 @@ def plan_repair(state: ClusterState, policy: Policy, movable: Mapping[int, str] 
     return plan_return(state, repair.targets(), policy)
 
 
-def _goal(policy: Policy, known: dict[str, Version]) -> Version:
+def _goal(policy: UpgradePolicy, known: dict[str, Version]) -> Version:
     if policy.goal is None:
         return beyond(known)
     goal = parse_version(policy.goal)
@@ -117,7 +120,7 @@ def _goal(policy: Policy, known: dict[str, Version]) -> Version:
 
 
 def _sorted_out(
-    state: ClusterState, policy: Policy, known: dict[str, Version], goal: Version
+    state: ClusterState, policy: UpgradePolicy, known: dict[str, Version], goal: Version
 ) -> tuple[list[str], tuple[str, ...], list[Left]]:
     """Nodes that restart, nodes that are upgraded in place, and nodes that are left alone."""
     newest = max(known.values(), default=())
@@ -141,7 +144,7 @@ def _sorted_out(
     return restarts, tuple(installs), left
 
 
-def _idle(state: ClusterState, node: Node, policy: Policy, needs: NodeNeeds | None) -> str:
+def _idle(state: ClusterState, node: Node, policy: UpgradePolicy, needs: NodeNeeds | None) -> str:
     if not node.online:
         return f"it is {node.status}"
     if policy.only is not None and node.name not in policy.only:
@@ -166,7 +169,7 @@ def _cost(simulation: UpgradeSimulation) -> tuple[int, int, int, int, float]:
 
 def _plan(
     state: ClusterState,
-    policy: Policy,
+    policy: UpgradePolicy,
     simulation: UpgradeSimulation,
     left: tuple[Left, ...],
     safe: frozenset[str],
@@ -183,7 +186,17 @@ def _plan(
         stays = [stay for stay in simulation.stays if stay.step in numbers]
         problems += sorted(set(budget_problems(state.guests, policy, moves, stays)) - set(problems))
     renewed = {step.renews for step in simulation.steps if step.moves}
-    proof = prove(state, simulation.moves, simulation.steps, policy, simulation.stays, releases_only)
+    upgraded = policy.levels_after(levels(state, releases_only))
+    proof = prove(
+        state,
+        simulation.moves,
+        simulation.steps,
+        policy,
+        simulation.stays,
+        releases_only,
+        upgraded=upgraded,
+        api_nodes=policy.api_nodes,
+    )
     return Plan(
         "upgrade",
         fingerprint(state),
@@ -222,7 +235,7 @@ def _moving(simulation: UpgradeSimulation) -> Iterable[float]:
         yield step.seconds + max(0.0, back - step.start - step.seconds - step.work)
 
 
-def _bounds(state: ClusterState, simulation: UpgradeSimulation, safe: frozenset[str], policy: Policy) -> Bounds:
+def _bounds(state: ClusterState, simulation: UpgradeSimulation, safe: frozenset[str], policy: UpgradePolicy) -> Bounds:
     """Return the lower bounds. Each guest leaves its node at least once, some twice in any order."""
     restarted = [step.node for step in simulation.steps if step.kind is StepKind.UPGRADE and not step.skipped]
     skipped = {step.node for step in simulation.steps if step.skipped}

@@ -13,7 +13,8 @@ from typing import Any
 
 from ...model.codec import Malformed, built, plain
 from ..fates import ACTIONS, Owed
-from ..placement.policy import Homing, Pinned
+from ..placement.policy import Pinned
+from .policy import Homing
 
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.+~-]{0,127}")
 _FAULT = re.compile(r"[a-z]+:[\w.-]{1,128}")

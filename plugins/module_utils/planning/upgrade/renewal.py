@@ -13,8 +13,9 @@ from ...model.version import older
 from ..drain import stay_of
 from ..placement.explain import Why
 from ..placement.plan import How, Stay
-from ..placement.policy import NodeNeeds, Pinned, Policy
+from ..placement.policy import Pinned
 from ..placement.targets import Placing
+from .policy import NodeNeeds, UpgradePolicy
 
 OLD_QEMU = "old-qemu"
 """In ``findings`` of the plan's entry for a VM that cannot be renewed."""
@@ -46,13 +47,13 @@ class RenewalPlacing(Placing):
         return [replace(stay, findings=(OLD_QEMU,)) for stay in stays]
 
 
-def renewal_policy(state: ClusterState, policy: Policy, vms: frozenset[int]) -> Policy:
+def renewal_policy(state: ClusterState, policy: UpgradePolicy, vms: frozenset[int]) -> UpgradePolicy:
     """Return the policy by which only these VMs move."""
     others = frozenset(guest.vmid for guest in state.guests) - vms
     return replace(policy, exclude=others, stopped=False, pinned=Pinned.SKIP)
 
 
-def with_older_qemu(state: ClusterState, policy: Policy, node: str) -> frozenset[str]:
+def with_older_qemu(state: ClusterState, policy: UpgradePolicy, node: str) -> frozenset[str]:
     """Return the nodes that will have an older QEMU than this one. A VM is only renewed when it returns from them."""
 
     def qemu(name: str) -> str:

@@ -13,13 +13,13 @@ from ...model.release import Version
 from ...model.state import ClusterState
 from ..placement.affinity import Affinity, is_running
 from ..placement.capacity import Ledger
-from ..placement.policy import AUTO, Policy
+from .policy import AUTO, UpgradePolicy
 
 NO_ROOM = "the other nodes could not take all guests"
 
 
 def parse_parallel_nodes(value: object) -> int:
-    """Return the option ``parallel_nodes`` for a :class:`Policy`. :raises Invalid: it is neither a number nor auto."""
+    """Return the option ``parallel_nodes`` as a number. :raises Invalid: it is neither a number nor auto."""
     text = str(value).strip().lower()
     if text == "auto":
         return AUTO
@@ -28,7 +28,7 @@ def parse_parallel_nodes(value: object) -> int:
     return int(text)
 
 
-def obstacle(state: ClusterState, nodes: Collection[str], policy: Policy, *, emptied: bool = True) -> str:
+def obstacle(state: ClusterState, nodes: Collection[str], policy: UpgradePolicy, *, emptied: bool = True) -> str:
     """Return why the nodes may not be away together, or an empty string. A single node is for ``cluster_ready``."""
     return RoundRules(state, Affinity.of(state, policy.judge), policy, emptied=emptied).obstacle(nodes)
 
@@ -36,7 +36,7 @@ def obstacle(state: ClusterState, nodes: Collection[str], policy: Policy, *, emp
 class RoundRules:
     """:param emptied: the guests have to leave, because the nodes restart."""
 
-    def __init__(self, state: ClusterState, affinity: Affinity, policy: Policy, *, emptied: bool = True) -> None:
+    def __init__(self, state: ClusterState, affinity: Affinity, policy: UpgradePolicy, *, emptied: bool = True) -> None:
         self.state, self.policy = state, policy
         self.ledger = Ledger.of(state, policy.judge.thresholds) if emptied else None
         self.groups = _groups(state, affinity, policy)
@@ -96,7 +96,7 @@ class RoundRules:
         return chosen, next((f"with {name}, {why}" for name, why in passed.items()), "")
 
 
-def _groups(state: ClusterState, affinity: Affinity, policy: Policy) -> dict[frozenset[str], str]:
+def _groups(state: ClusterState, affinity: Affinity, policy: UpgradePolicy) -> dict[frozenset[str], str]:
     """Return the sets of nodes of which one has to stay, each with what would happen otherwise."""
     online = frozenset(node.name for node in state.nodes if node.online)
     groups = {

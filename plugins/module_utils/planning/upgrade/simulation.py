@@ -24,12 +24,13 @@ from ..placement.capacity import need_of
 from ..placement.estimate import Rates
 from ..placement.moves import Movers
 from ..placement.plan import Fate, How, Left, Move, Stay, Step, StepKind
-from ..placement.policy import AUTO, Homing, Pinned, Policy
+from ..placement.policy import Pinned
 from ..placement.projection import after_moves, after_upgrade
 from ..placement.repair import Repair
 from ..placement.schedule import Gate, Job
 from ..placement.steps import Timed, timed
 from ..placement.targets import Placed, Placing
+from .policy import AUTO, Homing, UpgradePolicy
 from .renewal import RenewalPlacing, renewal_policy, with_older_qemu
 from .rounds import NO_ROOM, RoundRules
 
@@ -43,7 +44,7 @@ class UpgradeSimulation:
 
     state: ClusterState
     affinity: Affinity
-    policy: Policy
+    policy: UpgradePolicy
     rates: Rates
     known: dict[str, Version]
     goal: Version

@@ -1,0 +1,89 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What the operator wants of an upgrade, beyond how guests move."""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Mapping
+from dataclasses import dataclass, field, fields
+
+from ...model.release import Version, parse_version
+from ..placement.policy import Policy
+from ..placement.versions import beyond
+
+AUTO = 0
+"""As ``parallel_nodes``: the planner chooses."""
+
+
+class Homing(enum.Enum):
+    """Whether guests go back to where they were: never, when all nodes are done, or after each node."""
+
+    NEVER = "never"
+    END = "end"
+    EACH = "each"
+
+
+@dataclass(frozen=True, slots=True)
+class NodeNeeds:
+    """What a node needs, as far as it was found out. ``why`` is said of a node that needs nothing.
+
+    :ivar restart_for: what only a restart puts into effect. :ivar old_vms: that move if the node does not restart.
+    :ivar target_version, qemu: of pve-manager and of QEMU's package afterwards; empty if unknown.
+    """
+
+    upgrade: bool = True
+    reboot: bool = True
+    why: str = ""
+    restart_for: tuple[str, ...] = ()
+    old_vms: frozenset[int] = frozenset()
+    target_version: str = ""
+    qemu: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class UpgradePolicy(Policy):
+    """Which nodes are upgraded, to what, and in which order.
+
+    :ivar only: the only nodes to upgrade; None for all.
+    :ivar order: nodes to begin with, in this order.
+    :ivar last: nodes that come last, such as the API host in use.
+    :ivar goal: version of pve-manager that nodes are brought to, ``9.2.11``; None when it is not known.
+    :ivar needs: by node, what was found out about it.
+    :ivar restart: seconds for upgrading and restarting a node.
+    :ivar install: seconds for upgrading alone.
+    :ivar parallel_nodes: the most nodes of a round.
+    :ivar canary: the first round is one node.
+    :ivar api_nodes: nodes through which the API can be reached; empty for the one that gave the snapshot.
+    """
+
+    homing: Homing = Homing.NEVER
+    only: tuple[str, ...] | None = None
+    order: tuple[str, ...] = ()
+    last: tuple[str, ...] = ()
+    goal: str | None = None
+    needs: Mapping[str, NodeNeeds] = field(default_factory=dict)
+    restart: float = 600.0
+    install: float = 180.0
+    parallel_nodes: int = 1
+    canary: bool = True
+    api_nodes: frozenset[str] = frozenset()
+
+    @classmethod
+    def of(cls, policy: Policy) -> UpgradePolicy:
+        """Return the policy, with the defaults of an upgrade for what it does not say."""
+        return cls(**{item.name: getattr(policy, item.name) for item in fields(policy)})
+
+    def upgrades(self, node: str) -> bool:
+        """Whether packages are installed there; otherwise it is only restarted."""
+        needs = self.needs.get(node)
+        return needs is None or needs.upgrade
+
+    def level_after(self, node: str, goal: Version) -> Version:
+        """Return the version of a node after its upgrade. :param goal: for a node that has not reported it."""
+        return parse_version(self.needs.get(node, NodeNeeds()).target_version) or goal
+
+    def levels_after(self, known: dict[str, Version]) -> dict[str, Version]:
+        """Return the new version of each node on which packages are installed. :param known: the present ones."""
+        goal = parse_version(self.goal) or beyond(known)
+        return {node: self.level_after(node, goal) for node in known if self.upgrades(node)}
