@@ -207,6 +207,7 @@ from typing import Any
 from ..module_utils.compat.short_calls import FOLLOW, FOR_SECONDS, WAIT, short_calls
 from ..module_utils.execution.storage.drain_storage import from_options
 from ..module_utils.execution.storage.drain_storage import run as drain_storage
+from ..module_utils.execution.zfs.encryption import Encryption, HostOf
 from ..module_utils.surface import Call, main, spec
 
 SPEC = spec(
@@ -230,8 +231,9 @@ SPEC = spec(
 
 
 @short_calls("drain")
-def work(call: Call) -> dict[str, Any]:
-    return drain_storage(call.session, from_options(call.params), call.report, check=call.check)
+def work(call: Call, host_of: HostOf | None = None) -> dict[str, Any]:
+    request = from_options(call.params, Encryption(call.session, host_of))
+    return drain_storage(call.session, request, call.report, check=call.check)
 
 
 if __name__ == "__main__":

@@ -18,9 +18,11 @@ description:
   - VMs may be running. Containers must be stopped; O(allow_stop) shuts them down and starts them again.
   - If the storage of a disk and O(storage) are two IDs of the same pool, export, volume group or directory, nothing is
     copied. Only the ID in the configuration changes. For that, VMs must be stopped too. If the two differ in how they
-    store new volumes, for example in C(data-pool) or C(blocksize), the disk is copied.
+    store new volumes, for example in C(data-pool) or C(blocksize), the disk is copied. If one disk cannot get the new
+    ID, the others get the old one back.
   - Before a move starts, the module checks that there is enough space, that the storage supports the format, that no
-    snapshot needs a source that would be deleted, and that replication of the guest keeps working.
+    snapshot needs a source that would be deleted, and that replication of the guest keeps working. If the inventory
+    has the node, with SSH as root, it also checks that a disk keeps the encryption of ZFS.
   - A move that is already in progress is adopted, no matter who started it. After an interruption, run the same task
     again to resume. No disk is copied twice.
   - A source that Proxmox VE could not delete becomes an orphan, because it is no longer in any configuration. Orphans
@@ -28,7 +30,8 @@ description:
 notes:
   - "Privileges: C(VM.Audit) and C(VM.Config.Disk) on C(/vms/{vmid}), C(Datastore.AllocateSpace) on the target storage
     and C(Datastore.Audit) on the storages of the disks; C(Sys.Audit) on C(/nodes/{node}) to adopt other users' moves;
-    with O(allow_stop) C(VM.PowerMgmt) on the guest."
+    with O(allow_stop) C(VM.PowerMgmt) on the guest, and C(Sys.Audit) on C(/) if HA manages it. For a new storage ID, a
+    mount point needs C(VM.Config.Options), and a cloud-init drive C(VM.Config.Cloudinit) and C(VM.Config.CDROM)."
   - If nothing has to move, this costs two requests. Looking for orphans adds one, plus one for each storage with disks;
     O(preflight=skip) skips that.
 extends_documentation_fragment:
@@ -161,7 +164,7 @@ orphans:
   type: list
   elements: dict
   sample: [{volid: "nfs-old:104/vm-104-disk-0.raw", storage: nfs-old, size: 34359738368}]
-restarted: {description: Whether the guest was shut down and started again., returned: success, type: bool}
+restarted: {description: Whether the guest was shut down and started again or would be., returned: success, type: bool}
 warnings:
   description: Warnings of successful tasks, lost disk settings, and orphans.
   returned: when there are any
@@ -207,6 +210,7 @@ from typing import Any
 from ..module_utils.compat.short_calls import FOLLOW, FOR_SECONDS, short_calls
 from ..module_utils.execution.storage.move_disk import run as move_disk
 from ..module_utils.execution.storage.request import from_options
+from ..module_utils.execution.zfs.encryption import Encryption, HostOf
 from ..module_utils.surface import FINDINGS, Call, main, spec
 
 SPEC = spec(
@@ -229,9 +233,10 @@ SPEC = spec(
 
 
 @short_calls("disks")
-def work(call: Call) -> dict[str, Any]:
+def work(call: Call, host_of: HostOf | None = None) -> dict[str, Any]:
     params = call.params
-    return move_disk(call.session, from_options(params), call.report, check=call.check, wait=params["wait"])
+    request = from_options(params, Encryption(call.session, host_of))
+    return move_disk(call.session, request, call.report, check=call.check, wait=params["wait"])
 
 
 if __name__ == "__main__":

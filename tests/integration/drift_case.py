@@ -31,7 +31,7 @@ def run(lab, name, *, check=False, step=lambda: None, shell=True, **options):
     checked = ArgumentSpecValidator(module.SPEC).validate({**ACCESS, "api_host": list(lab.cluster.nodes), **options})
     assert not checked.error_messages
     work = module.work
-    if name == "apply" and shell:
+    if name in ("apply", "move_disk", "drain_storage") and shell:
         work = partial(work, host_of=lambda _session, node: LabHost(lab.cluster, node))
     with connected(lab, step):
         return result_of(module.SPEC, work, checked.validated_parameters, check=check, report=SILENT)

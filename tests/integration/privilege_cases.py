@@ -100,6 +100,15 @@ DEAD = {"node": "pve3", "powered_off": "pve3"}
 SHARED = {"node": "pve3", "agent": 1, "memory": "1G", "disk": "ceph:8G"}
 
 
+NEW_ID = {"guest": "100", "disk": ["all"], "storage": "other"}
+BOTH_IDS = {"storage": ("old", "other")}
+
+
+def _on_old_id(**guest: Any) -> dict[str, Any]:
+    storages = CLUSTER["storages"] | {"old": CLUSTER["storages"]["other"]}
+    return {"storages": storages, "guests": {100: {"node": "pve1", "disk": "old:1G", "running": False, **guest}}}
+
+
 def _dies(lab: Lab) -> dict[str, Any]:
     kill(lab, "pve3")
     return {}
@@ -180,6 +189,9 @@ def cases(folder: Path) -> list[Case]:
             {"vmid": ("200",)},
             True,
         ),
+        Case("move_disk.ha", NEW_ID, BOTH_IDS, True, cluster=_on_old_id(ha={"state": "stopped"})),
+        Case("move_disk.mount_point", NEW_ID, BOTH_IDS, True, cluster=_on_old_id(type="ct", disks={"mp0": "old:1G"})),
+        Case("move_disk.cloudinit", NEW_ID, BOTH_IDS, True, cluster=_on_old_id(cloudinit="old")),
         Case("replication_info", {}),
         Case("failover_info", {}),
         Case("failover_info.backups", {}),

@@ -75,7 +75,7 @@ def test_a_snapshot_names_the_volume_with_its_ram() -> None:
         (VM, {"delete": "onboot"}, "VM.Config.Options"),
         (CT, {"memory": 1024}, "VM.Config.Memory"),
         (CT, {"hostname": "web"}, "VM.Config.Network"),
-        (CT, {"delete": "unused0"}, "VM.Config.Disk"),
+        (CT, {"delete": "unused0"}, "VM.Config.Options"),
     ],
 )
 def test_each_key_has_its_privilege(lab: Lab, path: str, values: dict[str, str], privilege: str) -> None:

@@ -51,7 +51,8 @@ def test_nobody_gets_more_than_the_table_says(name: str) -> None:
 def test_a_scope_narrows_writing_and_nothing_else() -> None:
     given = by_path("audit", "migrate", "move_disk", scope=SHOP)
     assert given["/vms"] == {"VM.Audit"}
-    assert given["/pool/shop"] == given["/vms/100"] == {"VM.Audit", "VM.Migrate", "VM.Config.Disk"}
+    config = {f"VM.Config.{name}" for name in ("Disk", "Options", "Cloudinit", "CDROM")}
+    assert given["/pool/shop"] == given["/vms/100"] == {"VM.Audit", "VM.Migrate", *config}
     assert given["/storage"] == {"Datastore.Audit"}
     assert given["/storage/ssd"] == {"Datastore.Audit", "Datastore.AllocateSpace"}
 

@@ -16,7 +16,7 @@ from pve_lab.errors import BadParameters, Die
 from pve_lab.guests.drives import CT_DISK, UNUSED, VM_DISK, drives, parse_drive
 from pve_lab.guests.keys import known_key
 from pve_lab.guests.locks import PATIENCE, check_lock, config_lock, locked
-from pve_lab.guests.privileges import check_devices, check_keys
+from pve_lab.guests.privileges import check_devices, check_drive, check_keys
 from pve_lab.guests.release import free, in_snapshots, in_use
 from pve_lab.pve.formats import GuestConfig, format_size, parse_property_string, split_list
 from pve_lab.pve.pmxcfs import assert_digest, digest
@@ -113,6 +113,9 @@ def change_vm(cluster: Cluster, node: Node, vmid: int, change: Change, owner: Ha
             raise Die("checksum mismatch (file change by other user?)")
         if not change.skiplock:
             check_lock(config, "qemu")
+        replaced = [(key, config.current[key]) for key in (*change.delete, *change.values) if key in config.current]
+        for key, value in (*replaced, *change.values.items()):
+            check_drive(cluster, vmid, key, value, change.user)
         return entry, config
 
     def work() -> Sim:
@@ -141,11 +144,22 @@ def change_ct(cluster: Cluster, node: Node, vmid: int, change: Change, owner: Ha
         config = cluster.config(entry).copy()
         check_lock(config, "lxc")
         assert_digest(change.digest, cluster.fs.read(entry.path))
+        _check_protection(vmid, config, change)
         yield cluster.engine.sleep(0.05)
         _apply(cluster, node, "lxc", vmid, config, change, False)
         cluster.write_config(node, entry, config)
 
     yield from locked(cluster, node.name, config_lock("lxc", vmid), owner, work(), PATIENCE)
+
+
+def _check_protection(vmid: int, config: GuestConfig, change: Change) -> None:
+    """Protection of a container also forbids changes of its volumes (LXC/Config.pm:update_pct_config)."""
+    if config.current.get("protection") != "1":
+        return
+    for verb, keys in (("remove", change.delete), ("update", change.values)):
+        for key in sorted(keys):
+            if CT_DISK.match(key) and (verb == "update" or key in config.current):
+                raise Die(f"can't {verb} CT {vmid} drive '{key}' - protection mode enabled")
 
 
 def _apply(
@@ -163,7 +177,8 @@ def _apply(
             continue
         _remove(cluster, node, type, vmid, config, key, change.force, change.user)
     disk = VM_DISK if type == "qemu" else CT_DISK
-    for key, value in change.values.items():
+    # A container's keys are applied in the order of the alphabet, so unusedN follows mpN.
+    for key, value in sorted(change.values.items()) if type == "lxc" else change.values.items():
         if running and not _AT_ONCE.match(key):
             if config.current.get(key) != value:
                 config.pending[key] = value

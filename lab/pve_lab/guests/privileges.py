@@ -9,7 +9,7 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 from pve_lab.errors import Die
-from pve_lab.guests.drives import CT_DISK, UNUSED, VM_DISK
+from pve_lab.guests.drives import CT_DISK, UNUSED, VM_DISK, parse_drive
 
 if TYPE_CHECKING:
     from pve_lab.pve.cluster import Cluster
@@ -69,11 +69,28 @@ def _of_vm(key: str) -> tuple[str, ...]:
 
 
 def _of_ct(key: str) -> tuple[str, ...]:
-    if CT_DISK.match(key) or UNUSED.match(key):
+    if CT_DISK.match(key):
         return ("VM.Config.Disk",)
     if re.match(r"^net\d+$", key):
         return ("VM.Config.Network",)
     return (_OF_CT.get(key, "VM.Config.Options"),)
+
+
+def check_drive(cluster: Cluster, vmid: int, key: str, value: str, user: Identity) -> None:
+    """What a drive of a VM needs depends on its kind (API2/Qemu.pm:check_drive_perms).
+
+    :raises ApiFault: the user may not set, replace or remove it.
+    """
+    if user.is_root_ticket or not VM_DISK.match(key):
+        return
+    drive = parse_drive(key, value)
+    names = ["Disk"]
+    if drive.cloudinit or drive.volid.endswith(":cloudinit"):
+        names = ["Cloudinit", "CDROM"]
+    elif drive.cdrom:
+        names = ["CDROM"]
+    for name in names:
+        cluster.users.require(user, f"/vms/{vmid}", f"VM.Config.{name}")
 
 
 def check_devices(values: dict[str, str], user: Identity) -> None:

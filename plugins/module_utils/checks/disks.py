@@ -53,6 +53,12 @@ BASE = Kind(
 UNLINKED = Kind("disk-unlinked", Severity.INFO, "nothing to do")
 FOREIGN = Kind("disk-foreign", Severity.BLOCK, "move only the other disks, and let the owner move this one")
 ALIASED = Kind("disk-aliased", Severity.BLOCK, "keep the source (delete: false), or move the other disk")
+PROTECTED = Kind("disk-protected", Severity.BLOCK)
+REBALANCED = Kind("disk-ha-rebalance", Severity.BLOCK)
+DECRYPTED = Kind("disk-decrypted", Severity.BLOCK, "choose an encrypted dataset, or accept disk-decrypted")
+ENCRYPTION_UNKNOWN = Kind(
+    "disk-encryption-unknown", Severity.INFO, "add the node to the inventory, with SSH as root, to have that checked"
+)
 
 _VERSION = re.compile(r"(\d+)\.(\d+)(?:\+pve\d+)?(?:\.pxe)?$")
 
@@ -61,9 +67,11 @@ def judge_disks(moves: Sequence[DiskMove]) -> Iterator[Finding]:
     """Return all findings about moving disks of one guest to one storage."""
     if not moves:
         return
-    findings = [*target(moves[0])]
+    findings = [*target(moves[0]), *rebalancing(moves)]
+    of_new_id = (same, snapshots, replication, protection)
+    of_copy = (running, snapshots, replication, clones, encryption)
     for move in moves:
-        for check in (same, snapshots, replication) if move.renamed else (running, snapshots, replication, clones):
+        for check in of_new_id if move.renamed else of_copy:
             findings += check(move)
         findings += other_users(move)
         findings += tpm_address(move)
@@ -109,6 +117,71 @@ def same(move: DiskMove) -> Iterator[Finding]:
         severity=Severity.WARN if differs else None,
         storage=move.target.id,
         ids=sorted({str(move.disk.storage), move.target.id}),
+    )
+
+
+def protection(move: DiskMove) -> Iterator[Finding]:
+    """Proxmox VE lets nobody change the volumes of a protected container. Copies and VMs are not affected."""
+    guest = move.guest
+    if move.protected and guest.type == "lxc":
+        yield PROTECTED.found(
+            f"{guest.label} has protection, so Proxmox VE refuses a new storage ID for {move.disk.key}",
+            f"run pct set {guest.vmid} --protection 0 on {guest.node}, and turn it on again afterwards",
+            storage=move.disk.storage,
+        )
+
+
+def rebalancing(moves: Sequence[DiskMove]) -> Iterator[Finding]:
+    """Report that HA may migrate the guest. A migration also runs disabled jobs, which delete replicas of old IDs."""
+    first = moves[0]
+    guest, options = first.guest, first.balancing
+    if not guest.managed or first.target.shared:
+        return
+    restarts = any(move.restarts for move in moves)
+    renamed = any(move.renamed for move in moves)
+    risks_replica = renamed and bool(first.jobs)
+    if not restarts and not risks_replica:
+        return
+    if options is None:
+        yield REBALANCED.found(
+            f"it is unknown whether HA will migrate {guest.label} when it is started again",
+            "grant Sys.Audit on /, or make sure that the datacenter option crs has no rebalancing",
+            severity=Severity.WARN,
+        )
+        return
+    if restarts and options.rebalance_on_start:
+        option = "ha-rebalance-on-start"
+        harm = f"HA may turn the start of {guest.label} into a migration, and it stays off until its disks are copied"
+    elif risks_replica and options.auto_rebalance:
+        option = "ha-auto-rebalance"
+        harm = f"HA may migrate {guest.label} at any time"
+    else:
+        return
+    if risks_replica:
+        harm += "; that deletes its replica, even if the job is disabled"
+    yield REBALANCED.found(
+        f"with {option}, {harm}",
+        f"turn {option} off in the datacenter option crs during the work",
+        severity=None if renamed else Severity.WARN,
+        option=option,
+    )
+
+
+def encryption(move: DiskMove) -> Iterator[Finding]:
+    """A copy has the encryption of its target. Only that of ZFS can be seen, and only in the shell of the node."""
+    if move.encrypted is False or move.target_encrypted or move.disk.storage == move.target.id:
+        return
+    if move.encrypted is None:
+        yield ENCRYPTION_UNKNOWN.found(
+            f"it is unknown whether disks on {move.disk.storage} are encrypted and would lose that on {move.target.id}",
+            severity=Severity.WARN if move.delete else None,
+            storage=move.disk.storage,
+        )
+        return
+    yield DECRYPTED.found(
+        f"{move.disk.key} of {move.guest.label} is encrypted on {move.disk.storage}, but ZFS would not encrypt its copy"
+        f" on {move.target.id}",
+        storage=move.target.id,
     )
 
 

@@ -25,6 +25,7 @@ def not_judged(scope: Scope) -> Iterator[Finding]:
         for item in scope.state.unknown
         if (item.vmid is None or scope.only_guests is None or item.vmid in scope.only_guests)
         and (item.node is None or scope.only_nodes is None or item.node in scope.only_nodes)
+        and (not item.part.startswith("mappings") or _may_use_mappings(scope))
     )
     for (vmid, node, why), items in groups.items():
         parts = [item.part for item in items]
@@ -37,3 +38,10 @@ def not_judged(scope: Scope) -> Iterator[Finding]:
             parts=parts,
             privileges=sorted({name for item in items for name in item.privileges}),
         )
+
+
+def _may_use_mappings(scope: Scope) -> bool:
+    if scope.only_guests is None:
+        return True
+    configs = map(scope.state.config, scope.only_guests)
+    return any(config is None or any(device.mapping for device in config.devices) for config in configs)

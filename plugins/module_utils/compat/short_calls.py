@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
-from functools import wraps
+from functools import partial, wraps
 from typing import Any
 
 from ..api import tasks
@@ -46,10 +46,10 @@ class _LastRows(Report):
 def short_calls(kind: str) -> Callable[[Work], Work]:
     """Give the ``work`` of a module the deprecated options and results."""
 
-    def decorate(work: Work) -> Work:
-        @wraps(work)
-        def translated(call: Call) -> dict[str, Any]:
-            params = call.params
+    def decorate(of_module: Callable[..., dict[str, Any]]) -> Work:
+        @wraps(of_module)
+        def translated(call: Call, **of_action: Any) -> dict[str, Any]:
+            params, work = call.params, partial(of_module, **of_action)
             if call.check or (kind == "node" and params["state"] != "drained"):
                 return work(call)
             no_wait = params.get("wait") is False and kind in ("node", "drain")

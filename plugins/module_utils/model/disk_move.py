@@ -11,6 +11,7 @@ from typing import Any
 from .cluster import Guest
 from .codec import read
 from .disk import Disk, DiskKind
+from .options import ClusterOptions
 from .propstring import truth, whole
 from .release import Version
 from .replication import ReplicationJob
@@ -180,6 +181,10 @@ class DiskMove:
     :ivar snapshots: the guest's snapshots that hold this volume. :ivar jobs: the guest's replication jobs.
     :ivar clones: volumes that are linked clones of it. :ivar aliases: other attached disks with the same volume.
     :ivar qemu_server: the version on its node, if that matters; empty if it is unknown.
+    :ivar protected: the guest has the option ``protection``.
+    :ivar balancing: the options of the cluster, which matter if HA manages the guest; None if they are unknown.
+    :ivar encrypted: the volume, by ZFS; None if that is unknown.
+    :ivar target_encrypted: the same for a new volume on the target.
     """
 
     guest: Guest
@@ -196,12 +201,21 @@ class DiskMove:
     clones: tuple[str, ...] = ()
     aliases: tuple[str, ...] = ()
     qemu_server: Version = ()
+    protected: bool = False
+    balancing: ClusterOptions | None = field(default_factory=ClusterOptions)
+    encrypted: bool | None = False
+    target_encrypted: bool | None = False
 
     @property
     def renamed(self) -> bool:
         """Source and target are two IDs of one storage: the configuration changes, and nothing is copied."""
         source, kept = self.source, self.guest.type == "lxc" or self.format == self.disk.format
         return kept and source is not None and source.id != self.target.id and source.same_as(self.target)
+
+    @property
+    def restarts(self) -> bool:
+        """Whether the guest has to be shut down for it, and is started again."""
+        return self.guest.running and (self.renamed or self.guest.type == "lxc")
 
     @property
     def size(self) -> int:

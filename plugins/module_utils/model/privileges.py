@@ -127,6 +127,16 @@ USES: tuple[Use, ...] = (
         _less("Sys.Audit", "/nodes/{node}", _ADOPT),
     )),
     Use("move_disk", "stop", "with ``allow_stop``", needs=(Need("VM.PowerMgmt", GUEST),)),
+    Use("move_disk", "ha", "the guest is managed by HA", needs=(
+        _less("Sys.Audit", "/", "it is unknown whether HA would migrate the guest at its start"),
+    )),
+    Use("move_disk", "mount_point", "a mount point gets another ID of its storage", needs=(
+        Need("VM.Config.Options", GUEST),
+    )),
+    Use("move_disk", "cloudinit", "a cloud-init drive gets another ID of its storage", needs=(
+        Need("VM.Config.Cloudinit", GUEST),
+        Need("VM.Config.CDROM", GUEST),
+    )),
     Use("replication_info", needs=(
         _unknown("VM.Audit", GUESTS),
         _less("Sys.Audit", "/nodes/{node}", "the clock of the API host is used, and schedules are assumed to use UTC"),
@@ -266,6 +276,7 @@ USES: tuple[Use, ...] = (
 _FOLLOW = ("follow", "follow.ha", "follow.task")
 _READY = ("cluster_ready", "cluster_ready.node", "cluster_ready.backups", "cluster_ready.replication")
 _MOVE = ("migrate", "migrate.ha", "record.read", *_FOLLOW)
+_MOVE_DISK = ("move_disk", "move_disk.ha", "move_disk.mount_point", "move_disk.cloudinit")
 _NETWORK_INFO = ("migration_network_info", "migration_network_info.recent")
 _ZFS_INFO = ("zfs_storage_info", "zfs_storage_info.recent")
 
@@ -275,15 +286,15 @@ FEATURES: dict[str, tuple[str, ...]] = {
         "export_info", "drift_info",
         *_FOLLOW, *_READY, *_ZFS_INFO, *_NETWORK_INFO,
     ),
-    "migrate": _MOVE,
+    "migrate": (*_MOVE, "cluster_info"),
     "target_storage": ("migrate.target_storage", "drain.target_storage"),
     "sync": ("migrate.sync", "drain.sync"),
     "proof": ("migrate.proof", "drain.proof"),
-    "move_disk": ("move_disk",),
+    "move_disk": _MOVE_DISK,
     "stop": ("move_disk.stop", "drain_storage.stop", "drain.stop"),
     "drain": ("drain", *_MOVE, "cluster_info", "record"),
     "maintenance": ("node_maintenance", "node_maintenance.api"),
-    "drain_storage": ("drain_storage", "move_disk"),
+    "drain_storage": ("drain_storage", *_MOVE_DISK),
     "replication": ("replication_job", "replication_policy", "replication_policy.ha", "replication_info"),
     "drill": ("failover_drill", "failover_drill.agent", "failover_drill.proof"),
     "recovery": ("recover_node", "recover_node.replicas", "recover_node.returned", "record"),

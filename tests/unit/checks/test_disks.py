@@ -21,6 +21,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.disk_move impor
     places,
     stored_volume,
 )
+from ansible_collections.pve.mobility.plugins.module_utils.model.options import ClusterOptions
 from ansible_collections.pve.mobility.plugins.module_utils.model.replication import ReplicationJob
 
 GIB = 2**30
@@ -47,7 +48,21 @@ KRBD = replace(CEPH, krbd=True)
 SAME = replace(NFS, id="nfs2", backing=frozenset({"nfs 10.0.0.9 /x"}))
 TPM = "tpmstate0: tank:vm-104-disk-1,size=4M,version=v2.0"
 CLOUDINIT = "ide2: nfs:104/vm-104-cloudinit.qcow2,media=cdrom"
+REBALANCING = ClusterOptions(rebalance_on_start=True)
+UNDER_HA = replace(VM, status="running", hastate="started")
 CASES: dict[str, tuple[str, DiskMove, DiskMove]] = {
+    "protected container": (
+        "disk-protected",
+        replace(move(target=SAME, protected=True), guest=CT),
+        move(target=SAME, protected=True),
+    ),
+    "HA rebalances at the start": (
+        "disk-ha-rebalance",
+        replace(move(target=replace(SAME, shared=False), balancing=REBALANCING), guest=UNDER_HA),
+        replace(move(target=SAME, balancing=REBALANCING), guest=UNDER_HA),
+    ),
+    "decrypted": ("disk-decrypted", move(encrypted=True), move(encrypted=True, target_encrypted=True)),
+    "perhaps decrypted": ("disk-encryption-unknown", move(encrypted=None), move()),
     "disabled": ("disk-target", move(target=replace(CEPH, enabled=False)), move()),
     "inactive": ("disk-target", move(target=replace(CEPH, active=False)), move()),
     "for containers only": ("disk-target", move(target=replace(CEPH, content=frozenset({"rootdir"}))), move()),

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
+from functools import cache, partial
 from typing import Any
 
 from ...api.errors import Invalid, Lost, MobilityError, TaskFailed, TimedOut, TransientError
@@ -17,6 +18,7 @@ from ...checks.judge import disk_kinds
 from ...checks.ties import stops_controller
 from ...inputs.guests import select_guests
 from ...model.cluster import Guest
+from ...model.disk_move import DiskMove
 from ...model.quantity import count
 from ...planning.storage.content import Found, What
 from ...planning.storage.storage_drain import DrainOptions, DrainPlan, PlannedMove, plan_drain
@@ -26,12 +28,13 @@ from ..accepting import accepted, check_minimum, names, requested
 from ..controller import is_controller
 from ..locate import read_resources
 from ..rights import read_rights, require
-from . import outcome
+from ..zfs.encryption import Encryption
+from . import new_id, outcome
 from .in_progress import left_off
 from .inventory import StorageReading, read_storage
 from .move_disk import finish
 from .mover import POLL, DiskMover
-from .prepare import decide_disks
+from .prepare import decide_disks, read_balancing, with_encryption
 from .request import DiskRequest
 from .work import DiskWork
 
@@ -53,9 +56,10 @@ class StorageDrainRequest:
     start_for: float | None = None
     timeout: float = 0.0
     exclude: tuple[str, ...] = ()
+    encryption: Encryption | None = field(default=None, compare=False)
 
 
-def from_options(options: Mapping[str, Any]) -> StorageDrainRequest:
+def from_options(options: Mapping[str, Any], encryption: Encryption | None = None) -> StorageDrainRequest:
     """:raises Invalid: a value that cannot be right."""
     storage = str(options.get("storage") or "").strip()
     if not storage:
@@ -68,6 +72,7 @@ def from_options(options: Mapping[str, Any]) -> StorageDrainRequest:
         StorageDrainRequest,
         options,
         storage=storage,
+        encryption=encryption,
         exclude=tuple(options.get("exclude") or ()),
         options=DrainOptions(
             targets=names(options.get("targets")),
@@ -133,10 +138,19 @@ def _plan(session: Session, request: StorageDrainRequest) -> tuple[StorageReadin
     rights = read_rights(session)
     require(rights, ["drain_storage"], f"to list all volumes on {request.storage}, which would otherwise look empty")
     reading = read_storage(session, request.storage)
-    plan = plan_drain(reading.state, reading.inventory, request.options)
+    balancing = cache(partial(read_balancing, session))
+
+    def completed(move: DiskMove) -> DiskMove:
+        if move.guest.managed and (move.restarts or move.renamed):
+            move = replace(move, balancing=balancing())
+        return with_encryption(request.encryption, move)
+
+    plan = plan_drain(reading.state, reading.inventory, request.options, completed)
     require(rights, ["drain_storage"], "to move the disks", storage=sorted({move.target for move in plan.moves}))
     stopping = [move.guest.vmid for move in plan.moves if move.stop]
     require(rights, ["drain_storage.stop"] if stopping else (), "to stop containers", vmid=stopping)
+    for move in plan.moves:
+        new_id.require_rights(rights, move.guest, move.new_id)
     return reading, plan
 
 
@@ -282,6 +296,7 @@ class StorageDrain:
             allow_stop=options.allow_stop,
             stop_timeout=self.request.stop_timeout,
             accept=options.accept,
+            encryption=self.request.encryption,
         )
         base = _guest_row(guest, move.target)
         try:

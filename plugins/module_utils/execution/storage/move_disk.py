@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Any
 
 from ...api import tasks
@@ -16,6 +17,7 @@ from ...model.guest_config import GuestConfig
 from ...work.engine import drive
 from ...work.report import SILENT, Report
 from ..rights import read_rights, require
+from . import new_id
 from . import outcome as disk_outcome
 from .mover import DiskMover
 from .orphans import Orphans, orphan_warning
@@ -28,11 +30,18 @@ CANCELLING = 60.0
 
 
 def run(
-    session: Session, request: DiskRequest, report: Report = SILENT, *, check: bool = False, wait: bool = True
+    session: Session,
+    request: DiskRequest,
+    report: Report = SILENT,
+    *,
+    check: bool = False,
+    wait: bool = True,
+    afterwards: Callable[[], object] | None = None,
 ) -> dict[str, Any]:
     """Return the module's result.
 
     :param check: send no write. :param wait: until all disks have moved; otherwise only start the first move.
+    :param afterwards: see :class:`DiskWork`.
     """
     decision = decide_disks(session, request)
     result = _result(decision)
@@ -42,11 +51,13 @@ def run(
         _check_rights(session, work)
     if work is None or check:
         return result
+    work.afterwards = afterwards
     mover = DiskMover(session, work)
     if not wait and work.steps:
         mover.poll()
         if work.over:
             return result | finish(mover)
+        result["restarted"] = False
         return result | {"task": work.step.task if work.step is not None else None, "progress": mover.rows()[-1]}
     try:
         if not drive(mover, session.clock, work.asked_at + request.timeout if request.timeout else None, report):
@@ -63,6 +74,7 @@ def _check_rights(session: Session, work: DiskWork) -> None:
     rights, vmid, storage = read_rights(session), [work.guest.vmid], [work.request.storage]
     try:
         require(rights, uses, f"to move disks of {work.guest.label}", vmid=vmid, storage=storage)
+        new_id.require_rights(rights, work.guest, [step.disk for step in work.steps if step.renamed])
     except PermissionDenied as error:
         error.details = disk_outcome.facts(work) | error.details
         raise
@@ -108,7 +120,7 @@ def _result(decision: DiskDecision) -> dict[str, Any]:
         "storage": storage,
         "moves": [disk_outcome.planned_row(step, storage) for step in steps],
         "there": [disk.key for disk in decision.there],
-        "restarted": False,
+        "restarted": work is not None and work.restart,
         **_volumes(guest, decision.config, decision.orphans, decision.warnings),
         "findings": [finding.as_dict() for finding in decision.findings],
         "diff": {"before": before, "after": before | after},

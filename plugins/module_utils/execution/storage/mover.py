@@ -38,6 +38,7 @@ from ..guest.start import start_guest
 from ..move.start import find_started
 from . import outcome as disk_outcome
 from .in_progress import MOVE_TASKS, running_move, take_up
+from .new_id import NewId, whereabouts
 from .work import DiskStep, DiskWork
 
 SETTLE = 10.0
@@ -48,6 +49,8 @@ QUIET = 20
 """Seconds after its last task in which a guest is not yet left off: a run that is alive does the next step sooner."""
 TRIES = 3
 """How often another change of the guest may come first."""
+WRITES = TRIES + 2
+"""Writes for each disk that gets a new storage ID, at most."""
 SHORT, POLL = 1.0, 2.0
 """Shortest pause between polls, and the pause when it is unknown how long the copy will take."""
 
@@ -128,6 +131,8 @@ class DiskMover:
                 self._stop()
             case "move":
                 self._move()
+            case "undo":
+                self._undo()
             case "start":
                 self._start()
 
@@ -255,7 +260,7 @@ class DiskMover:
     def _move(self) -> None:
         step = self.work.step
         if step is None:
-            self._moved_all()
+            self._complete()
         elif step.task is None and step.renamed:
             self._rename(step)
         elif step.task is None:
@@ -264,6 +269,16 @@ class DiskMover:
             status = self._copying(Upid.parse(step.task))
             if not status.running:
                 self._conclude(step, status)
+
+    def _complete(self) -> None:
+        afterwards, self.work.afterwards = self.work.afterwards, None
+        try:
+            if afterwards is not None:
+                afterwards()
+        except MobilityError as failure:
+            self._give_up(failure)
+        else:
+            self._moved_all()
 
     def _moved_all(self) -> None:
         work = self.work
@@ -307,35 +322,54 @@ class DiskMover:
         return again
 
     def _rename(self, step: DiskStep) -> None:
-        """Give the disk the other ID of its storage: one write per poll, until the old ID is gone.
-
-        Proxmox VE keeps the old ID as an unused disk, and whoever deletes that deletes the disk itself. An unused entry
-        that names a volume in use vanishes, so it is given the new ID too.
-        """
-        work, key, source = self.work, step.disk.key, step.disk.volid
+        """Give the disk the other ID of its storage: one write per poll, until the old ID is gone."""
+        work, change = self.work, NewId.of(step.disk, self.work.request.storage)
         step.asked_at = step.asked_at or self.session.clock.monotonic()
         row, config = self._read_config()
-        new = f"{work.request.storage}:{source.partition(':')[2]}"
-        old = [disk.key for disk in config.disks if disk.volid == source]
-        disk = config.disk(key)
-        if disk is None or disk.volid not in (source, new):
-            self._give_up(Conflict(f"{key} of {work.guest.label} was changed by another user. Run this again."))
-        elif not old:
+        disk, values = config.disk(change.key), change.next_write(row, config)
+        if change not in work.new_ids:
+            work.new_ids.append(change)
+            work.writes = 0
+        if disk is None or not change.applies_to(config):
+            self._give_up(Conflict(f"{change.key} of {work.guest.label} was changed by another user. Run this again."))
+        elif not values:
             self._arrive(step, disk, config)
-        elif self._running():
+        elif failure := self._write(values, config):
+            self._give_up(failure)
+
+    def _undo(self) -> None:
+        """Write the old IDs back, one write per poll. Then add to the failure what the configuration has."""
+        work = self.work
+        row, config = self._read_config()
+        writes = (change.back.next_write(row, config) for change in work.new_ids if change.applies_to(config))
+        values = next(filter(None, writes), None)
+        if values is not None and self._write(values, config) is None:
+            return
+        assert work.trouble is not None
+        work.trouble.message += whereabouts(config, work.new_ids)
+        disk_outcome.note_undone(work, work.trouble, config)
+        self._moved_all()
+
+    def _write(self, values: dict[str, str], config: GuestConfig) -> MobilityError | None:
+        """Change the storage ID of a disk. Return why that is not possible; the next poll shows whether it worked."""
+        work = self.work
+        work.writes += 1
+        if self._running():
             # A running VM would lose the disk for a moment.
-            self._give_up(Conflict(f"{work.guest.label} was started by another user. Run this again."))
-        else:
-            changed = key if key in old else old[0]
-            value = str(row[changed]).replace(source, new, 1)
-            try:
-                self.session.put(f"{work.guest.path}/config", {changed: value, "digest": config.digest or None})
-            except MaybeSent:
-                return
-            except TransientError:
-                raise
-            except ApiError as refusal:
-                self._retry(step, refusal)
+            return Conflict(f"{work.guest.label} was started by another user. Run this again.")
+        if work.writes > WRITES * len(work.new_ids):
+            return Conflict(
+                f"The configuration of {work.guest.label} does not take {', '.join(values)}. Run this again."
+            )
+        try:
+            self.session.put(f"{work.guest.path}/config", {**values, "digest": config.digest or None})
+        except MaybeSent:
+            return None
+        except TransientError:
+            raise
+        except ApiError as refusal:
+            return None if isinstance(refusal, Locked) or _came_second(refusal.reason) else refusal
+        return None
 
     def _arrive(self, step: DiskStep, disk: Disk, config: GuestConfig) -> None:
         self._note(step, disk, config)
@@ -372,9 +406,12 @@ class DiskMover:
         self._give_up(disk_outcome.failed(self.session, work, step, config, why, self.lines))
 
     def _give_up(self, error: MobilityError) -> None:
-        """Raise the error, after starting a guest that was stopped for the work."""
+        """Raise the error, after writing old storage IDs back and starting a guest that was stopped for the work."""
         work = self.work
         error.details = disk_outcome.facts(work) | error.details
+        if work.new_ids:
+            work.trouble, work.phase, work.writes = error, "undo", 0
+            return
         if not work.restart or work.phase == "stop":
             raise error
         work.trouble = error

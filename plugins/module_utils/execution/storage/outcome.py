@@ -144,6 +144,18 @@ def not_started(work: DiskWork, step: DiskStep, error: MobilityError) -> Mobilit
     return error
 
 
+def note_undone(work: DiskWork, error: MobilityError, config: GuestConfig) -> None:
+    """Correct the details of a failure: disks that have their old ID again have not moved."""
+    undone = []
+    for row in list(work.moves):
+        disk = config.disk(row["disk"])
+        if row["renamed"] and disk is not None and disk.volid == row["from"]:
+            work.moves.remove(row)
+            undone.append(disk.key)
+    error.details |= facts(work)
+    error.details["not_moved"] = [*undone, *error.details["not_moved"]]
+
+
 def still_off(works: Iterable[DiskWork]) -> str:
     """Return a sentence that names the guests which were shut down for the work and are not started again, if any."""
     labels = ", ".join(work.guest.label for work in works if work.off)

@@ -37,6 +37,7 @@ from ...model.disk_move import DiskMove, StoragePlace, StoredVolume, places
 from ...model.guest_config import GuestConfig
 from ...model.meant import meant
 from ...model.node_facts import package_fields
+from ...model.options import ClusterOptions, cluster_options
 from ...model.release import Version, parse_version
 from ...model.replication import ReplicationJob
 from ...model.storage import DISKS, same_backing, same_volume, storage, takes_disks
@@ -46,6 +47,7 @@ from ..controller import is_controller
 from ..locate import find_guest, read_resources
 from ..move.prepare import note_untouched
 from ..snapshot.layouts import with_layouts
+from ..zfs.encryption import Encryption
 from .in_progress import running_move, running_stop, take_up, was_stopped
 from .inventory import StorageReading
 from .orphans import Orphans, find_orphans, snapshot_configs, volids
@@ -247,8 +249,11 @@ def _facts(
     tpm_by_address = target.can.iscsi_url and any(disk.kind is DiskKind.TPMSTATE for disk in disks)
     qemu_server = _qemu_server(session, guest.node) if tpm_by_address else ()
     held = {name: volids(snapshot) for name, snapshot in sorted(snapshots.items())}
-    return [
+    balancing = read_balancing(session) if guest.managed else ClusterOptions()
+    moves = [
         DiskMove(
+            protected=config.protection,
+            balancing=balancing,
             guest=guest,
             disk=disk,
             target=target,
@@ -277,6 +282,28 @@ def _facts(
         )
         for disk in disks
     ]
+    return [with_encryption(request.encryption, move) for move in moves]
+
+
+def read_balancing(session: Session) -> ClusterOptions | None:
+    """Return the options that say when HA moves guests by itself; None if the user may not read them."""
+    try:
+        return cluster_options(read.datacenter_options(session))
+    except PermissionDenied:
+        return None
+
+
+def with_encryption(encryption: Encryption | None, move: DiskMove) -> DiskMove:
+    """Return the move with what ZFS says of its source and its target."""
+    if move.renamed or move.source is None or move.source.pool is None:
+        return move
+    if encryption is None:
+        return replace(move, encrypted=None)
+    node, target = move.guest.node, move.target.pool
+    move = replace(move, encrypted=encryption.of_volume(node, move.source.pool, move.disk.volid))
+    if move.encrypted and target is not None:
+        return replace(move, target_encrypted=encryption.of_new_volume(node, target))
+    return move
 
 
 def _target(guest: Guest, request: DiskRequest, known: Mapping[str, StoragePlace]) -> StoragePlace:

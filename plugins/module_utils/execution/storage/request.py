@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from ...api.errors import Invalid, NotFound, Unsupported
@@ -16,6 +16,7 @@ from ...model.disk import Disk, DiskKind
 from ...model.guest_config import GuestConfig
 from ...model.meant import meant
 from ..accepting import accepted, check_minimum, names, requested
+from ..zfs.encryption import Encryption
 
 ALL = "all"
 _KEY = re.compile(r"^(?:(?:ide|sata|scsi|virtio|unused)\d+|efidisk0|tpmstate0|rootfs|mp\d+)$")
@@ -26,6 +27,7 @@ class DiskRequest:
     """The options of ``move_disk``; units as in the module's documentation.
 
     :ivar disks: keys; empty for all that are part of the guest. ``timeout`` in seconds, 0 for none.
+    :ivar encryption: tells which datasets are encrypted; None if nobody can be asked.
     """
 
     guest: str
@@ -41,6 +43,7 @@ class DiskRequest:
     accept: frozenset[str] = frozenset()
     timeout: float = 3600.0
     on_timeout: str = "leave"
+    encryption: Encryption | None = field(default=None, compare=False)
 
     def format_of(self, disk: Disk) -> str | None:
         """Return the wanted format. The emulated TPM only works with raw, so its state keeps that."""
@@ -50,7 +53,7 @@ class DiskRequest:
         return disk.storage == self.storage and self.format_of(disk) in (None, disk.format)
 
 
-def from_options(options: Mapping[str, Any]) -> DiskRequest:
+def from_options(options: Mapping[str, Any], encryption: Encryption | None = None) -> DiskRequest:
     """:raises Invalid: a value that cannot be right."""
     keys = names([key.lower() for key in names(options.get("disk"))])
     storage = str(options.get("storage") or "").strip()
@@ -82,6 +85,7 @@ def from_options(options: Mapping[str, Any]) -> DiskRequest:
         disks=() if keys == (ALL,) else keys,
         from_storage=source,
         accept=accepted(options, disk_kinds()),
+        encryption=encryption,
     )
 
 

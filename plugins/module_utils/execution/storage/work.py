@@ -4,12 +4,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
 from ...api.errors import MobilityError
 from ...model.cluster import Guest
 from ...model.disk import Disk
+from .new_id import NewId
 from .request import DiskRequest
 
 
@@ -38,11 +40,14 @@ class DiskWork:
     :ivar steps: disks that have yet to move, the current one first. :ivar moves: results of those that have moved.
     :ivar digest: of the configuration that was checked. :ivar known: UPIDs of the guest's newest tasks before a write.
     :ivar phase: ``look`` for moves by others, wait for the ``foreign`` task, ``stop`` the guest, ``move`` its disks one
-        by one, ``start`` the guest again, ``over``.
+        by one, ``undo`` new storage IDs after a failure, ``start`` the guest again, ``over``.
     :ivar foreign: UPID of a task that locks the configuration of the guest, and does not say what it moves.
     :ivar restart: the guest was running and is started at the end. :ivar power_task: UPID of the shutdown.
     :ivar trouble: a failure to report when the guest is running again.
     :ivar calm_since: clock when a task ended well without the expected change.
+    :ivar new_ids: the changes of storage IDs that were begun, to take all back if one fails.
+    :ivar writes: how many were sent for the current one.
+    :ivar afterwards: completes the change of the ID while the guest is off. If it fails, that is a failure too.
     """
 
     guest: Guest
@@ -60,6 +65,9 @@ class DiskWork:
     warnings: list[str] = field(default_factory=list)
     asked_at: float = 0.0
     calm_since: float | None = None
+    new_ids: list[NewId] = field(default_factory=list)
+    writes: int = 0
+    afterwards: Callable[[], object] | None = None
 
     @property
     def over(self) -> bool:
@@ -68,7 +76,8 @@ class DiskWork:
     @property
     def off(self) -> bool:
         """Whether the guest was shut down for the work, and has not been started again."""
-        return self.restart and (self.phase in ("move", "start") or (self.phase == "stop" and bool(self.power_since)))
+        stopping = self.phase == "stop" and bool(self.power_since)
+        return self.restart and (stopping or self.phase in ("move", "undo", "start"))
 
     @property
     def step(self) -> DiskStep | None:

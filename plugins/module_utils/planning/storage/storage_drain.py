@@ -7,13 +7,13 @@ The same snapshot always gives the same plan.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from ...checks.disks import REPLICATION, judge_disks
 from ...checks.finding import Finding, Severity
 from ...model.cluster import Guest
-from ...model.disk import DiskKind
+from ...model.disk import Disk, DiskKind
 from ...model.disk_move import DiskMove, StoragePlace
 from ...model.errors import Invalid
 from ...model.propstring import natural
@@ -45,6 +45,7 @@ class PlannedMove:
     """Disks of one guest to one storage: one call of ``move_disk``. Bytes: what they need there at most.
 
     :ivar after: guests with linked clones of these disks, which have to move first.
+    :ivar new_id: those of the disks that only get another ID of their storage.
     """
 
     guest: Guest
@@ -54,6 +55,7 @@ class PlannedMove:
     bytes: int
     stop: bool = False
     after: tuple[int, ...] = ()
+    new_id: tuple[Disk, ...] = field(default=(), compare=False)
     findings: tuple[Finding, ...] = field(default=(), compare=False)
 
 
@@ -89,11 +91,19 @@ class DrainPlan:
         return not self.moves and not self.stays and not self.unseen
 
 
-def plan_drain(state: ClusterState, inventory: Inventory, options: DrainOptions) -> DrainPlan:
-    """:raises Invalid: a target or a node that does not exist, or a target that is the storage itself."""
+def plan_drain(
+    state: ClusterState,
+    inventory: Inventory,
+    options: DrainOptions,
+    completed: Callable[[DiskMove], DiskMove] = lambda move: move,
+) -> DrainPlan:
+    """:param completed: adds to a possible move what a snapshot does not have, such as encryption.
+
+    :raises Invalid: a target or a node that does not exist, or a target that is the storage itself.
+    """
     _check(state, inventory, options)
     found = classify(state, inventory)
-    placing = _Placing(state, inventory, options)
+    placing = _Placing(state, inventory, options, completed=completed)
     stays: list[Stays] = []
     movable: dict[int, list[FoundDisk]] = {}
     for item in found:
@@ -194,6 +204,7 @@ class _Placing:
     state: ClusterState
     inventory: Inventory
     options: DrainOptions
+    completed: Callable[[DiskMove], DiskMove]
     _taken: dict[tuple[str, str], int] = field(default_factory=dict)
     _going: set[str] = field(default_factory=set)
 
@@ -316,15 +327,16 @@ class _Placing:
                 volids=tuple(item.volid for item in items),
                 target=target.id,
                 bytes=need,
-                stop=guest.running and (guest.type == "lxc" or any(move.renamed for move in moves)),
+                stop=any(move.restarts for move in moves),
+                new_id=tuple(move.disk for move in moves if move.renamed),
                 findings=tuple(judge_disks(moves)),
             )
         return None
 
     def _move(self, item: FoundDisk, target: StoragePlace) -> DiskMove:
         guest = item.guest
-        process = self.state.process(guest.vmid)
-        return DiskMove(
+        process, config = self.state.process(guest.vmid), self.state.config(guest.vmid)
+        move = DiskMove(
             guest=guest,
             disk=item.disk,
             target=target,
@@ -335,7 +347,9 @@ class _Placing:
             volume=item.volume,
             machine=process.machine if process is not None else None,
             jobs=self.state.jobs_of(guest.vmid),
+            protected=config is not None and config.protection,
         )
+        return self.completed(move)
 
     def _obstacle(self, moves: Sequence[DiskMove]) -> str:
         """Return why disks of a guest cannot move to a storage; empty if they can."""
