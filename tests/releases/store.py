@@ -29,6 +29,7 @@ UPGRADE = 'pve.mobility.rolling_upgrade -e auto=true -e pinned=stop -e parallel=
 RECOVER = "pve.mobility.recover_node -e node=pve1 -e powered_off=pve1 -e exclude=120 -e parallel=1"
 REMOTE = "pve.mobility.remote_migrate -e guests=web,db -e target_cluster=new"
 REMOTE += " -e target_storage=fast -e target_bridge=vmbr1"
+APPLY = "pve.mobility.apply -e @wanted.yml -e allow=moves,stops,removals"
 SCENES = {
     "files": ("files.yml pve.mobility.replication_audit -e output={folder}/replication.json", None),
     "drain-finished": (DRAIN, None),
@@ -49,9 +50,22 @@ SCENES = {
     "remote-detached": (REMOTE + " -e parallel=1", "/cluster/ha/resources/vm:100"),
     "remote-moving": (REMOTE + " -e parallel=1", "/remote_migrate"),
     "remote-finished": (REMOTE, None),
+    "exported": ("pve.mobility.export -e dest={folder}/exported.yml", None),
+    "offsite": ("pve.mobility.offsite_copies -e host=backup1 -e dataset=vault/offsite", None),
+    "apply-stopping": (APPLY, "/200/status/shutdown"),
+    "apply-second-guest": (APPLY, "/100/status/shutdown"),
 }
 """The arguments of ansible-playbook, and after which writes to the API it is killed (see ``_written``)."""
+CLUSTERS = {"remote": "two-clusters", **dict.fromkeys(("exported", "offsite", "apply"), HERE / "drifted.yml")}
+"""By the first word of the scene. The others use ``cluster.yml``."""
 TASKS = {
+    "wanted.yml": """
+pve_exact: true
+zfs_storage_standard:
+  tank: {pool: tank/vm, sparse: true}
+replication_rules:
+  - {name: web, guests: [web], replicas: [pve1, pve2], schedule: "*/15"}
+""",
     "before.yml": """
 - copy: {content: "", dest: "{folder}/hook"}
 - wait_for: {timeout: 600}
@@ -70,7 +84,7 @@ TASKS = {
 """,
 }
 INVENTORY = "import {0}.node_hosts as n, pathlib, sys; n.write(pathlib.Path(sys.argv[1]), sys.argv[2], sys.argv[3:])"
-WITH_REMOTE = """
+WITH_OTHERS = """
 import json, pathlib, sys, pve_lab.handout
 pve_lab.handout.write_inventory(json.loads(sys.argv[2]), pathlib.Path(sys.argv[1]))
 """
@@ -79,14 +93,14 @@ pve_lab.handout.write_inventory(json.loads(sys.argv[2]), pathlib.Path(sys.argv[1
 def store(checkout: Path, scene: str, folder: Path) -> dict[str, str]:
     package = lab_package(checkout)
     serve = [sys.executable, "-m", package.name, *(["serve", "--json"] if package.name == "pve_lab" else [])]
-    cluster = "two-clusters" if scene.startswith("remote") else HERE / "cluster.yml"
+    cluster = CLUSTERS.get(scene.partition("-")[0], HERE / "cluster.yml")
     serve += [f"--cluster={cluster}", "--port=0", f"--speed={SPEED}", f"--state={folder}/lab"]
     with subprocess.Popen(serve, cwd=package.parent, stdout=subprocess.PIPE) as server:
         try:
             lab = Lab(json.loads(server.stdout.readline()), SPEED)
             inventory = [INVENTORY.format(package.name), folder / "hosts", lab.info["control"], *lab.info["nodes"]]
-            if scene.startswith("remote"):
-                inventory = [WITH_REMOTE, folder / "hosts", json.dumps(lab.info)]
+            if scene.startswith(("remote", "offsite")):
+                inventory = [WITH_OTHERS, folder / "hosts", json.dumps(lab.info)]
             subprocess.run([sys.executable, "-c", *inventory], cwd=package.parent, check=True)
             if scene.startswith("recovery"):
                 lab.control("POST", "/node", {"node": "pve1", "action": "power-off"})
@@ -96,7 +110,10 @@ def store(checkout: Path, scene: str, folder: Path) -> dict[str, str]:
             lab.control("POST", "/advance", {"seconds": 300})
         finally:
             server.terminate()
-    files = [path for pattern in ("*.json", "lab/**/*", "state/**/*") for path in folder.glob(pattern)]
+    patterns = ["*.json", "exported.yml", "lab/**/*", "state/**/*"]
+    if scene.startswith("apply"):
+        patterns.append("wanted.yml")
+    files = [path for pattern in patterns for path in folder.glob(pattern)]
     return {
         str(path.relative_to(folder)): path.read_text(encoding="utf-8").replace(str(folder), FOLDER)
         for path in sorted(files)

@@ -7,21 +7,26 @@ import pytest
 from tests.chaos.two_clusters import TwoClusters, running
 from tests.integration.recovery_case import bring_back, recover
 from tests.integration.recovery_case import running as running_on
-from tests.releases.stored import WITH_RECORD, unpack
+from tests.releases.stored import RECORD_FORMATS, WITH_RECORD, unpack
 from tests.unit.remote.test_moves import records, ties
 
 
 @pytest.fixture(params=WITH_RECORD)
-def stored(request, tmp_path, monkeypatch):
+def release(request):
+    return request.param
+
+
+@pytest.fixture
+def stored(release, tmp_path, monkeypatch):
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
-    return lambda scene: unpack(request.param, scene, tmp_path)
+    return lambda scene: unpack(release, scene, tmp_path)
 
 
 @pytest.mark.parametrize("scene", ["recovery-starting", "recovery-finished"])
-def test_a_recovery_is_finished_and_its_guests_return(stored, scene):
+def test_a_recovery_is_finished_and_its_guests_return(stored, release, scene):
     lab = stored(scene)
     lab.first_node = "pve2"
-    assert [record.format for record in records(lab)] == [1]
+    assert [record.format for record in records(lab)] == [RECORD_FORMATS[release]]
     recover(lab, exclude="120", take_over=True)
     assert {100, 101, 102} <= {vmid for vmid, _node in running_on(lab)}
     bring_back(lab)
@@ -34,9 +39,10 @@ def test_a_recovery_is_finished_and_its_guests_return(stored, scene):
 
 
 @pytest.mark.parametrize("scene", ["remote-detached", "remote-moving", "remote-finished"])
-def test_a_move_between_clusters_is_finished_and_its_sources_are_deleted(stored, scene):
+def test_a_move_between_clusters_is_finished_and_its_sources_are_deleted(stored, release, scene):
     lab = TwoClusters(stored(scene).cluster)
-    assert [record.format for record in records(lab)] == ([] if scene == "remote-finished" else [1])
+    unfinished = [record.format for record in records(lab) if record.kind == "remote"]
+    assert unfinished == ([] if scene == "remote-finished" else [RECORD_FORMATS[release]])
     result = lab.migrate(guests="web,db", delete=True, take_over=True)
     assert [row["source_copy"] for row in result["guests"]] == ["deleted"] * 2, result["printed"]
     assert {"web", "db"} <= running(lab.target) and all(ties(lab.target, 100).values()) and not records(lab)
