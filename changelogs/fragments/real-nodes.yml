@@ -2,3 +2,7 @@
 bugfixes:
   - recover_node, audit - no longer end with an internal error when they list the processes of a node over SSH.
   - The playbooks show the traceback of an internal error with ``ANSIBLE_DISPLAY_TRACEBACK=error``.
+  - evacuate_node, drain_node - without ``maintenance``, refuse at the start if an HA rule would bring a guest back.
+minor_changes:
+  - Live migrations are faster by default, because they leave out connection tracking where the firewall is off.
+  - Estimates learn the fixed cost of a move from earlier migrations, and the time left follows the finished moves.

@@ -58,7 +58,8 @@ options:
   with_conntrack_state:
     description:
       - Whether a live migration transfers the firewall's connection tracking state, so that connections survive.
-      - By default it does if both nodes run Proxmox VE 9.0 or later, as in the web interface.
+      - By default it does if both nodes run Proxmox VE 9.0 or later, unless the firewall of the cluster or of the VM is
+        off. There is nothing to transfer then, and the move and its pause are shorter without it.
       - The HA manager drops it before 9.3. From 9.3 on, V(true) makes M(pve.mobility.migrate) send the move of an HA
         guest to the HA manager directly, which needs C(Sys.Console) on C(/).
     type: bool

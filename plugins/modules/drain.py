@@ -89,6 +89,12 @@ options:
         ends it when the node is restored. This module does not change the mode.
     type: bool
     default: false
+  require_empty:
+    description:
+      - Refuse at the start if running guests would only leave in maintenance mode, and O(maintenance) is not set.
+    type: bool
+    default: false
+    version_added: 1.1.0
   plan:
     description:
       - A saved plan, such as RV(plan) of this module in check mode or RV(pve.mobility.preflight#module:plan), as data
@@ -316,6 +322,7 @@ SPEC = spec(
     **WHOLE,
     exclude={"type": "list", "elements": "str"},
     maintenance={"type": "bool", "default": False},
+    require_empty={"type": "bool", "default": False},
     plan={"type": "raw"},
     step={"type": "int"},
     stop_timeout={"type": "str", "default": "3m"},

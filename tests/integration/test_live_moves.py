@@ -29,9 +29,14 @@ class Lines(Report):
         self.lines += map(line, rows)
 
 
-def start(nodes: Any = ("pve1", "pve2", "pve3"), **guest: Any) -> Lab:
+ON = "[OPTIONS]\nenable: 1\n"
+FIREWALL = {"cluster": ON, "100": ON}
+
+
+def start(nodes: Any = ("pve1", "pve2", "pve3"), firewall: Any = FIREWALL, **guest: Any) -> Lab:
     lab = Lab.from_dict({
         "nodes": nodes if isinstance(nodes, dict) else list(nodes),
+        "firewall": firewall,
         "datacenter": {"bwlimit": {"migration": 200 * 1024}},
         "guests": {100: {"node": "pve1", "name": "db", "disk": "shared:1G", **guest}},
     })  # fmt: skip
@@ -89,6 +94,24 @@ def test_connections_move_where_both_nodes_support_it(source: str, options: dict
     lab = start({"pve1": {"release": source}, "pve2": {"release": "9.2"}})
     migrate(lab, **options)
     assert ("conntrack state entries" in logs(lab)[0]) is moves
+
+
+@pytest.mark.parametrize("firewall", [{}, {"cluster": ON}, {"100": ON}, {"cluster": ON, "100": ON.replace("1", "0")}])
+@pytest.mark.parametrize("wanted", [None, True])
+def test_without_a_firewall_connections_only_move_on_request(firewall, wanted, tmp_path):
+    moved, drained = start(firewall=firewall), start(firewall=firewall)
+    migrate(moved, with_conntrack_state=wanted)
+    drain(drained, tmp_path / "journal", with_conntrack_state=wanted)
+    assert ["conntrack state entries" in logs(lab)[0] for lab in (moved, drained)] == [bool(wanted)] * 2
+
+
+def test_connections_move_if_the_firewall_cannot_be_read():
+    refusal = {"match": {"path": "/firewall/options$"}, "effect": {"status": 403, "reason": "Permission check failed"}}
+    lab = Lab.from_dict(
+        {"nodes": ["pve1", "pve2"], "guests": {100: {"node": "pve1", "disk": "shared:1G"}}, "faults": [refusal]}
+    )
+    migrate(lab)
+    assert "conntrack state entries" in logs(lab)[0]
 
 
 def test_connections_of_ha_guests_move_from_9_3_on() -> None:

@@ -131,7 +131,7 @@ OBEYED = {
     "max_pause": ("500ms", lambda seen: BUSY not in seen.moved),
     "bwlimit": ("100M", lambda seen: str(seen.sent(VM, "bwlimit")) == "102400"),
     "target_storage": ("missing", lambda seen: not seen.starts),
-    "with_conntrack_state": (False, lambda seen: not seen.sent(VM, "with-conntrack-state")),
+    "with_conntrack_state": (True, lambda seen: seen.sent(VM, "with-conntrack-state")),
     "restart_timeout": ("77s", lambda seen: str(seen.sent(CT, "timeout")) == "77"),
     "sync_first": (True, lambda seen: seen.syncs >= 3),
     "sync_max_age": ("1s", lambda seen: seen.syncs >= 3),

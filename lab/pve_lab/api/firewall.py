@@ -47,6 +47,8 @@ def references(call: Call) -> list[dict[str, str]]:
 
 
 @route("GET", "/cluster/firewall/options", permission=_AUDIT)
+@route("GET", "/nodes/{node}/qemu/{vmid}/firewall/options", NODE, VMID, permission=AUDIT)
+@route("GET", "/nodes/{node}/lxc/{vmid}/firewall/options", NODE, VMID, permission=AUDIT)
 def options(call: Call) -> dict[str, Any]:
-    lines = _sections(call, "cluster", "options").get("", ())
+    lines = _sections(call, call.get("vmid", "cluster"), "options").get("", ())
     return {words[0].rstrip(":"): int(words[-1]) if words[-1].isdigit() else words[-1] for words in lines}

@@ -25,7 +25,7 @@ drain_node_state: restored
 drain_node_exclude: []
 drain_node_max_down: {}
 drain_node_max_pause: ""
-drain_node_with_conntrack_state: true
+drain_node_with_conntrack_state:
 drain_node_take_over: false
 drain_node_record: ""
 drain_node_before_drain: ""

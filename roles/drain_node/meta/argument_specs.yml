@@ -134,9 +134,8 @@ argument_specs:
         type: str
         default: ""
       drain_node_with_conntrack_state: &with_conntrack_state
-        description: Whether live migrations transfer the firewall's connection tracking state.
+        description: Whether live migrations transfer the firewall's connection tracking state. By default unless it is off.
         type: bool
-        default: true
       drain_node_take_over: &take_over
         description: Whether to take the work over from another run at once.
         type: bool

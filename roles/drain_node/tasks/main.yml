@@ -50,6 +50,7 @@
     take_over: "{{ drain_node_take_over }}"
     record: "{{ drain_node_record or omit }}"
     maintenance: "{{ drain_node_maintenance }}"
+    require_empty: "{{ drain_node_require_empty }}"
     journal: "{{ drain_node_journal or omit }}"
     report: "{{ drain_node_report or omit }}"
   register: drain_node_foreseen

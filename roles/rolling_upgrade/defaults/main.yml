@@ -29,7 +29,7 @@ rolling_upgrade_parallel_cluster: 0
 rolling_upgrade_target_storage: ""
 rolling_upgrade_bwlimit: "0"
 rolling_upgrade_max_pause: "0"
-rolling_upgrade_with_conntrack_state: true
+rolling_upgrade_with_conntrack_state:
 rolling_upgrade_accept: []
 rolling_upgrade_accept_checks: []
 rolling_upgrade_thresholds: {}

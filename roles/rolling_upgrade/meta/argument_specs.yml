@@ -144,7 +144,6 @@ argument_specs:
       rolling_upgrade_with_conntrack_state:
         description: Move the firewall's connection tracking state with running VMs, as in M(pve.mobility.migrate).
         type: bool
-        default: true
       rolling_upgrade_accept:
         description: IDs of findings to accept, in the audit and for moves.
         type: list

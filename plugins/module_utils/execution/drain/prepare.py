@@ -15,6 +15,7 @@ from ...checks.ties import stops_controller
 from ...inputs.guests import select_guests
 from ...model.cluster import Guest
 from ...model.grouped import grouped
+from ...model.move import Mode
 from ...model.propstring import natural
 from ...model.quantity import and_more, few
 from ...model.record import cordons, with_cordons
@@ -23,7 +24,7 @@ from ...model.state import ClusterState
 from ...planning.drain import JudgedPlan, judge_drain
 from ...planning.placement.budgets import budget_problems
 from ...planning.placement.moves import Movers
-from ...planning.placement.plan import Fate, Move, Plan, Step, StepKind
+from ...planning.placement.plan import Fate, How, Move, Plan, Step, StepKind
 from ...planning.placement.versions import one_way
 from ...work.report import Report
 from ..controller import is_controller
@@ -87,6 +88,8 @@ def prepare(work: DrainRecord, request: DrainRequest, report: Report) -> Prepare
         sources = {move.source for move in plan.moves_of(step)} | set(request.emptied)
         state = collect(session, SnapshotParts(EVERYTHING, Selector(nodes=frozenset(sources))))
         findings = _planned_findings(state, request, plan.moves_of(step))
+    if request.require_empty and not request.maintenance:
+        plan = replace(plan, problems=(*plan.problems, *_only_in_maintenance_mode(state, plan.moves_of(step))))
     stopping = [stay.guest for stay in plan.stays if stay.step == step.number and stay.fate is Fate.STOP]
     _require_privileges(rights, plan.moves_of(step), stopping, state, request)
     if plan.problems and plan.kind == "drain" and request.node in state.offline:
@@ -113,6 +116,18 @@ def prepare(work: DrainRecord, request: DrainRequest, report: Report) -> Prepare
         warnings=_warnings(plan, step, state),
         findings=[item.as_dict() for item in findings],
     )
+
+
+def _only_in_maintenance_mode(state: ClusterState, moves: Iterable[Move]) -> Iterator[str]:
+    """Yield a problem for each running guest that the HA manager would bring back at once."""
+    for move in moves:
+        source = state.node(move.source)
+        if move.how is not How.MAINTENANCE or move.mode is Mode.OFFLINE or (source and source.maintenance):
+            continue
+        yield (
+            f"{move.label} cannot leave {move.source}: an HA rule prefers this node, so the HA manager would bring it"
+            " back. Add maintenance=true, or change the rule."
+        )
 
 
 def _planned_findings(state: ClusterState, request: DrainRequest, moves: Iterable[Move]) -> list[Finding]:

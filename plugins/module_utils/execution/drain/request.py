@@ -39,6 +39,7 @@ class DrainRequest:
     nodes: tuple[str, ...] = ()
     exclude: tuple[str, ...] = ()
     maintenance: bool = False
+    require_empty: bool = False
     record: str | None = None
     take_over: bool = False
 

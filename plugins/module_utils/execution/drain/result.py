@@ -227,7 +227,7 @@ def explain_refusal(plan: Plan, step: int, report: Report) -> str:
 # ---------------------------------------------------------------- while it runs
 
 
-def total(state: DrainState, work: StepMoves, seconds: float) -> Row:
+def total(state: DrainState, work: StepMoves, seconds_left: int | None) -> Row:
     """Return the progress of the whole drain."""
     entries = list(state.entries.values())
     bytes_ = sum(entry.move.bytes for entry in entries if entry.stage != FAILED)
@@ -247,7 +247,7 @@ def total(state: DrainState, work: StepMoves, seconds: float) -> Row:
         "held_by": sorted(work.other_runs.holding),
         "bytes": bytes_,
         "sent": sent,
-        "eta_s": _left_seconds(state, sent, bytes_, seconds),
+        "eta_s": seconds_left,
     }
 
 
@@ -264,13 +264,3 @@ def misses(state: DrainState) -> list[dict[str, Any]]:
         for entry in state.entries.values()
         for target, why in entry.failed.items()
     ]
-
-
-def _left_seconds(state: DrainState, sent: int, total: int, seconds: float) -> float | None:
-    """Return the seconds left: by what was sent so far, or by the plan while that is too little."""
-    if not total:
-        return None
-    if sent > total / 20 and seconds > 20:
-        return round(seconds * (total - sent) / sent)
-    step = state.current_step
-    return round(max(0.0, step.seconds - seconds)) if step is not None else None

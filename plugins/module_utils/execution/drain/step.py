@@ -23,6 +23,7 @@ from .record import DrainRecord
 from .request import DrainRequest
 from .result import final_result, total
 from .stop import POLL, Shutdowns
+from .time_left import TimeLeft
 
 ROUNDS = 4
 """How often guests that have come to a node meanwhile are planned for."""
@@ -65,6 +66,7 @@ class DrainStep:
         resumed = state.journal.events[-1]["event"] == "resume"
         self.arrivals = Arrivals(view, state.nodes, 0.0 if resumed else self.started + CORDON_LAG_S)
         self.shutdowns = Shutdowns(self.session, self.lease, state=state, view=view, timeout=request.stop_timeout)
+        self.time_left = TimeLeft(state)
         self.over = self._moved = False
 
     def poll(self) -> None:
@@ -87,7 +89,8 @@ class DrainStep:
         return POLL if self.moves.over else self.moves.pause()
 
     def rows(self) -> list[Row]:
-        return [*self.moves.rows(), total(self.state, self.moves, self.session.clock.monotonic() - self.started)]
+        left = self.time_left.seconds(self.moves.followers, self.session.clock.monotonic())
+        return [*self.moves.rows(), total(self.state, self.moves, left)]
 
     def run(self, started: float) -> dict[str, Any]:
         """Return the result, complete or not. :param started: clock at the start of the task."""

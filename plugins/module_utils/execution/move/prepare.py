@@ -15,7 +15,6 @@ from dataclasses import dataclass, field, replace
 
 from ...api import read, tasks
 from ...api.errors import (
-    ApiError,
     Blocked,
     Conflict,
     Invalid,
@@ -50,6 +49,7 @@ from ...planning.placement.options import Options
 from ..locate import find_guest, find_node, read_resources
 from ..selector import Selector
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
+from .conntrack import takes_conntrack
 from .in_progress import await_target, find_by_tasks, find_move, ha_if_busy, moving_of
 from .moving import Moving
 from .request import MoveRequest
@@ -284,7 +284,7 @@ def _judge(session: Session, request: MoveRequest, around: Around, guest: Guest,
         raise _blocked(guest, request, judged)
     moving = Moving.of(guest, facts.target.name, mode=mode, was_running=before.running, ha=facts.managed)
     moving.storage_map = dict(request.storage_map)
-    moving.conntrack = _takes_conntrack(session, request, facts)
+    moving.conntrack = takes_conntrack(session, request, facts)
     moving.ha_direct = facts.managed and facts.live and bool(request.with_conntrack_state)
     return MoveDecision(
         guest=guest, target=moving.target, mode=mode.value, moving=moving, facts=facts, findings=findings
@@ -298,21 +298,6 @@ def _drawbacks(request: MoveRequest, findings: Sequence[Finding]) -> tuple[bool,
     ids = {item.id for item in findings} - request.accept
     blocked = bool(Options(request.accept).blocking(findings))
     return blocked, not ids.isdisjoint(RISKS), not ids.isdisjoint({YIELDS.id, BACKUP_LOST.id})
-
-
-def _takes_conntrack(session: Session, request: MoveRequest, facts: MoveFacts) -> bool:
-    """Return whether connection tracking moves too: by default if both nodes support it, as in the web interface."""
-    if request.with_conntrack_state is not None:
-        return request.with_conntrack_state
-    if not facts.live or not facts.precondition.conntrack:
-        return False
-    target = facts.state.facts(facts.target.name)
-    if target is not None and target.version:
-        return parse_version(target.version) >= (9, 0)
-    try:
-        return parse_version(session.get(f"/nodes/{facts.target.name}/version").get("version")) >= (9, 0)
-    except ApiError:
-        return False
 
 
 def _precondition(session: Session, guest: Guest) -> Precondition:

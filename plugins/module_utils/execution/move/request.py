@@ -22,7 +22,7 @@ class MoveRequest:
     """The options of ``migrate``; units as in the module's documentation.
 
     ``storage_map``: source → target storage, key ``""`` for the default. ``timeout`` and ``max_pause`` in
-    seconds, 0 for none.
+    seconds, 0 for none. ``conntrack_if_supported``: what ``with_conntrack_state: true`` means for many guests.
     """
 
     guest: str
@@ -34,6 +34,7 @@ class MoveRequest:
     migration_type: str | None = None
     migration_network: str | None = None
     with_conntrack_state: bool | None = None
+    conntrack_if_supported: bool = False
     restart_timeout: int | None = None
     sync_first: bool | None = None
     sync_max_age: int = 900

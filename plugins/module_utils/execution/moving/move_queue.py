@@ -21,7 +21,7 @@ from ...api.progress import Phase
 from ...api.session import Session
 from ...api.upid import Upid
 from ...model.move import Mode
-from ...planning.placement.estimate import beside
+from ...planning.placement.estimate import Rates
 from ...planning.placement.plan import ParallelLimits
 from ..move.follow import Follower
 from ..move.moving import Moving
@@ -98,6 +98,7 @@ class MoveQueue:
     rounds: HaRounds = field(default_factory=HaRounds)
     begins: dict[int, float] = field(default_factory=dict)
     read_at: float | None = None
+    rates: Rates | None = None
 
     def asked(self, entry: DrainMove, moving: Moving, now: float) -> None:
         """Note that a move was requested."""
@@ -238,7 +239,11 @@ class MoveQueue:
         last = Phase.MEMORY if move.mode is Mode.ONLINE else Phase.DISKS
         left = {Phase.FINISHING: 0.0, last: progress.eta}.get(progress.phase)
         ago = self.session.clock.monotonic() - follower.read_at
-        return left is not None and left + beside(move.mode, move.replica) - ago <= seconds
+        return left is not None and left + self._rates().beside(move.mode, move.replica) - ago <= seconds
+
+    def _rates(self) -> Rates:
+        self.rates = self.rates or Rates.of(self.view.any_state(), self.view.policy.judge.thresholds)
+        return self.rates
 
     def _read_rounds(self, now: float) -> None:
         if self.read_at is not None and now - self.read_at < LOOK:

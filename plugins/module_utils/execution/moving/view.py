@@ -104,8 +104,8 @@ class ClusterView:
     def request(self, base: MoveRequest, guest: Guest, targets: tuple[str, ...]) -> MoveRequest:
         """Return the request for a guest. Options that the HA manager ignores are left out."""
         plain = replace(base, guest=str(guest.vmid), targets=targets)
-        # None means where it is supported.
-        plain = replace(plain, with_conntrack_state=False if base.with_conntrack_state is False else None)
+        if base.with_conntrack_state:
+            plain = replace(plain, with_conntrack_state=None, conntrack_if_supported=True)
         if guest.type == "qemu":
             plain = replace(plain, restart_timeout=None)
         if not guest.managed:

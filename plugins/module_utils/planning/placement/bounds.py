@@ -23,7 +23,7 @@ def least_of(movers: Movers, vmids: Iterable[int], rates: Rates) -> dict[int, Jo
         ways = [movers.move(guest, target) for target in targets]
         if ways:
             found[guest.vmid] = min(
-                (job_of(facts, estimate_move(facts, rates)) for facts in ways), key=lambda job: job.bytes
+                (job_of(facts, estimate_move(facts, rates), rates) for facts in ways), key=lambda job: job.bytes
             )
     return found
 

@@ -6,17 +6,22 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from statistics import median
 
 from ...model.cluster import Guest
+from ...model.grouped import grouped
 from ...model.guest_config import MIB
-from ...model.history import fastest, summary
+from ...model.history import ObservedMove, fastest, summary
 from ...model.move import Mode, MoveFacts
 from ...model.state import ClusterState
 from ...model.thresholds import Thresholds
 
 _BESIDE = {Mode.ONLINE: 3.0, Mode.RESTART: 3.0, Mode.OFFLINE: 0.7}
 """Seconds before copying, and again after it: connecting, starting the guest on the target, cleaning up."""
+
+_SMALL = 4 * 2**30
+"""Bytes up to which an earlier move shows the fixed cost. Of a larger one, the time for copying is too uncertain."""
 
 _REPLICA = 4.0
 """Seconds that a move to a replica takes more, before and after copying: snapshots, a run of the job, NBD."""
@@ -58,6 +63,7 @@ class Rates:
     """What to expect of this cluster: bytes a second of one move, and of all moves from or to a node (``link``).
 
     :ivar workers: moves that the HA manager's part on a node carries out at once.
+    :ivar fixed_s: what a move takes besides copying, for the modes of which the cluster has seen one.
     """
 
     rate: float
@@ -65,6 +71,7 @@ class Rates:
     observed: bool
     downtime_ms: float
     workers: int
+    fixed_s: Mapping[Mode, float] = field(default_factory=dict)
 
     @classmethod
     def of(cls, state: ClusterState, thresholds: Thresholds) -> Rates:
@@ -83,12 +90,34 @@ class Rates:
             observed,
             downtime_ms=summary(state.history).downtime_ms or _LIVE_DOWNTIME_MS,
             workers=max(1, state.options.max_workers if state.options is not None else 4),
+            fixed_s=_fixed_costs(state, rate),
         )
 
+    def beside(self, mode: Mode, replica: bool) -> float:
+        """Return the seconds that a move takes before it copies. After it takes as many. Without HA."""
+        usual = self.fixed_s[mode] / 2 if mode in self.fixed_s else _BESIDE[mode]
+        return usual + (_REPLICA if replica else 0.0)
 
-def beside(mode: Mode, replica: bool) -> float:
-    """Return the seconds that a move takes before it copies. After it takes as many. Without HA."""
-    return _BESIDE[mode] + (_REPLICA if replica else 0.0)
+
+def _fixed_costs(state: ClusterState, rate: float) -> dict[Mode, float]:
+    """Return by mode the median of what earlier moves took besides copying."""
+    costs = []
+    for move in state.history:
+        guest = state.guest(move.vmid)
+        if guest is None or move.bytes > _SMALL:
+            continue
+        seconds = move.seconds - move.bytes / (move.rate or rate)
+        if state.jobs_of(move.vmid):
+            seconds -= 2 * _REPLICA
+        costs.append((_mode_of(move, guest), max(1.0, seconds)))
+    return {mode: median(seconds) for mode, seconds in grouped(costs).items()}
+
+
+def _mode_of(move: ObservedMove, guest: Guest) -> Mode:
+    """A container is taken to have run then if it runs now."""
+    if move.downtime_ms is not None:
+        return Mode.ONLINE
+    return Mode.RESTART if guest.type == "lxc" and guest.running else Mode.OFFLINE
 
 
 def _memory(guest: Guest, rate: float) -> int:
@@ -123,7 +152,7 @@ def estimate_move(facts: MoveFacts, rates: Rates) -> Estimate:
     sent = sum(size for size, _own in parts)
     if any(size and own < rate for size, own in parts):
         rate = sent / sum(size / own for size, own in parts)
-    around = 2 * beside(facts.mode, any(volume.replica for volume in facts.volumes))
+    around = 2 * rates.beside(facts.mode, any(volume.replica for volume in facts.volumes))
     seconds = sent / rate + around + (HA_OVERHEAD if facts.managed else 0.0)
     downtime: float | None = None
     if facts.mode is Mode.ONLINE:

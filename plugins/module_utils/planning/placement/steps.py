@@ -11,7 +11,7 @@ from itertools import chain
 from ...model.grouped import grouped
 from ...model.move import Mode, MoveFacts
 from .budgets import DisruptionBudget
-from .estimate import HA_OVERHEAD, Estimate, Rates, beside, estimate_move
+from .estimate import HA_OVERHEAD, Estimate, Rates, estimate_move
 from .plan import How, Move, ParallelLimits
 from .schedule import Gate, Job, schedule
 from .targets import Placed
@@ -32,8 +32,8 @@ class Timed:
     stuck: tuple[Placed, ...] = ()
 
 
-def job_of(facts: MoveFacts, estimate: Estimate) -> Job:
-    each = beside(facts.mode, any(volume.replica for volume in facts.volumes))
+def job_of(facts: MoveFacts, estimate: Estimate, rates: Rates) -> Job:
+    each = rates.beside(facts.mode, any(volume.replica for volume in facts.volumes))
     ha = HA_OVERHEAD if facts.managed else 0.0
     return Job(
         facts.guest.vmid,
@@ -99,7 +99,7 @@ def timed(
     ordered = in_order(items, {vmid: found.seconds for vmid, found in estimates.items()})
     jobs = [
         replace(
-            job_of(item.judged.facts, estimates[item.guest.vmid]),
+            job_of(item.judged.facts, estimates[item.guest.vmid], rates),
             after=tuple(other for other in item.after if other in estimates),
             beside=item.along if item.along in estimates else None,
             need=item.need,

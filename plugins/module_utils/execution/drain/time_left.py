@@ -1,0 +1,58 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""How long the moves of a step will still take: by the plan, at the pace that its moves have shown so far."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+
+from ..move.follow import Follower
+from ..moving.state import DONE, DrainState
+
+
+@dataclass(slots=True)
+class TimeLeft:
+    """By the number of a move.
+
+    :ivar began: the clock when its task was first seen.
+    :ivar took: its seconds from then on.
+    """
+
+    state: DrainState
+    began: dict[int, float] = field(default_factory=dict)
+    took: dict[int, float] = field(default_factory=dict)
+
+    def seconds(self, followers: Mapping[int, Follower], now: float) -> int | None:
+        """Look at the moves, and return the estimate; None if there are none."""
+        entries, step = self.state.entries, self.state.current_step
+        planned = {number: entry.move.seconds for number, entry in entries.items()}
+        if step is None or not step.seconds or not any(planned.values()):
+            return None
+        running = {number: item for number, item in followers.items() if item.moving.task is not None}
+        self._note(running, now)
+        pace = self._pace(self.took, planned)
+        # A move that is overdue knows best what it has left to copy.
+        left = {
+            number: max(planned[number] * pace - (now - self.began[number]), item.progress.eta or 0.0)
+            for number, item in running.items()
+        }
+        expected = {number: now - self.began[number] + seconds for number, seconds in left.items()}
+        pace = self._pace(self.took | expected, planned)
+        left |= {number: planned[number] * pace for number in entries if entries[number].open and number not in left}
+        side_by_side = max(1.0, sum(planned.values()) / step.seconds)
+        return round(max([sum(left.values()) / side_by_side, *left.values()]))
+
+    def _note(self, running: Mapping[int, Follower], now: float) -> None:
+        for number in running:
+            self.began.setdefault(number, now)
+        for number in self.began.keys() - running.keys():
+            began = self.began.pop(number)
+            if self.state.entries[number].stage == DONE:
+                self.took[number] = now - began
+
+    @staticmethod
+    def _pace(real: Mapping[int, float], planned: Mapping[int, float]) -> float:
+        """Return the real seconds for each planned one."""
+        total = sum(planned[number] for number in real)
+        return sum(real.values()) / total if total else 1.0

@@ -1,0 +1,46 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Whether a live migration takes the state of connections along, which makes it slower and its pause longer."""
+
+from __future__ import annotations
+
+from ...api.errors import ApiError
+from ...api.session import Session
+from ...model.cluster import Guest
+from ...model.move import MoveFacts
+from ...model.release import parse_version
+from .request import MoveRequest
+
+FRESH_S = 60.0
+"""Seconds for which moves share what they know of the cluster's firewall."""
+
+
+def takes_conntrack(session: Session, request: MoveRequest, facts: MoveFacts) -> bool:
+    """By default it does if both nodes support it, and if there may be anything to take."""
+    if request.with_conntrack_state is not None:
+        return request.with_conntrack_state
+    if not facts.live or not facts.precondition.conntrack:
+        return False
+    if not request.conntrack_if_supported and _firewall_is_off(session, facts.guest):
+        return False
+    return _target_supports_it(session, facts)
+
+
+def _firewall_is_off(session: Session, guest: Guest) -> bool:
+    """Only connections that the guest's firewall has marked are taken along. Both switches are off by default."""
+    try:
+        if not session.get("/cluster/firewall/options", fresh=FRESH_S).get("enable"):
+            return True
+        return not session.get(f"{guest.path}/firewall/options").get("enable")
+    except ApiError:
+        return False
+
+
+def _target_supports_it(session: Session, facts: MoveFacts) -> bool:
+    target = facts.state.facts(facts.target.name)
+    if target is not None and target.version:
+        return parse_version(target.version) >= (9, 0)
+    try:
+        return parse_version(session.get(f"/nodes/{facts.target.name}/version").get("version")) >= (9, 0)
+    except ApiError:
+        return False

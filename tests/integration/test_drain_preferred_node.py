@@ -1,0 +1,37 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A guest that an HA rule brings back to its node only leaves in maintenance mode."""
+
+import pytest
+
+from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blocked
+from tests.conformance.client import Lab
+from tests.integration.drain_case import drain
+from tests.integration.harness import play, running_lab
+
+CLUSTER = {
+    "nodes": ["pve1", "pve2", "pve3"],
+    "guests": {
+        100: {"node": "pve1", "name": "db", "disk": "shared:1G", "ha": True},
+        101: {"node": "pve1", "disk": "shared:1G"},
+    },
+    "ha": {"settled": True, "rules": {"home": {"type": "node-affinity", "resources": "vm:100", "nodes": "pve1"}}},
+}
+
+
+def test_the_playbook_refuses_before_it_moves_a_guest():
+    with running_lab(CLUSTER) as lab:
+        said = play("pve.mobility.evacuate_node", lab, variables={"node": "pve1"})
+        assert lab.writes() == []
+    assert "100 db cannot leave pve1: an HA rule prefers this node" in " ".join(said.text.split()), said.text
+    assert "maintenance=true" in said
+
+
+@pytest.mark.parametrize("options", [{}, {"require_empty": True, "maintenance": True}], ids=str)
+def test_it_is_left_for_a_maintenance_mode_that_may_follow(options, tmp_path):
+    assert drain(Lab.from_dict(CLUSTER), tmp_path / "journal", **options)["maintenance"] == [100]
+
+
+def test_check_mode_refuses_too(tmp_path):
+    with pytest.raises(Blocked, match="an HA rule prefers this node"):
+        drain(Lab.from_dict(CLUSTER), tmp_path / "journal", check=True, require_empty=True)
