@@ -33,6 +33,11 @@ options:
     description: For each node, the IDs of all guests that it copies. Nodes that are not listed keep their entries.
     type: dict
     required: true
+  copied:
+    description: Whether all of these jobs work. Disks that were moved until now are then no longer reported.
+    type: bool
+    default: false
+    version_added: 1.1.0
 seealso:
   - module: pve.mobility.offsite_jobs
 """
@@ -61,11 +66,12 @@ from ..module_utils.surface import Call, main, spec
 SPEC = spec(
     name={"type": "str", "default": "offsite"},
     guests={"type": "dict", "required": True},
+    copied={"type": "bool", "default": False},
 )
 
 
 def work(call: Call) -> dict[str, Any]:
-    return run(call.session, call.params["name"], call.params["guests"], check=call.check)
+    return run(call.session, call.params["name"], call.params["guests"], check=call.check, copied=call.params["copied"])
 
 
 if __name__ == "__main__":

@@ -163,12 +163,14 @@ offsite:
   description:
     - Copies of guests on the hosts of O(offsite). Only copies with all disks count. C(problems) lists missing disks,
       and a foreign snapshot that would make the next copy fail.
+    - C(uncopied) lists disks that no copy has, such as new ones. The copies without them count, but C(state) is
+      V(failing).
   returned: success
   type: list
   elements: dict
   sample:
     [{guest: 104, label: 104 billing-db, host: backup1, dataset: tank/offsite, name: offsite, state: ok, copies: 14,
-    last_sync: 1795370400, age_s: 31832, problems: []}]
+    last_sync: 1795370400, age_s: 31832, uncopied: [], problems: []}]
 orphans:
   description:
     - IDs of jobs whose guest no longer exists. To remove them, use M(pve.mobility.replication_job) with the ID of the

@@ -109,7 +109,7 @@ def test_what_is_worse_than_demanded_blocks() -> None:
     assert result["blocked"] == [101, 103, 104, 105]
     found = rows(result)
     assert "more than 15 min" in found[101]["blocks"][0]
-    assert "all of it would be lost" in found[103]["blocks"][0]
+    assert "only a backup or an offsite copy could bring it back" in found[103]["blocks"][0]
     assert "no copy on pve2 is complete yet" in found[104]["blocks"][0]
     assert "scsi1 (lvm:vm-105-disk-0) is only on pve1" in found[105]["blocks"][0]
     assert "4 of 6 guests of pve1" in result["summary"]
@@ -331,3 +331,25 @@ def test_a_run_in_progress_is_waited_for_until_it_says_what_it_sends() -> None:
     before = lab.now
     assert rows(look(lab, rpo=1800))[113]["ok"]
     assert lab.now > before + 2
+
+
+@pytest.mark.parametrize(("kind", "card"), [("vm", "virtio=BC:24:11:00:00:09"), ("ct", "name=eth0")])
+def test_a_start_elsewhere_is_judged_with_the_pending_changes(kind, card):
+    guest = {"node": "pve1", "type": kind, "disk": "pool:4G"}
+    guests = {100: guest | {"pending": {"net0": f"{card},bridge=vmbr9"}}, 101: guest | {"pending": {"cores": 3}}}
+    storages = {"pool": {"type": "rbd", "pool": "vms", "content": "images,rootdir"}}
+    lab = Lab.from_dict({"nodes": ["pve1", "pve2"], "storages": storages, "guests": guests})
+    found = rows(look(lab, rpo=900))
+    assert (found[100]["ok"], found[101]["ok"]) == (False, True)
+    assert "vmbr9" in found[100]["blocks"][0] and "pending changes" in found[100]["blocks"][0]
+
+
+@pytest.mark.parametrize("section", ["PENDING", "pve:pending"])
+def test_the_file_of_a_dead_node_is_read_with_its_pending_changes(section, tmp_path):
+    folder = tmp_path / "etc/pve/nodes/pve1/qemu-server"
+    folder.mkdir(parents=True)
+    current = "net0: virtio,bridge=vmbr0\nhostpci0: 01:00\nscsi0: tank:vm-100-disk-0\n"
+    pending = f"[{section}]\ndelete: hostpci0,scsi0\nnet0: virtio,bridge=vmbr9\nscsi1: tank:8\n"
+    (folder / "100.conf").write_text(f"{current}\n{pending}\n[old]\nnet0: virtio,bridge=vmbr5\n")
+    (row,) = read_guests(tmp_path, ["pve1"])
+    assert row["config"] == {"net0": "virtio,bridge=vmbr9", "scsi0": "tank:vm-100-disk-0"}

@@ -225,7 +225,7 @@ def test_a_second_disk_of_the_same_name_is_copied_and_the_first_continues(site, 
     (first,) = site.copies(104)
     site.add_disk(104, **{key: "fast:1"})
     site.cron(104)
-    assert site.audit() == [("vault/offsite", 0, "never")]
+    assert [state for _dataset, _copies, state in site.audit()] == ["failing"]
     assert site.steps("pve1", 104) == [(104, "change"), (104, "rename"), (104, "copy")]
     assert first.replace("offsite/", "offsite/tank/") in site.copies(104)
     assert site.volumes("backup1") == {
@@ -255,3 +255,12 @@ def test_a_copy_that_fails_half_way_is_a_change(site):
     site.keep("pve1", 104, 105, 106)
     again = site.keep("pve1", 104, 105, 106)
     assert (again["failed"], again["steps"], again["changed"]) == (True, [], True)
+
+
+def test_an_added_disk_is_copied_at_once_and_the_older_copy_still_counts(site):
+    site.steps("pve1", 104)
+    site.add_disk(104, scsi1="tank:1")
+    assert site.audit() == [("vault/offsite", 1, "failing")]
+    assert site.keep("pve1", 104)["steps"] == [{"action": "copy", "vmid": 104, "why": "the last one lacks scsi1"}]
+    assert site.audit() == [("vault/offsite", 1, "ok")]
+    assert site.steps("pve1", 104) == []

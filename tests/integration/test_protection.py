@@ -4,8 +4,16 @@
 
 import pytest
 
+from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.collect import (
+    EVERYTHING,
+    SnapshotParts,
+    collect,
+)
+from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.options import Options
+from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_cluster
 from tests.chaos.wire import connected
 from tests.integration.as_user import call, grant
+from tests.integration.inprocess import LabSession, reading
 from tests.integration.recovery_case import alive, running
 from tests.integration.upgrade_job import Job
 
@@ -95,3 +103,23 @@ def test_a_token_that_may_not_note_offsite_copies_gets_a_warning():
     outcome = call(lab, "offsite_note", {"guests": {"pve1": [100]}}, grant(lab, [("/", "Sys.Audit")]))
     assert (outcome.failed, outcome.writes) == (False, [])
     assert "Pool.Allocate" in outcome.said
+
+
+def audited(lab):
+    with reading(session := LabSession(lab)):
+        findings = check_cluster(collect(session, SnapshotParts(EVERYTHING | {"history"})), Options()).findings
+    return [item.guest for item in findings if item.id == "offsite-lost"]
+
+
+def test_offsite_copies_that_a_moved_disk_ends_are_reported_until_they_work_again():
+    lab = alive({100: {"node": "pve1", "disk": "tank:2G"}, 101: {"node": "pve1", "disk": "tank:2G"}})
+    note = {"guests": {"pve1": [100, 101]}}
+    call(lab, "offsite_note", note)
+    lab.advance(5)
+    assert (left(lab), audited(lab)) == ([], [])
+    lab.post("/nodes/pve1/qemu/100/move_disk", {"disk": "scsi0", "storage": "nas"})
+    lab.advance(300)
+    call(lab, "offsite_note", note)
+    assert (left(lab), audited(lab)) == ([(100, "offsite-lost")], [100])
+    assert [call(lab, "offsite_note", note | {"copied": True}).result["changed"] for _run in "12"] == [True, False]
+    assert (left(lab), audited(lab)) == ([], [])

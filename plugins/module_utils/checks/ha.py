@@ -56,7 +56,15 @@ def manager_will_act(move: MoveFacts) -> Iterator[Finding]:
         if (found := stuck(move.ha, other)) is not None:
             yield found
             return
-    if move.ha.disarm_mode or state == "freeze":
+    if state == "freeze" and not move.ha.disarm_mode:
+        yield DISARMED.found(
+            f"the HA manager does not move {guest.sid}, which is frozen, as it is while pve-ha-lrm of {guest.node}"
+            " restarts or is stopped",
+            f"wait a minute, or start pve-ha-lrm on {guest.node}",
+            state=state,
+            mode=None,
+        )
+    elif move.ha.disarm_mode:
         yield DISARMED.found(
             f"the HA stack is disarmed and does not move guests ({guest.sid} is in state {state or 'unknown'})",
             state=state,

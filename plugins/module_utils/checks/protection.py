@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping
 from ..model.cluster import Guest
 from ..model.move import MoveFacts
 from ..model.protection import BACKUP, OFFSITE, Loss, lost_by_move
+from ..model.quantity import joined
 from ..model.state import ClusterState
 from .finding import Finding, Kind, Severity
 from .scope import Scope
@@ -19,6 +20,7 @@ BACKUP_LOST = Kind(
     "let the job run on all nodes (Datacenter, Backup), or bring the guest back afterwards",
 )
 OFFSITE_LOST = Kind("offsite-lost", Severity.WARN, "run offsite_copies after the move")
+_COPY_AGAIN = "run offsite_copies, which says how to copy the disk again"
 _KINDS = {BACKUP: BACKUP_LOST, OFFSITE: OFFSITE_LOST}
 
 
@@ -43,7 +45,7 @@ def already_lost(scope: Scope) -> Iterator[Finding]:
 
 
 def unprotected(state: ClusterState, homes: Mapping[int, str]) -> Iterator[Finding]:
-    """Yield the guests whose jobs are on another node. :param homes: where guests were before unfinished work."""
+    """Yield the guests whose jobs no longer protect them. :param homes: where guests were before unfinished work."""
     for guest in state.guests:
         # Each kind once, however many nodes have such a job.
         found = {
@@ -53,6 +55,14 @@ def unprotected(state: ClusterState, homes: Mapping[int, str]) -> Iterator[Findi
         }
         for loss in found.values():
             yield _found(loss, guest.node)
+        jobs = [place.job for place in state.offsite_of(guest.vmid) if place.disk_moved]
+        if jobs and OFFSITE not in found:
+            yield OFFSITE_LOST.found(
+                f"a disk of {guest.label} was moved, and job {joined(jobs)} cannot continue its offsite copies",
+                _COPY_AGAIN,
+                guest=guest.vmid,
+                node=guest.node,
+            )
 
 
 def _earlier_nodes(state: ClusterState, guest: Guest, homes: Mapping[int, str]) -> set[str]:

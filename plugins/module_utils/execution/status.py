@@ -18,7 +18,6 @@ from ..checks.protection import unprotected
 from ..model.cluster import Guest, Resources
 from ..model.codec import plain
 from ..model.left_behind import DATASET, FAILBACK, LIST_DATASETS, recorded
-from ..model.offsite import noted_places
 from ..model.privileges import RECORDS
 from ..model.quantity import duration, few
 from ..model.record import EMPTIED, FORMAT, REMINDER, RESTORED, RecordedGuest, WorkRecord, printable, summaries, utc
@@ -32,6 +31,7 @@ from .locate import read_resources
 from .node.host import Host
 from .rights import read_rights
 from .snapshot.collect import SnapshotParts, collect
+from .snapshot.offsite import with_moved_disks
 
 HostOf = Callable[[Session, str], Host]
 """Returns the shell of a node, or raises an error."""
@@ -112,9 +112,9 @@ def _left_behind(
         parts.add("tasks")
     state = collect(session, SnapshotParts(frozenset(parts)), resources)
     state = replace(state, nodes=resources.nodes, guests=resources.guests, work=summaries(records), left_behind=items)
-    state = replace(state, offsite=noted_places(records))
-    datasets = {}
     online = {node.name for node in resources.nodes if node.online}
+    state = replace(state, offsite=with_moved_disks(session, records, online))
+    datasets = {}
     for node in sorted({item.node for item in items if item.kind == DATASET} & online):
         with contextlib.suppress(MobilityError):
             if host_of is not None:

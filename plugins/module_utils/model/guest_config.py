@@ -23,7 +23,7 @@ from .names import (
     SnapshotName,
     VolumeId,
 )
-from .propstring import natural, properties, truth, whole
+from .propstring import natural, properties, truth, whole, words
 from .ties import container_ties, vm_ties
 
 MIB = 2**20
@@ -128,6 +128,35 @@ def pending_disks(config: GuestConfig, pending: Mapping[str, Any]) -> tuple[Disk
     return tuple(disk for disk in disks if not (disk.empty or disk.volid in current or _NEW.fullmatch(disk.volid)))
 
 
+def with_pending(current: Mapping[str, Any], pending: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the values that the next start gives a guest, but for its disks.
+
+    :param pending: new values. Its entry ``delete`` lists the keys that go away.
+    """
+    deleted = {key.lstrip("!") for key in words(pending.get("delete"))}
+    values = dict(current)
+    for key in (pending.keys() | deleted) - {"delete"}:
+        if VM_KEYS.match(key) or CT_KEYS.match(key):
+            continue
+        if key in deleted:
+            values.pop(key, None)
+        else:
+            values[key] = pending[key]
+    return values
+
+
+def values_at_start(text: str) -> dict[str, str]:
+    """Return :func:`with_pending` of a configuration file, in which snapshots and pending changes are sections."""
+    current, *sections = text.split("\n[")
+    pending = next((part for part in sections if part.lower().startswith(("pending]", "pve:pending]"))), "")
+    return with_pending(_values(current), _values(pending.partition("\n")[2]))
+
+
+def _values(section: str) -> dict[str, str]:
+    lines = (line.partition(":") for line in section.splitlines() if not line.startswith("#"))
+    return {key: value.strip() for key, colon, value in lines if colon}
+
+
 def snapshot_disks(snapshots: Mapping[str, GuestConfig]) -> tuple[SnapshotDisk, ...]:
     """Return what the configurations of snapshots refer to, each once."""
     found: dict[str, SnapshotDisk] = {}
@@ -153,6 +182,7 @@ class GuestConfig:
     :ivar ties: see :mod:`ties`. :ivar controller: the machine that read this configuration seems to be this guest.
     :ivar pending_disks: what only changes that wait for a restart refer to. :ivar migrate_speed: MiB/s; 0 for no limit.
     :ivar used: bytes that disks take on their storage, without snapshots, by key; only where that was read.
+    :ivar next_start: what pending changes make of it at its next start; None if it has none.
     """
 
     vmid: int
@@ -198,6 +228,7 @@ class GuestConfig:
     pending_disks: tuple[Disk, ...] = ()
     used: Mapping[str, int] = field(default_factory=dict)
     migrate_speed: int = 0
+    next_start: GuestConfig | None = None
 
     @property
     def all_disks(self) -> tuple[Disk, ...]:

@@ -17,11 +17,15 @@ SUBJECT = "offsite"
 
 @dataclass(frozen=True, slots=True, order=True)
 class OffsitePlace:
-    """A job of pve-zsync. It only copies its guest while that is on its node."""
+    """A job of pve-zsync. It only copies its guest while that is on its node.
+
+    :ivar disk_moved: a disk of the guest is known to have moved since the role has last seen to the job.
+    """
 
     vmid: int
     node: NodeName
     job: JobName
+    disk_moved: bool = False
 
 
 def noted_places(records: Iterable[WorkRecord]) -> tuple[OffsitePlace, ...]:

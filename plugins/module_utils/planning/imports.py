@@ -216,7 +216,8 @@ def likely(config: Mapping[str, Any], read: int, proof: str = "") -> str:
         )
     if read < SYSTEM_READS:
         return (
-            "it has stopped while it was booting, probably because it has no driver for its disks. Look at its console."
+            "it runs, but has read less than a system needs to boot. It may have no driver for its disks. Look at its"
+            " console."
         )
     missing = f"{proof} did not succeed" if proof else "the guest agent does not answer"
     advice = "" if proof else ", and install the agent"

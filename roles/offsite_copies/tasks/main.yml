@@ -82,6 +82,7 @@
   pve.mobility.offsite_note:
     name: "{{ offsite_copies_name }}"
     guests: "{{ dict(offsite_copies_nodes | zip(offsite_copies_results | map(attribute='vmids'))) }}"
+    copied: "{{ offsite_copies_failed | length == 0 }}"
   delegate_to: localhost
   run_once: true
   when: offsite_copies_nodes | length == offsite_copies_results | length

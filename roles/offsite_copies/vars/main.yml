@@ -13,6 +13,7 @@ offsite_copies_results: >-
      | map(attribute='offsite_copies_jobs') }}
 offsite_copies_steps: "{{ offsite_copies_results | map(attribute='steps') | flatten }}"
 offsite_copies_failed: "{{ offsite_copies_results | map(attribute='failed_steps') | flatten }}"
+offsite_copies_complete: "{{ offsite_copies_found | selectattr('copies') | rejectattr('uncopied') }}"
 offsite_copies_none: >-
-  {{ offsite_copies_wanted | rejectattr('vmid', 'in', offsite_copies_found | selectattr('copies') | map(attribute='guest'))
+  {{ offsite_copies_wanted | rejectattr('vmid', 'in', offsite_copies_complete | map(attribute='guest'))
      | rejectattr('vmid', 'in', offsite_copies_failed | map(attribute='vmid')) }}

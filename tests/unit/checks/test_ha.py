@@ -233,3 +233,12 @@ def test_nodes_that_rules_allow(rules: tuple[HaRule, ...], allowed: set[str]) ->
 def test_resources_that_are_switched_off_are_not_recovered() -> None:
     off = scope(VM, LOCAL, **{**managed(), "ha_resources": (HaResource("vm:104", state="disabled"),)})
     assert "ha-local-disk" not in ids(off)
+
+
+def test_a_frozen_service_does_not_mean_that_ha_is_disarmed():
+    facts = move(state=managed())
+    services = {sid: replace(service, state="freeze") for sid, service in facts.ha.services.items()}
+    (found,) = (
+        item for item in judge_move(replace(facts, ha=replace(facts.ha, services=services))) if item.id == "ha-disarmed"
+    )
+    assert "pve-ha-lrm of pve1 restarts" in found.message and "disarmed" not in found.message

@@ -9,7 +9,12 @@ from typing import Any
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.planning.offsite.copies import offsite_copies, offsite_guests
-from ansible_collections.pve.mobility.plugins.module_utils.planning.offsite.jobs import OffsiteJob, own_jobs, steps
+from ansible_collections.pve.mobility.plugins.module_utils.planning.offsite.jobs import (
+    CopyLayout,
+    OffsiteJob,
+    own_jobs,
+    steps,
+)
 from ansible_collections.pve.mobility.plugins.module_utils.planning.replication.freshness import AgeLimits
 from tests.unit.checks.made import NOW, cluster
 
@@ -46,7 +51,9 @@ HOUR = 3600
     ],
 )
 def test_only_what_is_wrong_is_repaired(changed: dict[str, Any], wanted: list[str]) -> None:
-    assert [step.action for step in steps(own_jobs([FINE | changed], "offsite").get(104), WANTED, 104)] == wanted
+    assert [
+        step.action for step in steps(own_jobs([FINE | changed], "offsite").get(104), WANTED, 104, CopyLayout())
+    ] == wanted
 
 
 def test_jobs_for_datasets_are_nobodys_guests() -> None:
@@ -92,7 +99,7 @@ def test_a_copy_without_a_disk_is_none() -> None:
     assert (row["copies"], row["age_s"], row["state"]) == (1, 34 * HOUR, "warn")
     assert row["problems"] == ["it lacks scsi1"]
     (row,) = rows(copied(NIGHT_2[1]))
-    assert (row["copies"], row["state"]) == (0, "never")
+    assert (row["copies"], row["uncopied"], row["state"]) == (1, ["scsi0"], "failing")
 
 
 def test_a_foreign_snapshot_on_top_is_found_before_the_next_copy_fails() -> None:

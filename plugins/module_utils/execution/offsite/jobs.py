@@ -190,7 +190,7 @@ class NodeJobs:
                 f"The copies of {vmid} are incomplete: pve-zsync skips files and linked clones"
                 f" ({joined(layout.skipped)}). Move them to ZFS volumes of their own, or set backup=0."
             )
-        for step in steps(row, replace(self.wanted, by_storage=layout.by_storage), vmid, rename=bool(layout.renames)):
+        for step in steps(row, replace(self.wanted, by_storage=layout.by_storage), vmid, layout):
             if not self.apply(step, layout):
                 return
 

@@ -13,14 +13,18 @@ from ...model.offsite import SUBJECT, OffsitePlace, as_data, noted_places
 from ...model.privileges import RECORDS
 from ...model.record import REMINDER
 from ...work.record import Records
+from ..snapshot.offsite import with_moved_disks
 from .hosts import checked
 
 MOST = 2000
 """Guests that fit into the record beside other work."""
 
 
-def run(session: Session, job: str, guests: Mapping[str, Any], *, check: bool) -> dict[str, Any]:
-    """Return the module's result. :param guests: the IDs for each node. Other nodes keep their entries."""
+def run(session: Session, job: str, guests: Mapping[str, Any], *, check: bool, copied: bool = False) -> dict[str, Any]:
+    """Return the module's result. :param guests: the IDs for each node. Other nodes keep their entries.
+
+    :param copied: all of these jobs work, so disks that were moved until now have ended none of them.
+    """
     job, records = checked("name", job), Records(session)
     before = set(noted_places(records.all()))
     after = {place for place in before if place.job != job or place.node not in guests}
@@ -28,7 +32,8 @@ def run(session: Session, job: str, guests: Mapping[str, Any], *, check: bool) -
         if not isinstance(vmids, list) or not all(str(vmid).isdecimal() for vmid in vmids):
             raise Invalid(f"guests: {node} must have a list of IDs, such as [100, 101].")
         after |= {OffsitePlace(int(vmid), checked("name", node), job) for vmid in vmids}
-    if after == before:
+    recovered = copied and any(place.disk_moved for place in with_moved_disks(session, records.all(), guests))
+    if after == before and not recovered:
         return {"changed": False}
     if len(after) > MOST:
         return _not_noted(f"there is only room for {MOST} guests")

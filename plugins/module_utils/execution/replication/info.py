@@ -187,7 +187,8 @@ def read(
     jobs = [job for job in everywhere if job.guest in chosen]
     closely = frozenset({job.guest for job in jobs} | (chosen.keys() & set(also)) if copied else chosen)
     # No guest has the number 0; an empty selector would choose all.
-    state = collect(session, SnapshotParts(PARTS | frozenset(more), Selector(vmids=closely or frozenset({0}))))
+    selector = Selector(vmids=closely or frozenset({0}))
+    state = collect(session, SnapshotParts(PARTS | frozenset(more), selector, all_pending=not copied))
     state = replace(state, replication_jobs=everywhere, unknown=state.unknown + every.unknown)
     node = next((job.source for job in everywhere if job.seen), None)
     now, offset = local_offset(session, node) if node is not None else (None, 0)

@@ -34,6 +34,7 @@ from .guests import GuestReading
 from .history import HistoryReading
 from .layouts import LayoutReading
 from .nodes import NodeReading
+from .offsite import with_moved_disks
 from .reader import Reader
 from .usage import UsageReading
 from .volumes import VolumeReading
@@ -56,6 +57,7 @@ class SnapshotParts:
     :ivar configs: the guests whose configurations are read, None for all that are selected.
     :ivar space: also read what predicts the space of copies, as for moves. Without configurations, all layouts.
     :ivar all_processes: read those of all VMs, and not only where their version matters to a move.
+    :ivar all_pending: read the pending changes of running containers, however many there are.
     """
 
     parts: frozenset[str] = EVERYTHING
@@ -65,6 +67,7 @@ class SnapshotParts:
     configs: frozenset[int] | None = None
     space: bool = False
     all_processes: bool = False
+    all_pending: bool = False
 
 
 def collect(session: Session, wanted: SnapshotParts, seen: Resources | None = None) -> ClusterState:
@@ -110,7 +113,8 @@ def _read(reader: Reader, wanted: SnapshotParts, asked: tuple[Node, ...], guests
     to_read = (guest for guest in guests if wanted.configs is None or guest.vmid in wanted.configs)
     by_node = grouped((guest.node, guest) for guest in to_read if "guest_configs" in parts)
     for_moves = parts >= EVERYTHING
-    configs = GuestReading(reader, guests, for_moves and sum(map(len, by_node.values())) <= FEW_GUESTS)
+    few = sum(map(len, by_node.values())) <= FEW_GUESTS
+    configs = GuestReading(reader, guests, wanted.all_pending or (for_moves and few))
     for node in asked:
         steps = nodes.steps(node.name), configs.steps(by_node.get(node.name, ()))
         plan.append(partial(_read_node, reader, node.name, *steps))
@@ -135,8 +139,13 @@ def _read(reader: Reader, wanted: SnapshotParts, asked: tuple[Node, ...], guests
     reader.each(later)
     nodes.storages = {node: layouts.completed(statuses) for node, statuses in nodes.storages.items()}
     _note_silent_nodes(reader, parts, asked, by_node)
+    fields = cluster.fields(guests, nodes.jobs)
+    if "history" in parts:
+        fields["offsite"] = with_moved_disks(
+            reader.session(), cluster.records, [node.name for node in asked if node.name not in reader.dead]
+        )
     return {
-        **cluster.fields(guests, nodes.jobs),
+        **fields,
         **nodes.fields(cluster),
         "cordons": cordons(cluster.records),
         "guests": configs.guests(),

@@ -12,7 +12,7 @@ from typing import Any
 
 from ...api.errors import NotFound
 from ...model.cluster import Guest, Resources
-from ...model.guest_config import GuestConfig, SnapshotDisk, guest_config, pending_disks, snapshot_disks
+from ...model.guest_config import GuestConfig, SnapshotDisk, guest_config, pending_disks, snapshot_disks, with_pending
 from ..controller import is_controller
 from ..locate import read_resources
 from .reader import WORKERS, Reader
@@ -52,6 +52,10 @@ class GuestReading:
         config = guest_config(guest.vmid, guest.type, guest.node, answer)
         if pending := {row["key"]: row["pending"] for row in rows if "pending" in row}:
             config = replace(config, pending_disks=pending_disks(config, pending))
+        deleted = ",".join(row["key"] for row in rows if row.get("delete"))
+        if pending or deleted:
+            values = with_pending(answer, pending | {"delete": deleted})
+            config = replace(config, next_start=guest_config(guest.vmid, guest.type, guest.node, values))
         if config.snapshot is not None:
             config = replace(config, snapshot_disks=self._read_snapshots(guest))
         if is_controller(config.name, config.nics):

@@ -13,6 +13,7 @@ from typing import Any
 
 from ...api.errors import Invalid
 from ...model.codec import plain
+from ...model.guest_config import values_at_start
 from ...model.streams import LIST_STREAMS, receivers
 from ...model.zfs_owner import Owner
 from . import output as zfs_output
@@ -169,9 +170,7 @@ def read_guests(root: Path, nodes: Sequence[str]) -> list[dict[str, Any]]:
         if not _NODE.fullmatch(node):
             raise Invalid(f"guests_of: '{node}' is not the name of a node.")
         for vmid, kind, text in _guest_files(root, node):
-            # Snapshots and pending changes follow in sections of their own.
-            lines = (line.partition(": ") for line in text.partition("\n[")[0].splitlines())
-            config = {key: value for key, _colon, value in lines if _KEPT.match(key)}
+            config = {key: value for key, value in values_at_start(text).items() if _KEPT.match(key)}
             found.append({"vmid": vmid, "type": kind, "node": node, "config": config})
     return found
 

@@ -67,6 +67,9 @@ class Starts:
 
     def __init__(self, state: ClusterState, movers: Movers | None = None) -> None:
         """:param movers: of the same snapshot, which may have worked out a part already."""
+        self._pending = {config.vmid for config in state.guest_configs if config.next_start}
+        if self._pending:
+            state, movers = replace(state, guest_configs=tuple(map(_at_start, state.guest_configs))), None
         self._state = state
         self._movers = Movers(state, Options(), movers.foreseen if movers is not None else {})
 
@@ -80,6 +83,8 @@ class Starts:
         move = self._movers.move(replace(guest, status="stopped"), node, Mode.RESTART)
         # Nothing is moved, so what the HA manager would do with a move does not matter; its rules do.
         hindrances = [item.message for item in judge_start(replace(move, ha=None))]
+        if guest.vmid in self._pending:
+            hindrances = [f"{text} (with its pending changes)" for text in hindrances]
         if node.maintenance and move.managed:
             hindrances.append(f"{name} is in maintenance mode, so the HA manager starts nothing there")
         return Start(
@@ -97,3 +102,8 @@ class Starts:
         for part in sorted({"storages", "ha"} | mapped | bridged):
             if not self._state.knows(part, node):
                 yield f"{part} of {node} could not be read"
+
+
+def _at_start(config: GuestConfig) -> GuestConfig:
+    """A start applies the pending changes, wherever it is."""
+    return replace(config.next_start, absent=config.absent, used=config.used) if config.next_start else config

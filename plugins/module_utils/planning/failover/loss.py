@@ -103,7 +103,7 @@ class Outlook:
     def nowhere(self) -> str | None:
         """Why no other node has its data; None if one may."""
         if self.data == "local":
-            return f"its data is only on {self.guest.node}: all of it would be lost"
+            return f"its disks are only on {self.guest.node}: only a backup or an offsite copy could bring it back"
         if self.data == "unknown":
             return f"{self.guest.node} does not report where its data is, and no job copies it"
         return None

@@ -24,7 +24,8 @@ USUAL = AgeLimits(26 * 3600, 50 * 3600)
 class OffsiteCopy:
     """Copies of a guest on a host.
 
-    :ivar copies: how many have all disks. :ivar last: Unix time of the newest of them, 0 for none.
+    :ivar copies: how many have all disks but the ``uncopied`` ones, which no copy has.
+    :ivar last: Unix time of the newest of them, 0 for none.
     :ivar missing: keys of disks that the newest one lacks. :ivar foreign: a snapshot that makes the next copy fail.
     :ivar errors: of the pool that holds them. :ivar job_node: the node with its job, if the guest has left that.
     """
@@ -36,6 +37,7 @@ class OffsiteCopy:
     copies: int
     last: int
     missing: tuple[str, ...]
+    uncopied: tuple[str, ...] = ()
     foreign: str | None
     errors: str | None = None
     job_node: str = ""
@@ -50,6 +52,8 @@ class OffsiteCopy:
         if age is not None:
             limits = AgeLimits(limits.warn or USUAL.warn, limits.crit or max(limits.warn or 0, USUAL.crit or 0))
             state = by_age(age, limits.warn, limits.crit, failing=self.foreign is not None)
+        if self.uncopied:
+            state = worst((state, JobState.FAILING))
         if self.job_node:
             problems.append(f"its job is on {self.job_node}, and it is on {self.guest.node}: run offsite_copies again")
             state = worst((state, JobState.FAILING))
@@ -64,6 +68,7 @@ class OffsiteCopy:
             "name": self.name,
             "state": state.value,
             "copies": self.copies,
+            "uncopied": list(self.uncopied),
             "last_sync": self.last,
             "age_s": age,
             "problems": problems,
@@ -106,7 +111,9 @@ def offsite_copies(facts: Mapping[str, Mapping[str, Any]], state: ClusterState) 
         disks = [disk for disk in config.disks if holds_data(disk) and disk.backup] if config is not None else []
         for dataset, by_time in sorted(_runs(volumes, disks).items()):
             last = by_time[max(by_time)]
-            complete = [held for held in by_time.values() if len(locate(disks, held)) == len(disks)]
+            # A disk that was added later does not make the earlier copies worthless.
+            copied = [disk for disk in disks if any(disk.key in locate(disks, held) for held in by_time.values())]
+            complete = [held for held in by_time.values() if len(locate(disks, held)) == len(copied or disks)]
             if not disks:
                 # Its node does not answer. An interrupted copy has fewer disks than the one before.
                 needed = {volume for time in sorted(by_time)[-2:] for volume in by_time[time]}
@@ -120,6 +127,7 @@ def offsite_copies(facts: Mapping[str, Mapping[str, Any]], state: ClusterState) 
                 copies=len(complete),
                 last=max((max(held.values()) for held in complete), default=0),
                 missing=tuple(disk.key for disk in disks if disk.key not in locate(disks, last)),
+                uncopied=tuple(disk.key for disk in disks if disk not in copied),
                 foreign=next((f"{volume}@{top}" for volume, top in tops.items() if not SNAPSHOT.match(top)), None),
                 errors=pool_errors(facts[host]).get(dataset.partition("/")[0]),
                 job_node=nodes[0] if nodes and guest.node not in nodes else "",

@@ -65,13 +65,15 @@ class CopyObstacle:
 class CopyLayout:
     """Where the copies of a guest go. ``renames``: old and new names of copies, so that they continue incrementally.
 
-    ``skipped``: keys of disks that belong in a backup, but that pve-zsync leaves out.
+    ``skipped``: keys of disks that belong in a backup, but that pve-zsync leaves out. ``uncopied``: keys of disks that
+    the server does not have yet.
     """
 
     by_storage: bool = False
     renames: tuple[tuple[str, str], ...] = ()
     obstacle: CopyObstacle | None = None
     skipped: tuple[str, ...] = ()
+    uncopied: tuple[str, ...] = ()
 
 
 def own_jobs(rows: Iterable[Mapping[str, Any]], name: str) -> dict[int, Mapping[str, Any]]:
@@ -79,8 +81,9 @@ def own_jobs(rows: Iterable[Mapping[str, Any]], name: str) -> dict[int, Mapping[
     return {int(row["source"]): row for row in rows if row["name"] == name and str(row["source"]).isdigit()}
 
 
-def steps(row: Mapping[str, Any] | None, wanted: OffsiteJob, vmid: int, *, rename: bool = False) -> Iterator[JobStep]:
+def steps(row: Mapping[str, Any] | None, wanted: OffsiteJob, vmid: int, layout: CopyLayout) -> Iterator[JobStep]:
     """Return what is missing for a guest, and nothing else. :param row: its job."""
+    rename = bool(layout.renames)
     if row is None:
         yield JobStep("create", vmid, "there was no job")
     elif not wanted.matches(row):
@@ -96,6 +99,8 @@ def steps(row: Mapping[str, Any] | None, wanted: OffsiteJob, vmid: int, *, renam
         yield JobStep("copy", vmid, f"the state of the last one is {row['state'] or 'unknown'}")
     elif rename or row["prepend_storage_id"] != wanted.by_storage:
         yield JobStep("copy", vmid, "its disks have changed")
+    elif layout.uncopied:
+        yield JobStep("copy", vmid, f"the last one lacks {', '.join(layout.uncopied)}")
 
 
 def plan_layout(
@@ -119,7 +124,7 @@ def plan_layout(
     copies = [name for name, snapshots in there.items() if times(snapshots, job.name) and name.count("/") <= 1]
     folders = {name.partition("/")[0] for name in copies if "/" in name}
     by_storage = names_collide(disks) or len(folders) > 1
-    renames, obstacles = [], []
+    renames, obstacles, uncopied = [], [], []
     for disk in disks:
         volume = leaf(disk.volid)
         own = here.get(f"{pools[str(disk.storage)]}/{volume}", {})
@@ -127,11 +132,15 @@ def plan_layout(
         if target not in there:
             related = [name for name in copies if leaf(name) == volume and {*own.values()} & {*there[name].values()}]
             renames += [(name, target) for name in related[:1]]
+            if not related:
+                uncopied.append(disk.key)
         # A dataset has no snapshot until its first stream has arrived.
         elif not (running and times(own, job.name)) and (found := _obstacle(job, disk, own, target, there[target])):
             obstacles.append(found)
     worst = max(obstacles, key=lambda item: item.harmful, default=None)
-    return CopyLayout(by_storage=by_storage, renames=tuple(renames), obstacle=worst, skipped=skipped)
+    return CopyLayout(
+        by_storage=by_storage, renames=tuple(renames), obstacle=worst, skipped=skipped, uncopied=tuple(uncopied)
+    )
 
 
 def _obstacle(

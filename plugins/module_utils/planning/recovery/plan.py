@@ -9,7 +9,7 @@ from dataclasses import dataclass, field, replace
 
 from ...model.cluster import Guest, Node
 from ...model.disk import Disk, DiskKind
-from ...model.guest_config import GuestConfig, guest_config
+from ...model.guest_config import GuestConfig, guest_config, values_at_start
 from ...model.placement import Placement, PlacementRule
 from ...model.propstring import natural, properties, whole
 from ...model.quantity import gib, joined, several
@@ -56,9 +56,7 @@ class Casualty:
 
 def casualty(guest: Guest, text: str, boot_order: Sequence[str] = ()) -> Casualty:
     """Read a guest's configuration file. :param boot_order: tags whose guests start first."""
-    # Snapshots and pending changes follow in sections of their own.
-    lines = (line.partition(":") for line in text.partition("\n[")[0].splitlines() if not line.startswith("#"))
-    row = {key: value.strip() for key, colon, value in lines if colon}
+    row = values_at_start(text)
     config = guest_config(guest.vmid, guest.type, guest.node, row)
     startup = properties(config.startup or "", "order")
     rank = next((number for number, tag in enumerate(boot_order) if tag in guest.tags), len(boot_order))

@@ -1,0 +1,38 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Finds offsite copies that a moved disk has ended, whoever moved it: it has lost the snapshots that they need."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import replace
+
+from ...api import tasks
+from ...api.errors import ApiError
+from ...api.session import Session
+from ...model.offsite import SUBJECT, OffsitePlace, noted_places
+from ...model.record import REMINDER, WorkRecord
+
+_TASKS = ("qmmove", "move_volume")
+_MOST = 1000
+
+
+def with_moved_disks(
+    session: Session, records: Sequence[WorkRecord], nodes: Collection[str]
+) -> tuple[OffsitePlace, ...]:
+    """Return the noted jobs. Two requests for each of the nodes that has some."""
+    places = noted_places(records)
+    noted_at = max((item.updated for item in records if (item.kind, item.subject) == (REMINDER, SUBJECT)), default=0)
+    moved = set()
+    for node in sorted({place.node for place in places}.intersection(nodes)):
+        moved |= set(_guests_with_moved_disks(session, node, noted_at))
+    return tuple(replace(place, disk_moved=str(place.vmid) in moved) for place in places)
+
+
+def _guests_with_moved_disks(session: Session, node: str, since: int) -> Iterator[str]:
+    for kind in _TASKS:
+        try:
+            rows = session.get(f"/nodes/{node}/tasks", {"typefilter": kind, "since": since + 1, "limit": _MOST})
+        except ApiError:
+            return
+        yield from (str(row.get("id")) for row in rows or () if tasks.listed_status(row).good)
