@@ -4,12 +4,17 @@
 
 from __future__ import annotations
 
+import re
+from collections.abc import Mapping
 from dataclasses import replace
+from typing import Any
 
-from pve_lab.control import shell_command
+from pve_lab.control import BadOrder, Control, order, shell_command
 from pve_lab.errors import Die, Exit
 from pve_lab.pve.cluster import Cluster
 from pve_lab.pve.node import Node
+from pve_lab.pve.parts import is_down
+from pve_lab.pve.repository import candidates, dependencies, offered, publish
 from pve_lab.pve.sources import places
 from pve_lab.pve.upgrade import KERNEL, boot_kernel, install, installable, installed_at, refresh
 
@@ -36,14 +41,62 @@ def _pass_time(cluster: Cluster, node: Node, words: list[str]) -> None:
         cluster.engine.advance(seconds_for(node, ["apt-get", *words]))
 
 
+@order("POST", "/lab/repository")
+def _publish(control: Control, fields: Mapping[str, Any]) -> None:
+    updates = fields.get("updates", {})
+    if not isinstance(updates, dict) or not all(isinstance(version, str) for version in updates.values()):
+        raise BadOrder('\'updates\' has a version for each package, such as {"pve-manager": "9.2.12"}.')
+    publish(control.cluster, updates, prune=bool(fields.get("prune")))
+
+
+def _option(words: list[str], name: str) -> str:
+    return next((word.partition("=")[2] for word in words if word.startswith(f"{name}=")), "")
+
+
+def _with_sources(node: Node, words: list[str]) -> Node:
+    """Return the node as apt sees it if the command names other package sources."""
+    if folder := _option(words, "Dir::Etc::SourceParts"):
+        node = replace(node, sources={path: text for path, text in node.files.items() if path.startswith(folder)})
+        refresh(node)
+    return node
+
+
+def _hidden(node: Node, words: list[str]) -> set[tuple[str, str]]:
+    """Of all preferences, the lab knows single versions with a negative priority."""
+    text = node.files.get(_option(words, "Dir::Etc::Preferences"), "")
+    return set(re.findall(r"^Package: (\S+)\nPin: version (\S+)\nPin-Priority: -\d+$", text, re.M))
+
+
+@shell_command("apt-cache")
+def apt_cache(cluster: Cluster, node: Node, words: list[str]) -> str:
+    """``apt-cache pkgnames PREFIX``, ``madison NAME…`` and ``show NAME=VERSION…``."""
+    command, *names = (word for word in words if word != "-o" and "::" not in word)
+    rows = offered(cluster, _with_sources(node, words))
+    if command == "pkgnames":
+        return "".join(f"{name}\n" for name in dict(rows) if name.startswith(names[0]))
+    if command == "madison":
+        wanted = (row for row in rows if row[0] in names)
+        return "".join(
+            f"{name:>10} | {version:>10} | http://download.proxmox.com/debian/pve Packages\n"
+            for name, version in wanted
+        )
+    if command != "show":
+        raise Die(f"E: Invalid operation {command}")
+    text = ""
+    for name, version in (row for row in rows if "=".join(row) in names):
+        needs = ", ".join(f"{other} (>= {least})" for other, least in dependencies(name, version).items())
+        text += f"Package: {name}\nVersion: {version}\n" + (f"Depends: {needs}\n\n" if needs else "\n")
+    if not text:
+        raise Exit(100, "E: No packages found\n")
+    return text
+
+
 @shell_command("apt-get")
 def apt_get(cluster: Cluster, node: Node, words: list[str]) -> str:
     """``apt-get update``, ``install``, ``[-y] [-s] [-d] full-upgrade``."""
     flags = {word for word in words if word.startswith("-")}
     orders = [word for word in words if not word.startswith("-") and "::" not in word]
-    if folder := next((word.partition("=")[2] for word in words if word.startswith("Dir::Etc::SourceParts=")), ""):
-        node = replace(node, sources={path: text for path, text in node.files.items() if path.startswith(folder)})
-        refresh(node)
+    node = _with_sources(node, words)
     if orders[:1] == ["install"]:
         if not flags & _SIMULATE:
             node.packages |= {name: "1.0" for name in orders[1:] if name not in node.packages}
@@ -53,7 +106,7 @@ def apt_get(cluster: Cluster, node: Node, words: list[str]) -> str:
     if orders[0] == "update":
         _pass_time(cluster, node, words)
         return _update(node)
-    pending = installable(node) if orders[0] in _UPGRADES else {}
+    pending = candidates(cluster, node, _hidden(node, words)) if orders[0] in _UPGRADES else {}
     added = [name for name in pending if name not in node.packages]
     text = f"{_HEAD}{len(pending) - len(added)} upgraded, {len(added)} newly installed, 0 to remove"
     text += f" and {len(node.packages_pending) - len(pending)} not upgraded.\n"
@@ -72,7 +125,7 @@ def apt_get(cluster: Cluster, node: Node, words: list[str]) -> str:
     if flags & _FETCH:
         return text
     _pass_time(cluster, node, words)
-    for path in install(cluster, node):
+    for path in install(cluster, node, pending):
         text += f"\nConfiguration file '{path}'\n ==> Keeping old config file as default.\n"
     return text + "".join(f"Setting up {name} ({version}) ...\n" for name, version in pending.items())
 
@@ -109,17 +162,19 @@ def dpkg_query(_cluster: Cluster, node: Node, words: list[str]) -> str:
 
 
 _USERS = {"dbus": ("dbus",), "libc6": ("cron", "dbus", "ssh"), "libssl3t64": ("pveproxy", "ssh")}
+_USERS["zlib1g"] = ("ceph-osd@0", "corosync", "pve-container@200", "ssh")
 """Some services that use a package, and that it does not restart."""
 
 
 @shell_command("needrestart -b")
-def needrestart(_cluster: Cluster, node: Node, _words: list[str]) -> str:
+def needrestart(cluster: Cluster, node: Node, _words: list[str]) -> str:
     """Only on nodes that have the package. It does not know that a kernel is pinned."""
     if "needrestart" not in node.packages:
         raise Exit(127, "needrestart: not found\n")
     new = {name for name in node.packages if installed_at(node, name) > node.boot_time}
     newest = boot_kernel(replace(node, pinned_kernel=""))
     rows = [("VER", "3.6"), ("KCUR", node.kernel), ("KEXP", newest), ("KSTA", 1 if newest == node.kernel else 3)]
-    rows.append(("UCSTA", 2 if any(name.endswith("-microcode") for name in new) else 1))
+    outdated = any(name.endswith("-microcode") for name in new) or is_down(cluster, node, "microcode")
+    rows.append(("UCSTA", 2 if outdated else 1))
     rows += [("SVC", f"{unit}.service") for unit in sorted({unit for name in new for unit in _USERS.get(name, ())})]
     return "".join(f"NEEDRESTART-{key}: {value}\n" for key, value in rows)

@@ -18,7 +18,7 @@ description:
     O(run_id) attaches to it, or repairs and finishes it. Configuration files that you have changed are kept.
 notes:
   - "Privileges: C(Sys.Audit) on C(/) if the node has Ceph."
-  - Check mode writes nothing, so it uses the package lists that the node has, and does not try the repositories.
+  - Check mode changes nothing, so it uses the package lists that the node has, and does not try the repositories.
 extends_documentation_fragment:
   - pve.mobility.api
   - pve.mobility.attributes
@@ -43,8 +43,17 @@ options:
       - It names the log, and identifies the node while its Proxmox VE is half installed.
     type: str
   goal:
-    description: V(checked) fails if the package sources do not lead to at least this version, such as V(9.2).
+    description:
+      - The version of pve-manager to install, such as V(9.2.11), or V(9.2) for the newest of that release. The task
+        fails if the package sources do not have it. A node that is newer is not downgraded.
     type: str
+  versions:
+    description:
+      - The versions to install, as RV(versions) of another node has them. The task fails if the package sources lack
+        one. Other packages get their newest version, nothing is downgraded, and no pin stays on the node.
+    type: dict
+    default: {}
+    version_added: 1.1.0
   major:
     description: Upgrade from Proxmox VE 8.4 to 9. The node then always needs a restart.
     type: bool
@@ -139,7 +148,7 @@ old_vms:
   elements: int
   sample: [104]
 old_services:
-  description: Services that use replaced files now, and can be restarted one by one. Null without C(needrestart).
+  description: Services that use replaced files now, including those that guests depend on. Null without C(needrestart).
   returned: with RV(version)
   type: list
   elements: str
@@ -149,6 +158,12 @@ qemu:
   returned: with RV(version)
   type: str
   sample: 11.0.0-2
+versions:
+  description: Versions of the kernel, Proxmox VE, QEMU, LXC, ZFS, corosync and Ceph after the upgrade, by package.
+  returned: with RV(version)
+  type: dict
+  sample: {kernel: 7.0.2-1-pve, pve-manager: 9.2.11, pve-qemu-kvm: 11.0.0-2}
+  version_added: 1.1.0
 kernel:
   description: The running kernel.
   returned: with RV(version)
@@ -200,6 +215,7 @@ SPEC = spec(
     },
     run_id={"type": "str"},
     goal={"type": "str"},
+    versions={"type": "dict", "default": {}},
     major={"type": "bool", "default": False},
     accept_checks={"type": "list", "elements": "str", "default": []},
     reboot={"type": "str", "choices": ["auto", "always", "never"], "default": "auto"},

@@ -106,9 +106,25 @@ def test_what_reboot_never_leaves_is_named_and_found_by_the_next_run(start):
 def test_services_with_old_code_are_named(start):
     lab = cluster(start, {"libssl3t64": "3.5.9"}, packages={"needrestart": "3.6"})
     done = job(lab).succeed()
-    assert done.report["outstanding"] == ["pve1 runs old code in the services pveproxy, ssh (needrestart -r a)."]
+    assert done.report["outstanding"] == [
+        "pve1 runs old code in the services pveproxy, ssh (systemctl restart pveproxy ssh)."
+    ]
     assert "pve2  It was not restarted. Without needrestart, it is unknown" in done.text
     assert "pve1: It runs old code in the services pveproxy, ssh" in job(lab).succeed().text
+
+
+def test_no_advice_restarts_containers_corosync_or_osds(start):
+    lab = cluster(start, {"zlib1g": "1.3.2"}, packages={"needrestart": "3.6"})
+    (advice,) = job(lab).succeed().report["outstanding"]
+    assert advice == (
+        "pve1 runs old code in the service ssh (systemctl restart ssh), and in ceph-osd@0, corosync, pve-container@200,"
+        " for which the node has to be restarted (restart_only=true)."
+    )
+
+
+def test_microcode_that_a_boot_has_not_loaded_restarts_no_node(start):
+    lab = cluster(start, {"libfoo": "2"}, packages={"needrestart": "3.6"}, down=["microcode"])
+    assert (job(lab).succeed().report["outstanding"], restarted(lab)) == ([], [])
 
 
 def test_a_restart_that_shows_only_after_the_installation_strands_no_node(start):

@@ -48,7 +48,10 @@ touch var/lib/dpkg/status throw-away
 read -r pid rest </proc/self/stat
 exec chroot . sh -c "echo $pid; sleep infinity & wait"
 """
-_OF_THE_LAB = "ceph corosync-quorumtool ha-manager proxmox-boot-tool pve8to9 pvesh systemctl uname".split()
+_OF_THE_LAB = """
+    ceph corosync-cfgtool corosync-quorumtool ha-manager ip multipathd proxmox-boot-tool pve8to9 pvesh systemctl
+    uname zpool
+""".split()
 COMPONENT = "pve-no-subscription"
 _PATH = {"PATH": "/usr/local/bin:/usr/sbin:/usr/bin"}
 
@@ -131,6 +134,13 @@ class DebianRoot:
 
     def write(self, path, text):
         _write(self.path / path.lstrip("/"), text)
+
+    def own_folder(self, path, but):
+        """Make a folder of this machine writable here: it gets links to all of its entries but one."""
+        self.sh(
+            f"mkdir /machine /own && mount --bind -o ro {path} /machine && ln -s /machine/* /own"
+            f" && rm -f /own/{but} && mount --bind /own {path}"
+        )
 
     def source(self, suite):
         return f"deb [trusted=yes arch=all] {self.mirror.url} {suite} {COMPONENT}\n"

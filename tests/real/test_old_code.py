@@ -63,3 +63,12 @@ def test_replaced_programs_and_packages_are_found(root):
     code = read_running_code(root.host, "pve2")
     assert (code.vms, code.old.vms, code.old.services) == ((100, 101), (100,), ("chrony",))
     assert {"intel-microcode", "/run/reboot-required", "the service dbus"} <= set(code.old.restart_for)
+
+
+def test_only_microcode_that_came_after_the_boot_counts(root):
+    # The real program only looks at microcode on bare metal.
+    root.write("/usr/local/bin/needrestart", "#!/bin/sh\necho NEEDRESTART-VER: 3.6; echo NEEDRESTART-UCSTA: 2\n")
+    assert "new microcode" not in read_running_code(root.host, "pve2").old.restart_for
+    root.own_folder("/usr/lib", but="firmware")
+    root.sh("mkdir -p /lib/firmware/amd-ucode && touch -d 2001-01-01 /lib/firmware/amd-ucode/a.bin")
+    assert "new microcode" in read_running_code(root.host, "pve2").old.restart_for

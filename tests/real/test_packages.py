@@ -68,21 +68,24 @@ class Impatient(Clock):
         super().sleep(min(seconds, 0.3))
 
 
-def packages(lab, root, state, **options):
+def packages(lab, root, state, check=False, **options):
     info = lab.info
     connection = {"api_host": info["hosts"], "api_token_id": info["token_id"], "api_token_secret": info["token_secret"]}
     session = Session(from_options({**connection, "ca_path": info["ca"]}), Impatient(1.0))
-    return run(session, root.host, PackageRequest("pve2", state, "one", **options))
+    return run(session, root.host, PackageRequest("pve2", state, "one", **options), check)
 
 
 def test_the_lab_gives_the_same_results(lab, root):
     other = simulated.start(NODE)
     root.mirror.publish("trixie", *release("9.2.11"), ("pve-qemu-kvm", "10.1.2-4"))
     root.sh("apt-get update && apt-get -y install pve-qemu-kvm")
-    assert packages(lab, root, "checked") == simulated.packages(other, "checked")
+    real, own = packages(lab, root, "checked"), simulated.packages(other, "checked")
+    # The nodes of the lab have more packages.
+    assert real.pop("versions").items() - own.pop("versions").items() == {("proxmox-ve", "1")}
+    assert real == own
     real, own = packages(lab, root, "installed"), simulated.packages(other, "installed")
     # The dummy kernel does not reach the boot loader.
-    assert {key for key in real if real[key] != own[key]} == {"next_kernel", "reboot", "restart_for"}
+    assert {key for key in real if real[key] != own[key]} == {"next_kernel", "reboot", "restart_for", "versions"}
     assert not packages(lab, root, "installed")["changed"]
 
 

@@ -7,6 +7,7 @@ from __future__ import annotations
 from typing import Any
 
 import pve_lab.ceph_shell  # pylint: disable=unused-import  # registers the shell's commands
+import pve_lab.health_shell  # pylint: disable=unused-import  # registers the shell's commands
 import pve_lab.major_shell  # pylint: disable=unused-import  # registers the shell's commands
 import pve_lab.node_shell  # pylint: disable=unused-import  # registers the shell's commands
 import pve_lab.script_shell  # pylint: disable=unused-import  # registers the shell's commands

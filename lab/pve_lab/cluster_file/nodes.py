@@ -9,9 +9,10 @@ import re
 from typing import Any
 
 from pve_lab.cluster_file.cpus import read_cpu
-from pve_lab.cluster_file.reader import Map, as_names, as_rate, fail, suggestion
+from pve_lab.cluster_file.reader import Map, as_int, as_names, as_rate, fail, suggestion
 from pve_lab.pve.cluster import Cluster
 from pve_lab.pve.node import Nic, Node, static_address
+from pve_lab.pve.parts import KINDS, equip, set_state
 from pve_lab.pve.releases import OLDEST, Release, parts, profile
 from pve_lab.pve.sources import installed
 from pve_lab.pve.upgrade import pending_for
@@ -43,9 +44,24 @@ def read_nodes(top: Map, cluster: Cluster) -> dict[str, str]:
         states[name] = spec.choice("state", STATES, "online")
         node.powered = states[name] != "offline"
         node.boot_time = cluster.engine.epoch - spec.age("uptime", 12 * 86400)
+        _read_parts(spec, cluster, node)
         spec.done()
         cluster.add_node(node)
     return states
+
+
+def _read_parts(spec: Map, cluster: Cluster, node: Node) -> None:
+    """``multipath``, ``dkms``, and the parts that are ``down`` or ``down_after_boot``."""
+    if paths := {wwid: as_int(spec.at("multipath"), number, 1) for wwid, number in spec.map("multipath").rest()}:
+        equip(cluster, node, multipath=paths)
+    if modules := spec.names("dkms"):
+        node.packages["dkms"] = "3.2.2-1"
+        equip(cluster, node, dkms=modules)
+    for key in ("down", "down_after_boot"):
+        for part in spec.names(key):
+            if part.partition(":")[0] not in KINDS:
+                fail(spec.at(key), f"'{part}' is not a part such as port:eno2 (the kinds are {', '.join(KINDS)})")
+            set_state(cluster, node, part, key.replace("_", "-"))
 
 
 def _read_node(spec: Map, name: str, number: int, where: str) -> Node:

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from pve_lab.errors import Die
+from pve_lab.pve.parts import is_down
 from pve_lab.pve.pvestatd import total_space
 from pve_lab.pve.storage import Backing, Volume
 from pve_lab.pve.storage_types import VOLUME_TYPES_SINCE, storage_type, volume_type
@@ -163,7 +164,10 @@ def zpools(cluster: Cluster, node: str) -> dict[str, Zpool]:
         if where != node or backing.kind != "zfspool" or not backing.online:
             continue
         name = key.partition("/")[0]
-        pool = pools.setdefault(name, Zpool(name, backing.size, 0, backing.health, {name: 0}))
+        degraded = node in cluster.nodes and is_down(cluster, cluster.nodes[node], f"pool:{name}")
+        pool = pools.setdefault(
+            name, Zpool(name, backing.size, 0, "DEGRADED" if degraded else backing.health, {name: 0})
+        )
         pool.alloc += backing.used
         pool.parity, pool.disks = max((pool.parity, pool.disks), (backing.parity, backing.disks))
         pool.data_errors = max(pool.data_errors, backing.data_errors)

@@ -57,10 +57,10 @@ def installable(node: Node) -> dict[str, str]:
     return {name: version for name, version in node.packages_pending.items() if name not in node.held}
 
 
-def install(cluster: Cluster, node: Node) -> list[str]:
-    """Install all that waits. Return the configuration files that were kept."""
-    pending, kept = installable(node), []
-    node.packages_pending = {name: text for name, text in node.packages_pending.items() if name not in pending}
+def install(cluster: Cluster, node: Node, chosen: dict[str, str] | None = None) -> list[str]:
+    """Install these versions, by default all that waits. Return the configuration files that were kept."""
+    pending, kept = installable(node) if chosen is None else chosen, []
+    node.packages_pending = {name: text for name, text in node.packages_pending.items() if pending.get(name) != text}
     if "ceph" in cluster.file:
         Ceph(cluster).keep_running_version(node)
     if node.release < (9, 0) <= parts(pending.get("pve-manager", "0")):

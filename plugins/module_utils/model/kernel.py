@@ -19,9 +19,14 @@ def pinned_kernel(listing: str) -> str:
     return str(["", *_PINNED.findall(listing)][-1])
 
 
+def listed_kernels(listing: str) -> list[str]:
+    """Read ``proxmox-boot-tool kernel list``."""
+    return _LISTED.findall(listing)
+
+
 def kernel_to_boot(listing: str, added: Iterable[str] = ()) -> str:
     """Return the pinned kernel, or else the newest of those that are listed or will be ``added``."""
-    return pinned_kernel(listing) or str(max([*_LISTED.findall(listing), *added], key=ordered, default=""))
+    return pinned_kernel(listing) or str(max([*listed_kernels(listing), *added], key=ordered, default=""))
 
 
 def kernels_in(packages: Iterable[str]) -> list[str]:

@@ -16,6 +16,14 @@ BOOT_PACKAGES = frozenset({"amd64-microcode", "dbus", "intel-microcode", "libc6"
 _BOOT_SERVICES = frozenset({"dbus", "dbus-broker", "lxcfs", "watchdog-mux"})
 """A restart of these breaks sessions or containers, or has HA reset the node."""
 
+_DISRUPTIVE = re.compile(
+    r"pve-(container|guests|cluster|ha-|firewall|sdn).*|proxmox-firewall|lxc.*|qemu.*|qmeventd|corosync.*|ceph.*"
+    r"|networking|ifup.*|systemd-(networkd|manager)|(openvswitch|ovs).*|frr|keepalived|(wg-quick|openvpn|tailscale).*"
+    r"|(open-)?iscsid?|multipath.*|nfs.*|rpc.*|glusterd|drbd.*|linstor.*|zfs-(import|mount|volume).*|docker|containerd"
+    r"|pvedaemon|pvescheduler|pvenetcommit"
+)
+"""A restart of these can stop guests or tasks, or cut the node off from the cluster, its network or its storage."""
+
 
 @dataclass(frozen=True, slots=True)
 class OldCode:
@@ -29,19 +37,30 @@ class OldCode:
     services: tuple[str, ...] | None = None
 
 
-def read_needrestart(text: str) -> OldCode:
+def read_needrestart(text: str, *, microcode_is_new: bool = False) -> OldCode:
     """Read the output of ``needrestart -b``.
 
     Another version of the kernel is left out, because needrestart does not know whether the running one is pinned.
+
+    :param microcode_is_new: it came after the boot. Older microcode that was not loaded then would not be loaded by
+        another restart either, and needrestart goes on reporting it.
     """
     if not re.search(r"^NEEDRESTART-VER: ", text, re.M):
         return OldCode()
-    states = {"NEEDRESTART-KSTA: 2": "a new build of the running kernel", "NEEDRESTART-UCSTA: 2": "new microcode"}
-    reasons = [reason for line, reason in states.items() if line in text.splitlines()]
+    lines, reasons = text.splitlines(), []
+    if "NEEDRESTART-KSTA: 2" in lines:
+        reasons.append("a new build of the running kernel")
+    if "NEEDRESTART-UCSTA: 2" in lines and microcode_is_new:
+        reasons.append("new microcode")
     units = re.findall(r"^NEEDRESTART-SVC: (\S+)$", text, re.M)
     names = [unit.removesuffix(".service") for unit in units]
     reasons += [f"the service {name}" for name in names if name in _BOOT_SERVICES]
     return OldCode(tuple(reasons), services=tuple(name for name in names if name not in _BOOT_SERVICES))
+
+
+def is_disruptive(service: str) -> bool:
+    """Whether a service should only be restarted while its node is out of service."""
+    return _DISRUPTIVE.fullmatch(service) is not None
 
 
 def is_older_qemu(running: str | None, package: str | None) -> bool:

@@ -5,11 +5,15 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
-from dataclasses import dataclass
+import shlex
+from collections.abc import Collection, Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
 
 from ...api.clock import Clock
 from ...api.errors import Blocked, Invalid
+from ...model.grouped import grouped
+from ...model.kernel import kernels_in
 from ...model.quantity import joined, several
 from ...work.engine import wait
 from ..node.host import Host, Output
@@ -17,8 +21,10 @@ from ..node.host import Host, Output
 LOCK_TIMEOUT = 600
 """Seconds to wait for another program that uses apt, such as the daily update of the package lists."""
 LIST_PACKAGES = ("dpkg-query", "-Wf", r"${db:Status-Abbrev}|${Package}|${Version}\n")
+_TRIAL_PREFERENCES = "/run/pve-mobility-trial.pref"
 _VITAL = ("proxmox-ve", "pve-manager", "ceph-mon", "ceph-osd", "corosync-qdevice", "ifupdown2", "zfs-initramfs")
 """A node that has one of these may lose its storage, its votes, its network or its root file system with it."""
+_CHUNK = 50_000
 _UNITS = {"B": 1, "kB": 10**3, "MB": 10**6, "GB": 10**9}
 _SIZE = r"([\d.]+) ([kMG]?B)"
 
@@ -68,13 +74,19 @@ class InstalledPackages:
 
 @dataclass(frozen=True, slots=True)
 class PendingUpgrade:
-    """What apt would do. :ivar version: of Proxmox VE afterwards. :ivar kept_back: updates that do not resolve."""
+    """What apt would do.
+
+    :ivar version: of Proxmox VE afterwards.
+    :ivar kept_back: updates that do not resolve.
+    :ivar preferences: with which apt does that; see ``selection.py``.
+    """
 
     changes: list[PackageChange]
     version: str
     download_bytes: int
     growth_bytes: int
     kept_back: tuple[str, ...] = ()
+    preferences: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,6 +110,34 @@ class Apt:
     def refresh(self) -> None:
         """Update the package lists. :raises Blocked: a repository fails, which apt by default only warns of."""
         self._fetch("read its package sources", "-o", "APT::Update::Error-Mode=any", "update")
+
+    def kernel_packages(self) -> list[str]:
+        """Return the names of the packages that contain a kernel, installed or not."""
+        names = self.host.read("apt-cache", *self.options, "pkgnames", "proxmox-kernel-").split()
+        return [name for name in names if kernels_in([name])]
+
+    def offered(self, names: Collection[str]) -> dict[str, list[str]]:
+        """Return the versions that the package lists have of these packages."""
+        text = self.host.read("apt-cache", *self.options, "madison", *sorted(names)) if names else ""
+        rows = re.findall(r"^ *(\S+) \| +(\S+) \| .* Packages$", text, re.M)
+        return dict(grouped(dict.fromkeys(rows)))
+
+    def describe(self, packages: Mapping[str, str]) -> str:
+        """Return the control fields of these versions."""
+        names = [f"{name}={version}" for name, version in packages.items()]
+        return self.host.read("apt-cache", *self.options, "show", *names)
+
+    @contextmanager
+    def preferring(self, preferences: str) -> Iterator[Apt]:
+        """Provide an apt that reads these preferences before those of the node."""
+        if not preferences:
+            yield self
+            return
+        try:
+            options = write_preferences(self.host, _TRIAL_PREFERENCES, preferences)
+            yield replace(self, options=(*self.options, *options))
+        finally:
+            self.host.run(("rm", "-rf", _TRIAL_PREFERENCES))
 
     def download(self) -> None:
         """Fetch the packages into apt's cache. :raises Blocked: that fails."""
@@ -155,6 +195,17 @@ class Apt:
             raise Blocked(
                 f"{self.node} cannot {purpose}: {cause(output)}. {remedy}.", missing_key="NO_PUBKEY" in output.text
             )
+
+
+def write_preferences(host: Host, path: str, preferences: str) -> tuple[str, str]:
+    """Return the option that makes apt read the file. It takes the place of the node's own, so it includes that."""
+    own = host.run(("cat", "/etc/apt/preferences"))[0]
+    text = preferences if own.rc else preferences + own.text
+    # One argument holds at most 128 KiB, and is quoted several times on its way.
+    for start in range(0, len(text), _CHUNK):
+        arrow = ">>" if start else ">"
+        host.read("sh", "-c", f"printf %s {shlex.quote(text[start : start + _CHUNK])} {arrow} {path}")
+    return "-o", f"Dir::Etc::Preferences={path}"
 
 
 def cause(output: Output) -> str:

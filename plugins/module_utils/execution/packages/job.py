@@ -16,7 +16,7 @@ from ...api.errors import Lost, NodeUnreachable, TaskFailed, TimedOut
 from ...work.engine import drive
 from ...work.report import Report, Row
 from ..node.host import Output
-from .apt import LIST_PACKAGES, LOCK_TIMEOUT, Apt, InstalledPackages, cause
+from .apt import LIST_PACKAGES, LOCK_TIMEOUT, Apt, InstalledPackages, cause, write_preferences
 from .space import DF, free_bytes
 
 FOLDER = "/var/log/pve-mobility"
@@ -25,6 +25,7 @@ PROGRESS_EVERY = 60.0
 _FULL_BYTES = 32 * 2**20
 """Less free space counts as none: dpkg and apt remove their temporary files when they fail."""
 _PID_FILE = "/run/pve-mobility-install.pid"
+_PREFERENCES = "/run/pve-mobility-install.pref"
 _DAEMON = ("start-stop-daemon", "--pidfile", _PID_FILE)
 _KEEP = ("--force-confdef", "--force-confold")
 _ATTEMPT = "=== pve.mobility: installing"
@@ -38,8 +39,8 @@ _SCRIPT = (
     f" ; dpkg {' '.join(_KEEP)} --configure -a >> {{log}} 2>&1 || echo '{{attempt}} the rest' >> {{log}}"
     f" ; apt-get -q -y -o DPkg::Lock::Timeout={LOCK_TIMEOUT} -o Dpkg::Use-Pty=0"
     f" {' '.join(f'-o Dpkg::Options::={option}' for option in _KEEP)} --fix-broken dist-upgrade"
-    " {reinstall} >> {log} 2>&1"
-    f" ; echo $? > {{status}} ; rm -rf {_PID_FILE}"
+    " {arguments} >> {log} 2>&1"
+    f" ; echo $? > {{status}} ; rm -rf {_PREFERENCES} {_PID_FILE}"
 )
 
 
@@ -67,11 +68,15 @@ class InstallJob:
             "sh", "-c", f"mkdir -p {FOLDER} && {shlex.join(LIST_PACKAGES)} > {path}.new && mv {path}.new {path}"
         )
 
-    def start(self, half_unpacked: Sequence[str]) -> None:
-        """Start an attempt, unless one is running."""
-        # apt takes a new package that is half unpacked for installed.
-        reinstall = shlex.join(["--reinstall", *half_unpacked]) if half_unpacked else ""
-        script = _SCRIPT.format(reinstall=reinstall, log=self.log, status=self._status, attempt=_ATTEMPT)
+    def start(self, half_unpacked: Sequence[str], preferences: str = "") -> None:
+        """Start an attempt, unless one is running. :param preferences: see ``selection.py``."""
+        arguments: list[str] = []
+        if preferences:
+            arguments += write_preferences(self._host, _PREFERENCES, preferences)
+        if half_unpacked:
+            # apt takes a new package that is half unpacked for installed.
+            arguments += ["--reinstall", *half_unpacked]
+        script = _SCRIPT.format(arguments=shlex.join(arguments), log=self.log, status=self._status, attempt=_ATTEMPT)
         options = ("--start", "--oknodo", "--background", "--make-pidfile", "--startas", "/bin/sh")
         self._host.read(*_DAEMON, *options, "--", "-c", script)
 

@@ -16,6 +16,9 @@ from ..node.processes import LIST_GUESTS
 
 LIST_OLD_VMS = (LIST_GUESTS, ("find", "/proc", "-maxdepth", "2", "-name", "exe", "-lname", "*/qemu-system-*(deleted)"))
 """Unlike the version that a VM reports, its deleted program also shows a new revision of the package."""
+LIST_MICROCODE = ("find", "/lib/firmware/intel-ucode", "/lib/firmware/amd-ucode", "-type", "f", "-printf", r"%C@\n")
+"""When each file of microcode came to the node. Its time of modification is that of its package's build."""
+
 _NOT_FOUND = 127
 
 
@@ -35,13 +38,14 @@ class RunningCode:
 
 def read_running_code(host: Host, node: str) -> RunningCode:
     """Changes nothing. :raises MobilityError: the kernels are unknown."""
-    running, listing, flag, flagged, system, times, needrestart, *processes = host.run(
+    running, listing, flag, flagged, system, times, microcode, needrestart, *processes = host.run(
         ("uname", "-r"),
         ("proxmox-boot-tool", "kernel", "list"),
         ("cat", "/run/reboot-required"),
         ("cat", "/run/reboot-required.pkgs"),
         ("cat", "/proc/stat"),
         ("dpkg-query", "-Wf", r"${db:Status-Abbrev}|${Package}|${db-fsys:Last-Modified}\n"),
+        LIST_MICROCODE,
         ("timeout", "300", "needrestart", "-b", "-r", "l"),
         *LIST_OLD_VMS,
     )
@@ -53,7 +57,7 @@ def read_running_code(host: Host, node: str) -> RunningCode:
         # The hooks of a kernel set the flag also if another one is pinned.
         if not names or not all(re.match(r"(linux-image|proxmox-kernel|pve-kernel)-", name) for name in names):
             reasons.append("/run/reboot-required")
-    found = read_needrestart(needrestart.text)
+    found = read_needrestart(needrestart.text, microcode_is_new=_changed_since_boot(microcode.text, system.text))
     old = OldCode((*reasons, *found.restart_for), old_vms(processes), found.services)
     problem = needrestart.reason if found.services is None and needrestart.rc != _NOT_FOUND else ""
     vms = tuple(sorted(_vms_by_process(processes[0]).values()))
@@ -82,7 +86,15 @@ def _vms_by_process(output: Output) -> dict[str, int]:
     return {pid: int(vmid) for pid, vmid in re.findall(r"^(\d+) \S*kvm -id (\d+)", output.text, re.M)}
 
 
-def _installed_since_boot(times: str, system: str) -> list[str]:
+def _is_since_boot(time: str, system: str) -> bool:
     booted = re.search(r"^btime (\d+)$", system, re.M)
+    return booted is not None and int(time) > int(booted[1])
+
+
+def _changed_since_boot(times: str, system: str) -> bool:
+    return any(_is_since_boot(time, system) for time in re.findall(r"^(\d+)\.\d+$", times, re.M))
+
+
+def _installed_since_boot(times: str, system: str) -> list[str]:
     rows = re.findall(r"^.i.\|(\S+)\|(\d+)$", times, re.M)
-    return [name for name, time in rows if booted and int(time) > int(booted[1])]
+    return [name for name, time in rows if _is_since_boot(time, system)]

@@ -7,24 +7,28 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 from contextlib import suppress
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, dataclass, field, replace
 from typing import Any
 
 from ...api.errors import ApiError, Blocked, Invalid, MobilityError, PermissionDenied, TaskFailed
 from ...api.session import Session
 from ...model.apt_sources import NEW, OLD, has_proxmox, uses
-from ...model.kernel import kernel_to_boot, kernels_in, pinned_kernel
+from ...model.hypervisor import MANAGER, Versions, exceeds_goal, hypervisor_versions, newest, why_invalid
+from ...model.kernel import kernel_to_boot, kernels_in, listed_kernels, pinned_kernel
 from ...model.old_code import QEMU_PACKAGE, boot_packages
 from ...model.quantity import few
+from ...model.release import parse_version
 from ...model.version import older
 from ...work.engine import wait
 from ...work.report import SILENT, Report
 from ..node.ceph import read_ceph_of
 from ..node.host import Host
-from . import checked, major
+from . import checked, dkms, major
 from .apt import Apt, InstalledPackages, PackageChange, PendingUpgrade
+from .goal import ceilings_for_goal
 from .job import POLL, InstallJob
 from .old_code import kernel_reasons, read_running_code
+from .selection import NEWEST, Selection
 from .space import require_space
 
 _CEPH_PACKAGES = ("ceph-base", "ceph-osd", "ceph-mon", "ceph-mgr", "ceph-mds", "ceph")
@@ -42,6 +46,7 @@ class PackageRequest:
     reboot: str = "auto"
     timeout: float = 3 * 3600.0
     accept_checks: Sequence[str] = ()
+    versions: Versions = field(default_factory=dict)
 
 
 def run(
@@ -53,6 +58,11 @@ def run(
     for name, value in (("node", request.node), ("run_id", request.run_id or "none")):
         if not re.fullmatch(r"\w[\w.-]{0,99}", value, re.ASCII):
             raise Invalid(f"{name} must consist of up to 100 letters, digits, dots, hyphens and underscores.")
+    for name, version in request.versions.items():
+        if not isinstance(version, str):
+            raise Invalid(f"versions: put the version of {name} in quotes.")
+        if why := why_invalid(str(name), version):
+            raise Invalid(f"versions: {why}.")
     node = NodePackages(session, host, request, report=report)
     try:
         if request.state != "installed" or check:
@@ -163,7 +173,7 @@ class NodePackages:
         """Do everything short of installing."""
         if fetch:
             apt.refresh()
-        pending = apt.pending(installed)
+        pending = self._pending(apt, installed, lists_are_fresh=fetch)
         if pending.kept_back:
             self.notes.append(f"Updates whose dependencies are missing are kept back: {few(pending.kept_back, 10)}.")
         if removed := [change.name for change in pending.changes if change.new is None]:
@@ -178,12 +188,49 @@ class NodePackages:
         if pending.changes:
             self.notes += require_space(apt, pending)
             if fetch and not installed.unfinished:
-                apt.download()
+                with apt.preferring(pending.preferences) as limited:
+                    limited.download()
         return pending
 
+    def _pending(self, apt: Apt, installed: InstalledPackages, *, lists_are_fresh: bool = True) -> PendingUpgrade:
+        """Simulate the upgrade to the wanted versions. :raises Blocked: the node cannot get them."""
+        wanted = self.request.versions
+        if not (wanted or self._goal):
+            return apt.pending(installed)
+        selection = Selection.read(apt, installed, wanted)
+        if self._goes_to_nine(installed) and not exceeds_goal(newest(selection.versions_of(MANAGER)), "8"):
+            # The last updates of 8 come first, and the wanted versions are those of 9.
+            return apt.pending(installed)
+        selection.require_offered(lists_are_fresh=lists_are_fresh)
+        ceilings = dict(wanted)
+        if self._goal and MANAGER not in wanted:
+            ceilings = ceilings_for_goal(self.session, apt, selection, self._goal) | ceilings
+        selection.require_same_release(ceilings)
+        preferences = selection.preferences(ceilings)
+        try:
+            with apt.preferring(preferences) as limited:
+                pending = limited.pending(installed)
+        except Blocked as refusal:
+            if wanted and preferences:
+                refusal.message += f" Newer versions were left out. {NEWEST}"
+            raise
+        selection.verify(pending)
+        self.notes += selection.notes
+        if pending.version != installed.version and self._goal and exceeds_goal(pending.version, self._goal):
+            raise Blocked(
+                f"{apt.node} would get Proxmox VE {pending.version}, which is newer than the goal {self._goal}. Leave"
+                " out goal, or give other versions (versions=FILE or versions=newest)."
+            )
+        return replace(pending, preferences=preferences)
+
+    @property
+    def _goal(self) -> str:
+        """Its numbers, also if it is given as ``pveversion`` prints it."""
+        return ".".join(map(str, parse_version(self.request.goal)))
+
     def _require_goal(self, version: str) -> None:
-        goal = self.request.goal or ""
-        if re.fullmatch(r"[0-9.]+", goal) and older(version, goal):
+        goal = self._goal
+        if goal and older(version, goal):
             remedy = "Set goal to a version that its package sources have."
             if version.startswith("8.") and not goal.startswith("8"):
                 remedy = "To upgrade it to Proxmox VE 9, set major: true (in the role, rolling_upgrade_major: true)."
@@ -226,21 +273,21 @@ class NodePackages:
         apt = self.apt
         if mark := checked.recall(apt):
             with suppress(Blocked):
-                pending = apt.pending(installed)
+                pending = self._pending(apt, installed)
                 if checked.digest(pending) == mark and not pending.download_bytes:
                     return pending
         try:
             apt.refresh()
         except Blocked as error:
-            pending = apt.pending(installed)
+            pending = self._pending(apt, installed)
             if pending.download_bytes or not (pending.changes or installed.unfinished):
                 raise
             self.notes.append(f"Installing the packages that were downloaded earlier. {error.message}")
         else:
-            pending = apt.pending(installed)
+            pending = self._pending(apt, installed)
         if mark and pending.changes and checked.digest(pending) != mark:
             self.notes.append(
-                "Its packages or their lists have changed since the check, so it installs the newest updates"
+                "Its packages or their lists have changed since the check, so it installs other updates"
                 f" (Proxmox VE {pending.version})."
             )
         return pending
@@ -261,7 +308,7 @@ class NodePackages:
             require_space(apt, pending)
         if installed.version.startswith("8.") and not pending.version.startswith("8."):
             major.preempt_enterprise_source(apt)
-        self.job.start(installed.half_unpacked)
+        self.job.start(installed.half_unpacked, pending.preferences)
         self.changed = True
         if waits:
             self.job.finish(self.until)
@@ -281,6 +328,10 @@ class NodePackages:
             self.notes.append(
                 f"Kernel {next_kernel} is pinned, so no newer one boots (proxmox-boot-tool kernel unpin)."
             )
+        removed = {change.name for change in changes if change.new is None}
+        after = {name: version for name, version in {**before.versions, **new}.items() if name not in removed}
+        if foreseen and "dkms" in after and next_kernel not in ("", code.kernel):
+            self._warn_of_modules(code.kernel, next_kernel, after)
         if code.problem:
             self.notes.append(f"It is unknown which services run old code, because needrestart fails: {code.problem}.")
         # Every program of the node is replaced then, whichever kernel it boots.
@@ -309,6 +360,7 @@ class NodePackages:
             "old_vms": list(code.vms if foreseen and QEMU_PACKAGE in new else code.old.vms),
             "old_services": None if code.old.services is None else list(code.old.services),
             "qemu": new.get(QEMU_PACKAGE) or before.versions.get(QEMU_PACKAGE),
+            "versions": hypervisor_versions(after, listed_kernels(code.boot_listing)),
             "kernel": code.kernel,
             "next_kernel": next_kernel,
             "packages": [asdict(change) for change in changes],
@@ -316,6 +368,18 @@ class NodePackages:
             "notes": list(dict.fromkeys(self.notes)),
             "log": None,
         }
+
+    def _warn_of_modules(self, running: str, next_kernel: str, packages: Versions) -> None:
+        """The user's own tasks may still build them, so only the check before the restart refuses."""
+        status, node = self.apt.host.run(dkms.STATUS)[0], self.request.node
+        if status.rc or dkms.has_headers(next_kernel, packages):
+            return
+        built = dkms.modules_for(next_kernel, status, node)
+        if missing := [name for name in dkms.modules_for(running, status, node) if name not in built]:
+            self.notes.append(
+                f"DKMS cannot build {few(missing)} for kernel {next_kernel} without its headers, so the upgrade would"
+                " stop before the restart. Install proxmox-default-headers first."
+            )
 
     def _ceph_needs_restart(self, before: InstalledPackages, changes: list[PackageChange]) -> bool:
         """Packages of Ceph do not restart its daemons."""

@@ -4,13 +4,14 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from typing import Any
 
 from ...api.errors import ApiError, MobilityError
 from ...model.node_facts import package_fields
-from ...model.old_code import QEMU_PACKAGE, is_older_qemu
+from ...model.old_code import QEMU_PACKAGE, is_disruptive, is_older_qemu
 from ...model.propstring import natural
 from ...model.quantity import are, few
 from ...model.record import printable
@@ -18,6 +19,8 @@ from ...model.running import running_vm
 from ..node.host import usable
 from ..packages import old_code
 from .run import UpgradeRun, UpgradeTask
+
+MOST_SERVICES = 20
 
 
 def old_vms(task: UpgradeTask, nodes: Collection[str]) -> dict[str, list[int]]:
@@ -41,7 +44,16 @@ def _by_their_version(task: UpgradeTask, node: str) -> list[int]:
 
 
 def old_services(names: Sequence[str]) -> str:
-    return f"runs old code in the {are(names, 'service', 'services')} {few(names, 8)} (needrestart -r a)"
+    """Return what follows the name of a node. The advice restarts nothing that guests or the cluster depend on."""
+    harmless = [name for name in names if not is_disruptive(name)]
+    disruptive = [name for name in names if is_disruptive(name)]
+    parts = []
+    if harmless:
+        command = shlex.join(["systemctl", "restart", *harmless[:MOST_SERVICES]])
+        parts.append(f"in the {are(harmless, 'service', 'services')} {few(harmless, MOST_SERVICES)} ({command})")
+    if disruptive:
+        parts.append(f"in {few(disruptive, 8)}, for which the node has to be restarted (restart_only=true)")
+    return f"runs old code {', and '.join(parts)}"
 
 
 def note_outstanding(run: UpgradeRun, name: str, result: Mapping[str, Any]) -> None:
@@ -51,7 +63,7 @@ def note_outstanding(run: UpgradeRun, name: str, result: Mapping[str, Any]) -> N
     if result["restart_for"]:
         node.outstanding = printable(f"waits for a restart for {few(result['restart_for'])}")
     elif result["old_services"]:
-        node.outstanding = printable(old_services(result["old_services"]))
+        node.outstanding = old_services([printable(name) for name in result["old_services"]])
     elif result["old_services"] is None and result["packages"]:
         run.warn(name, "It was not restarted. Without needrestart, it is unknown which services run old code.")
 

@@ -1,0 +1,133 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What a node has twice, so that it still works with one half: links, ports, paths and disks.
+
+Neither the quorum nor the API shows such a loss. It shows when the next node restarts.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from ...model.grouped import grouped
+from ...model.propstring import natural
+from ...model.quantity import count, few
+from .host import Output
+
+Health = Mapping[str, tuple[str, ...]]
+"""The members that work, by check and subject: ``{"ports:bond0": ("eno1", "eno2")}``."""
+
+LINKS = ("timeout", "30", "corosync-cfgtool", "-s")
+PORTS = ("ip", "-details", "-json", "link", "show")
+PATHS = ("timeout", "30", "multipathd", "show", "paths", "raw", "format", "%w %d %t %T")
+POOLS = ("timeout", "60", "zpool", "status")
+COMMANDS = {"links": LINKS, "ports": PORTS, "multipath": PATHS, "pools": POOLS}
+"""By the name of their check."""
+
+NOT_FOUND = 127
+_OF_GUESTS = re.compile(r"(tap|veth|fwln|fwbr)\d+i\d+|fw(pr\d+p|ln\d+o)\d+")
+_UNSAFE = re.compile(r"[^A-Za-z0-9_.:+-]")
+
+
+@dataclass(frozen=True, slots=True)
+class LostPart:
+    """:ivar part: as ``accept_checks`` takes it. :ivar see: the command that shows more."""
+
+    part: str
+    message: str
+    see: str
+
+
+def read_health(outputs: Sequence[Output]) -> dict[str, tuple[str, ...]]:
+    """Read the outputs of :data:`COMMANDS`. What a failed command would have listed does not work."""
+    links, ports, paths, pools = (output.text for output in outputs)
+    found = [*_links(links), *_ports(ports), *_paths(paths), *_pools(pools)]
+    members = grouped((_UNSAFE.sub("_", part)[:128], _UNSAFE.sub("_", member)[-128:]) for part, member in found)
+    return {part: tuple(sorted(names, key=natural)) for part, names in members.items()}
+
+
+def unreadable(outputs: Sequence[Output]) -> dict[str, str]:
+    """Return by check why it is unknown. A program that is not installed has nothing to report."""
+    # corosync-cfgtool also fails if a link is down.
+    return {
+        check: output.reason
+        for check, output in zip(COMMANDS, outputs, strict=True)
+        if output.rc not in (0, NOT_FOUND) and "LINK ID" not in output.text
+    }
+
+
+def _links(text: str) -> Iterator[tuple[str, str]]:
+    for link, status in re.findall(r"^LINK ID (\d+)\b(.*?)(?=^LINK ID |\Z)", text, re.M | re.S):
+        for nodeid in re.findall(r"nodeid:? +(\d+):\s+connected$", status, re.M):
+            yield f"links:{link}", nodeid
+
+
+def _ports(text: str) -> Iterator[tuple[str, str]]:
+    try:
+        rows = {row["ifname"]: row for row in json.loads(text[text.index("[") :]) if "ifname" in row}
+    except (ValueError, TypeError):
+        return
+    for name, row in rows.items():
+        if row.get("master") and not _OF_GUESTS.fullmatch(name) and _carries(row, rows.get(row["master"], {})):
+            yield f"ports:{row['master']}", name
+
+
+def _carries(port: Mapping[str, Any], master: Mapping[str, Any]) -> bool:
+    if "LOWER_UP" not in port.get("flags", ()):
+        return False
+    in_bond = port.get("linkinfo", {}).get("info_slave_data", {})
+    if in_bond.get("mii_status", "UP") != "UP":
+        return False
+    # With LACP, a port that the switch has not taken into the group has a carrier, but gets no traffic.
+    active = master.get("linkinfo", {}).get("info_data", {}).get("ad_info", {}).get("aggregator")
+    return active is None or in_bond.get("ad_aggregator_id", active) == active
+
+
+def _paths(text: str) -> Iterator[tuple[str, str]]:
+    # A ghost is the standby path of an array.
+    for wwid, device in re.findall(r"^(\S.*) (\S+) active (?:ready|ghost) *$", text, re.M):
+        yield f"multipath:{wwid}", device
+
+
+def _pools(text: str) -> Iterator[tuple[str, str]]:
+    """Yield the pool itself, its vdevs and its disks. A failed cache or log leaves the pool ``ONLINE``."""
+    for pool, status in re.findall(r"^ *pool: ([^\n]+)$(.*?)(?=^ *pool: |\Z)", text, re.M | re.S):
+        for name in re.findall(r"^\t *(\S.*?) +ONLINE\b", status.partition("\nconfig:")[2], re.M):
+            yield f"pools:{pool}", name
+
+
+def losses(before: Health, now: Health, peers: Mapping[str, str], accept: Collection[str] = ()) -> list[LostPart]:
+    """Return what works less than before. Members are counted, because disks and ports can get other names.
+
+    :param peers: the names of the other nodes that are in service, by their ID in corosync.
+    """
+    found = []
+    for part, members in before.items():
+        check, _colon, subject = part.partition(":")
+        working = now.get(part, ())
+        gone = [member for member in members if member not in working]
+        if check in accept or part in accept:
+            continue
+        if check == "links":
+            if cut := [peers[nodeid] for nodeid in gone if nodeid in peers]:
+                found.append(LostPart(part, f"corosync's link {subject} is down to {few(cut)}", "corosync-cfgtool -s"))
+        elif len(working) < len(members):
+            found.append(_fewer(part, len(members), len(working), gone))
+    return found
+
+
+def _fewer(part: str, before: int, now: int, gone: Sequence[str]) -> LostPart:
+    check, _colon, subject = part.partition(":")
+    if check == "ports":
+        return LostPart(part, f"{subject} has {now} of its {count(before, 'port')}, without {few(gone)}", "ip link")
+    if check == "multipath":
+        return LostPart(
+            part, f"the multipath device {subject} has {now} of its {count(before, 'path')}", "multipath -ll"
+        )
+    if not now:
+        return LostPart(part, f"the ZFS pool {subject} is not online", "zpool status")
+    return LostPart(part, f"the ZFS pool {subject} has fewer devices online", "zpool status")

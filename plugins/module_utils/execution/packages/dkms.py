@@ -1,0 +1,33 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Kernel modules that DKMS builds on the node. A build that is skipped, for lack of headers, fails no installation."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection
+
+from ...api.errors import MobilityError
+from ..node.health import NOT_FOUND
+from ..node.host import Output
+
+STATUS = ("dkms", "status")
+
+_INSTALLED = re.compile(r"^([\w.+-]+)(?:/|, )[^,\s]+, ([^,\s]+), [^:\s]+: installed", re.M)
+"""Before version 3, a comma follows the name. A module that is only ``built`` cannot be loaded."""
+
+
+def modules_for(kernel: str, status: Output, node: str) -> list[str]:
+    """Return the modules that a kernel has, by the output of :data:`STATUS`. :raises MobilityError: it has failed."""
+    if status.rc == NOT_FOUND:
+        return []
+    if status.rc:
+        raise MobilityError(
+            f"The DKMS modules of {node} are unknown: {status.reason}. See dkms status there, or accept that with"
+            " accept_checks=dkms."
+        )
+    return sorted({name for name, built_for in _INSTALLED.findall(status.text) if built_for == kernel})
+
+
+def has_headers(kernel: str, packages: Collection[str]) -> bool:
+    return any(f"{maker}-headers-{kernel}" in packages for maker in ("proxmox", "pve", "linux"))

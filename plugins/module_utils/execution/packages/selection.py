@@ -1,0 +1,117 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Makes apt install given versions, by hiding all newer ones from it.
+
+They are hidden in a file of preferences that only our own calls of apt read. So the node keeps no pin and no hold, its
+own pins still apply, and apt never downgrades.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+
+from ...api.errors import Blocked
+from ...model.hypervisor import KERNEL, MANAGER, Versions, hypervisor_versions, is_newer, listed, newest
+from ...model.kernel import kernels_in, listed_kernels
+from .apt import Apt, InstalledPackages, PendingUpgrade
+
+NEWEST = "To go on with the newest packages, add versions=newest."
+
+
+@dataclass(slots=True)
+class Selection:
+    """The versions that one node is to get.
+
+    :ivar present: the versions of the hypervisor that it has.
+    :ivar offered: the versions in its repositories, by package.
+    :ivar notes: warnings, as sentences.
+    """
+
+    node: str
+    wanted: Versions
+    present: Versions
+    held: tuple[str, ...]
+    offered: dict[str, list[str]]
+    notes: list[str] = field(default_factory=list)
+
+    @classmethod
+    def read(cls, apt: Apt, installed: InstalledPackages, wanted: Versions) -> Selection:
+        listing = apt.host.run(("proxmox-boot-tool", "kernel", "list"))[0].text
+        present = hypervisor_versions(installed.versions, listed_kernels(listing))
+        names = {*present, *wanted, *apt.kernel_packages()} - {KERNEL}
+        return cls(apt.node, wanted, present, held=installed.held, offered=apt.offered(names))
+
+    def versions_of(self, name: str) -> list[str]:
+        """Return what the repositories have of a package, or their kernels."""
+        return kernels_in(self.offered) if name == KERNEL else self.offered.get(name, [])
+
+    def _updates(self) -> dict[str, str]:
+        """Return the wanted versions that are newer than those of the node. It gets no package that it lacks."""
+        return {
+            name: version
+            for name, version in self.wanted.items()
+            if name in self.present and name not in self.held and is_newer(version, self.present[name])
+        }
+
+    def require_offered(self, *, lists_are_fresh: bool = True) -> None:
+        """:raises Blocked: the repositories lack a wanted version."""
+        missing = {name: version for name, version in self._updates().items() if version not in self.versions_of(name)}
+        if not missing:
+            return
+        replaced = any(is_newer(newest(self.versions_of(name)), version) for name, version in missing.items())
+        if replaced:
+            raise Blocked(f"The package sources of {self.node} no longer have {listed(missing)}. {NEWEST}")
+        if lists_are_fresh:
+            raise Blocked(
+                f"The package sources of {self.node} do not have {listed(missing)}. Give it the same sources as the"
+                f" node that got these versions. {NEWEST}"
+            )
+        self.notes.append(f"Its cached package lists do not have {listed(missing)}. A real run refreshes them first.")
+
+    def require_same_release(self, ceilings: Versions) -> None:
+        """:raises Blocked: Debian's packages would go to the next release, and those of Proxmox VE would not."""
+        available = newest(self.versions_of(MANAGER))
+        wanted = newest([ceilings.get(MANAGER, available), self.present[MANAGER]])
+        if is_newer(available.partition(".")[0], wanted.partition(".")[0]):
+            raise Blocked(
+                f"The package sources of {self.node} are those of Proxmox VE {available}, so it cannot stay at"
+                f" {wanted}. Restore its sources, or leave out goal and add versions=newest."
+            )
+
+    def preferences(self, ceilings: Versions) -> str:
+        """Return the text for apt_preferences(5) that hides what is newer than the ceilings."""
+        return "".join(
+            f"Package: {name}\nPin: version {version}\nPin-Priority: -1\n\n" for name, version in self._newer(ceilings)
+        )
+
+    def _newer(self, ceilings: Versions) -> Iterator[tuple[str, str]]:
+        for package, versions in sorted(self.offered.items()):
+            kernel = newest(kernels_in([package]))
+            name = KERNEL if kernel else package
+            if name not in ceilings:
+                continue
+            ceiling = newest([ceilings[name], self.present.get(name, "")])
+            for version in versions:
+                if is_newer(kernel or version, ceiling):
+                    yield package, version
+
+    def verify(self, pending: PendingUpgrade) -> None:
+        """Compare with what apt would do. :raises Blocked: it would not install the wanted versions."""
+        result = hypervisor_versions({change.name: change.new for change in pending.changes if change.new})
+        missed = {}
+        for name, version in self._updates().items():
+            if result.get(name) != version and version in self.versions_of(name):
+                missed[name] = version
+        if kernel := missed.pop(KERNEL, ""):
+            self.notes.append(f"It does not get kernel {kernel}: none of its packages depends on that one.")
+        if missed:
+            raise Blocked(
+                f"apt does not install {listed(missed)} on {self.node}. Correct its pins or package sources"
+                f" (apt-cache policy). {NEWEST}"
+            )
+        ahead = {
+            name: version for name, version in self.present.items() if is_newer(version, self.wanted.get(name, version))
+        }
+        if ahead:
+            self.notes.append(f"It keeps {listed(ahead)}, newer than wanted: nothing is downgraded.")
