@@ -18,6 +18,7 @@ from pve_lab.errors import Die, Exit
 from pve_lab.guests.migrate.numbers import dd_line
 from pve_lab.guests.migrate.transport import SSH_STREAM
 from pve_lab.pve.cluster import Cluster
+from pve_lab.pve.disk_data import read_disk, write_disk
 from pve_lab.pve.node import Node
 from pve_lab.pve.pmxcfs import Pmxcfs
 
@@ -121,9 +122,15 @@ def tee(cluster: Cluster, node: Node, words: list[str]) -> str:
 
 
 @shell_command("dd")
-def dd(cluster: Cluster, node: Node, words: list[str]) -> None:
-    """``dd of=/etc/pve/FILE [conv=excl]``, with what it reads as another argument."""
+def dd(cluster: Cluster, node: Node, words: list[str]) -> str:
+    """``dd if=DISK``, ``dd of=DISK`` or ``dd of=/etc/pve/FILE [conv=excl]``, with its input as another argument."""
+    if words[0].startswith("if="):
+        return read_disk(cluster, node, words[0].removeprefix("if="))
     path = words[0].removeprefix("of=")
+    if not path.startswith("/etc/"):
+        write_disk(cluster, node, path, words[-1])
+        return ""
     if "conv=excl" in words and cluster.fs.exists(path.removeprefix("/etc/pve/")):
         raise Exit(1, f"dd: failed to open '{path}': File exists\n")
     tee(cluster, node, [path, words[-1]])
+    return ""

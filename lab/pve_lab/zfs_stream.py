@@ -41,7 +41,7 @@ def receive(place: Backing, volume: Volume, snapshot: Snapshot) -> None:
         raise OutOfSpace
     if held is None:
         held = place.volumes[volume.name] = dataclasses.replace(volume, snapshots=[], reservation=0, properties={})
-    held.used = volume.used
+    held.used, held.data = volume.used, snapshot.data
     held.snapshots.append(dataclasses.replace(snapshot, holds=()))
 
 
@@ -143,7 +143,7 @@ def _whole(cluster: Cluster, node: Node, name: str, stream: dict[str, Any], forc
         raise zfs.refusal(zfs.missing(parent).reason.strip(), f"{failure}: dataset does not exist")
     volume = Volume.load(stream["volume"] | {"name": leaf, "vmid": zfs.owner_of(leaf)})
     snapshots = [zfs.as_received(cluster, Snapshot(**row)) for row in stream["snapshots"]]
-    volume.used = snapshots[-1].referenced
+    volume.used, volume.data = snapshots[-1].referenced, snapshots[-1].data
     if stream["origin"] is not None:
         volumes = (one for each in (place, *place.siblings) for one in each.volumes.values())
         origin = next((item for one in volumes for item in one.snapshots if item.guid == stream["origin"]), None)
@@ -195,5 +195,5 @@ def _changes(cluster: Cluster, node: Node, name: str, stream: dict[str, Any], fo
         volume.snapshots = [item for item in volume.snapshots if not force or item not in later]
         volume.snapshots.append(zfs.as_received(cluster, snapshot))
         volume.used, volume.dirty, volume.touched = max(0, snapshot.referenced - volume.shared), 0, 0
-        volume.notes = stream["volume"]["notes"]
+        volume.notes, volume.data = stream["volume"]["notes"], snapshot.data
     return dataset

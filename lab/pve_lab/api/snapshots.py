@@ -1,15 +1,17 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""``…/snapshot``: which snapshots a guest has (qemu-server API2/Qemu.pm, pve-container API2/LXC/Snapshot.pm)."""
+"""``…/snapshot``: the snapshots of a guest (qemu-server API2/Qemu.pm, pve-container API2/LXC/Snapshot.pm)."""
 
 from __future__ import annotations
 
 from typing import Any
 
-from pve_lab.api.qemu import AUDIT, NODE, VMID, entry
+from pve_lab.api.qemu import AUDIT, NODE, VMID, entry, fork
+from pve_lab.errors import Die
+from pve_lab.guests.clones import snapshot_vm
 from pve_lab.guests.status import ct_current, vm_current
 from pve_lab.guests.values import show
-from pve_lab.http.router import Call, route
+from pve_lab.http.router import Call, Param, check, opt, route
 
 
 @route("GET", "/nodes/{node}/qemu/{vmid}/snapshot", NODE, VMID, permission=AUDIT, protected=True)
@@ -20,6 +22,19 @@ def vm_snapshots(call: Call) -> list[dict[str, Any]]:
 @route("GET", "/nodes/{node}/lxc/{vmid}/snapshot", NODE, VMID, permission=AUDIT, protected=True)
 def ct_snapshots(call: Call) -> list[dict[str, Any]]:
     return _list(call, "lxc")
+
+
+@route("POST", "/nodes/{node}/qemu/{vmid}/snapshot", NODE, VMID, opt("vmstate", "boolean"), opt("description"),
+       Param("snapname", format="pve-configid", max_length=40), permission=check("/vms/{vmid}", "VM.Snapshot"),
+       protected=True)  # fmt: skip
+def vm_snapshot(call: Call) -> str:
+    found, name = entry(call), call["snapname"]
+    if name == "current" or name.lower() == "pending":
+        raise Die(f"unable to use snapshot name '{name.lower()}' (reserved name)")
+    if call.get("vmstate"):
+        raise Die("the lab takes no snapshots with RAM")
+    description = call.get("description")
+    return fork(call, "qmsnapshot", lambda task: snapshot_vm(call.cluster, call.node, found, name, description, task))
 
 
 def _list(call: Call, type: str) -> list[dict[str, Any]]:

@@ -234,6 +234,7 @@ class NewDisks(Steps):
         name = cluster.storages.free_name(storage, node, vmid, form)
         block = 16384 if cluster.storages.definition(storage).type == "zfspool" else None
         volume = Volume(name, "images", form, image.size, 0, vmid, block_size=block, system=image.system)
+        volume.data = image.data
         cluster.storages.alloc(storage, node, volume)
         volid = f"{storage}:{name}"
         self._made.append(volid)

@@ -40,6 +40,7 @@ class Snapshot:
     :ivar written: bytes since the snapshot before; None: as the volume's ``write_rate`` says.
     :ivar only_touched: those are nothing but access times. :ivar holds: tags of ``zfs hold``.
     :ivar doomed: it goes with its last hold or clone. :ivar copy: tells a received snapshot from its original.
+    :ivar data: that of the volume when it was taken.
     """
 
     name: str
@@ -51,6 +52,7 @@ class Snapshot:
     holds: tuple[str, ...] = ()
     doomed: bool = False
     copy: int = 0
+    data: str = ""
 
     def __post_init__(self) -> None:
         self.holds = tuple(self.holds)
@@ -79,6 +81,7 @@ class Volume:
     :ivar overrides: properties that were set since it first received some; streams do not change those.
     :ivar system: what can be booted from it; None: what the guest's traits say.
     :ivar vm: of a file that describes a VM of another hypervisor, what it says (:mod:`pve_lab.pve.vmware`).
+    :ivar data: the text that ``dd`` has written to it, which stands for its content.
     """
 
     name: str
@@ -104,6 +107,7 @@ class Volume:
     busy: bool = False
     rolled_back: float = 0.0
     overrides: list[str] | None = None
+    data: str = ""
 
     @classmethod
     def load(cls, row: dict[str, Any]) -> Volume:

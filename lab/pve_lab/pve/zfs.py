@@ -176,6 +176,7 @@ class Dataset:
         changed = self.written
         snapshot = Snapshot(name, self.cluster.storages.new_guid(), self.cluster.engine.now, self.referenced)
         snapshot.written, snapshot.only_touched = changed, changed == volume.touched
+        snapshot.data = volume.data
         volume.snapshots.append(snapshot)
         volume.dirty = volume.touched = 0
         return snapshot
@@ -243,6 +244,7 @@ class Dataset:
             raise refusal(*(f"cannot destroy '{self.name}@{item.name}': dataset is busy" for item in held))
         self.volume.dirty, self.volume.touched = 0, 0 if snapshot.copy else LOG_HEADER
         self.volume.rolled_back = self.cluster.engine.now
+        self.volume.data = snapshot.data
 
     def drop_unsent(self, sent: Sequence[Snapshot]) -> bool:
         """What ``receive -F`` of a replication stream does first: destroy the snapshots that the sender lacks.

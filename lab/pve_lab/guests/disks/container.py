@@ -175,6 +175,7 @@ def _rsync(
     if source.used > fits:
         task.log("rsync: [receiver] write failed: No space left on device (28)")
         raise Die(f"command '{_RSYNC}' failed: exit code 11")
+    target.data = source.data
     _statistics(task, source.used, max(0.5, cluster.engine.env.now - began))
 
 

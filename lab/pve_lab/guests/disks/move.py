@@ -111,7 +111,7 @@ class DiskMove(Steps):
                 yield from Convert(self, drive.volid, new, limit, drive.key).run()
             else:
                 yield from self._mirror(process, source, target, limit)
-        target.write_rate, target.system = source.write_rate, source.system
+        target.write_rate, target.system, target.data = source.write_rate, source.system, source.data
         yield from self.pause(0.1)
         if config.current.get("template") == "1":
             new = to_base(cluster, new, node)

@@ -376,7 +376,7 @@ def free_disk_name(cluster: Cluster, storage: str, node: str, volume: Volume, wa
 
 
 def take_snapshot(cluster: Cluster, volume: Volume, name: str) -> Snapshot:
-    snapshot = Snapshot(name, cluster.storages.new_guid(), cluster.engine.now, volume.used)
+    snapshot = Snapshot(name, cluster.storages.new_guid(), cluster.engine.now, volume.used, data=volume.data)
     volume.snapshots.append(snapshot)
     volume.touched = 0
     return snapshot

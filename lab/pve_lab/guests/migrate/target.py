@@ -125,6 +125,7 @@ class Target:
         volume = Volume(
             name, "images", fmt, item.volume.size, used, m.vmid, write_rate=item.volume.write_rate,
             block_size=16384 if definition.type == "zfspool" else None, system=item.volume.system,
+            data=item.volume.data,
         )  # fmt: skip
         return storages.alloc(item.storage, m.target.name, volume)
 
