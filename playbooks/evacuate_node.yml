@@ -35,6 +35,7 @@
 #     shut down, abandoned also forgets the drain. All turn off HA maintenance mode if the drain turned it on, or if
 #     maintenance is true.
 #   take_over (false): take the work over from another run at once
+#   drop_safeguards: what unfinished work was started with and is to continue without, such as proof or after_drain (list)
 #   record (cluster): where to record the work: cluster or file
 #   pve_notify_url: webhook for a message at the end (Slack, Mattermost, Gotify, ntfy and others)
 #   pve_notify_fields: more fields for it, such as the topic of ntfy or the chat_id of Telegram (dictionary)
@@ -74,6 +75,7 @@
           journal: ""
           exclude: []
           take_over: false
+          drop_safeguards: []
           record: ""
           state: drained
       register: variables
@@ -104,5 +106,6 @@
         drain_node_journal: "{{ variables.given.journal }}"
         drain_node_exclude: "{{ variables.given.exclude }}"
         drain_node_take_over: "{{ variables.given.take_over }}"
+        drain_node_drop_safeguards: "{{ variables.given.drop_safeguards }}"
         drain_node_record: "{{ variables.given.record }}"
         drain_node_require_empty: "{{ variables.given.pinned != 'skip' }}"

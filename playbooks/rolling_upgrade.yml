@@ -22,12 +22,15 @@
 # Variables, with defaults in parentheses (lists can be separated by commas):
 #   nodes (all): the nodes to upgrade (list)
 #   targets (all): the only nodes that guests may move to (list)
-#   goal: target version of pve-manager
+#   goal: the version of pve-manager to install, such as 9.2.11, or 9.2 for the newest of that release
+#   versions (those of the first node): a file with the versions of the hypervisor's packages, or newest
+#   save_versions: a file that gets the versions of this cluster
 #   major (false): upgrade nodes with Proxmox VE 8.4 to 9
 #   restart_only (false): restart the nodes, and install nothing
 #   auto (false): start without asking; required without a terminal
 #   state (upgraded): abandoned gives up an unfinished upgrade
 #   take_over (false): take the upgrade over from another run at once
+#   drop_safeguards: what an unfinished upgrade was started with and is to continue without, such as proof or after (list)
 #   max_nodes (0): how many nodes this run upgrades; 0 for all
 #   start_until: start no node after this time of the cluster (05:30) or duration (4h)
 #   check_from (now): with --check, when the window begins (22:00)
@@ -41,7 +44,8 @@
 #   reboot (auto): when a node is restarted: auto, always or never
 #   homing (never): when guests move back: never, end or each
 #   accept: IDs of findings to accept
-#   accept_checks: checks of cluster_ready or of Ceph to accept, or pve8to9:WORD for its lines with that word
+#   accept_checks: checks of cluster_ready or of Ceph to accept, parts such as ports:bond0 or dkms:nvidia, or pve8to9:WORD
+#     for its lines with that word
 #   node_hosts: inventory host of each node, if it is not found by its name or address
 #   before, after: task files to run before and after the upgrade of each node
 #   before_drain, after_drain: task files to run before the first guest leaves a node, and when its guests run again
@@ -82,11 +86,14 @@
           nodes: []
           targets: []
           goal: ""
+          versions: ""
+          save_versions: ""
           major: false
           restart_only: false
           auto: false
           state: upgraded
           take_over: false
+          drop_safeguards: []
           max_nodes: 0
           start_until: ""
           check_from: ""
@@ -122,6 +129,9 @@
         rolling_upgrade_nodes: "{{ variables.given.nodes }}"
         rolling_upgrade_to: "{{ variables.given.targets }}"
         rolling_upgrade_goal: "{{ variables.given.goal }}"
+        rolling_upgrade_versions: "{{ variables.given.versions }}"
+        rolling_upgrade_save_versions: "{{ variables.given.save_versions }}"
+        rolling_upgrade_drop_safeguards: "{{ variables.given.drop_safeguards }}"
         rolling_upgrade_major: "{{ variables.given.major }}"
         rolling_upgrade_restart_only: "{{ variables.given.restart_only }}"
         rolling_upgrade_auto: "{{ variables.given.auto }}"

@@ -5,8 +5,17 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from ..plugin_utils.actions import ApiAction
+from ..plugin_utils.task_files import require_loadable
 
 
 class ActionModule(ApiAction):
-    """It only talks to the API."""
+    """The files of tasks are on the controller. Everything else only needs the API."""
+
+    def act(self) -> dict[str, Any]:
+        if self._task.args.get("step") != "load":
+            return super().act()
+        require_loadable(self, "drain_node", self.options()["files"])
+        return {"changed": False}

@@ -5,17 +5,15 @@
 
 from __future__ import annotations
 
-import os
 from functools import partial
 from types import ModuleType
 from typing import Any
 
-from ansible.errors import AnsibleError
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible.utils.vars import load_extra_vars
 
 from ..module_utils.execution.move.policy import POLICY, WHOLE
-from ..module_utils.execution.upgrade.request import from_variables
+from ..module_utils.execution.upgrade.request import NEWEST, from_variables
 from ..module_utils.execution.upgrade.run import UpgradeTask
 from ..module_utils.execution.upgrade.steps import run_step
 from ..module_utils.model.errors import Invalid
@@ -25,7 +23,9 @@ from ..module_utils.work.owner import playbook_owner
 from ..plugin_utils.action import ROLES, Action
 from ..plugin_utils.node_host import host_of
 from ..plugin_utils.reports import page
+from ..plugin_utils.task_files import require_loadable
 from ..plugin_utils.terminal.upgrade import UpgradeTerminal
+from ..plugin_utils.versions_file import read_versions_file, write_versions_file
 from .upgrade_report import without_secrets
 
 PREFIX = "rolling_upgrade_"
@@ -55,6 +55,7 @@ class ActionModule(Action):
         if step == "look":
             self._require_files(variables)
             terminal.require_somebody_to_ask()
+        variables = variables | {"versions": _versions(variables["versions"].strip(), step)}
         task = UpgradeTask(
             session=call.session,
             request=from_variables(variables, self._explicit()),
@@ -89,12 +90,15 @@ class ActionModule(Action):
         return {name.removeprefix(PREFIX) for name in given if ours or name.startswith(PREFIX)}
 
     def _require_files(self, variables: dict[str, Any]) -> None:
-        for path in filter(None, (variables[name] for name in _TASK_FILES)):
-            try:
-                exists = os.path.isfile(self._find_needle("tasks", path))
-            except AnsibleError:
-                exists = os.path.isfile(ROLES / "rolling_upgrade/tasks" / path)
-            if not exists:
-                raise Invalid(f"The file of tasks {path} does not exist. Correct its path.")
+        require_loadable(self, "rolling_upgrade", [variables[name] for name in _TASK_FILES])
+        if variables["save_versions"]:
+            write_versions_file(variables["save_versions"], None)
         for path in filter(None, (variables["plan_report"], *variables["reports"])):
             page.ready(path)
+
+
+def _versions(given: str, step: str) -> str | dict[str, str]:
+    """Only the steps up to the plan need the file. From then on, its content is in the record."""
+    if given.lower() in ("", NEWEST):
+        return given.lower()
+    return read_versions_file(given) if step in ("look", "resume", "check", "plan") else ""

@@ -89,6 +89,21 @@ options:
         ends it when the node is restored. This module does not change the mode.
     type: bool
     default: false
+  drop_safeguards:
+    description:
+      - A drain or return that was interrupted or has failed is only continued with the O(proof), O(proof_by_tag),
+        O(placement), O(max_pause) and O(hooks) that it had. Name those here that you want to continue without.
+    type: list
+    elements: str
+    default: []
+    version_added: 1.1.0
+  hooks:
+    description: Which files of tasks the role C(drain_node) runs around this task, so that they count as safeguards.
+    type: list
+    elements: str
+    choices: [before_drain, after_drain]
+    default: []
+    version_added: 1.1.0
   require_empty:
     description:
       - Refuse at the start if running guests would only leave in maintenance mode, and O(maintenance) is not set.
@@ -323,6 +338,8 @@ SPEC = spec(
     exclude={"type": "list", "elements": "str"},
     maintenance={"type": "bool", "default": False},
     require_empty={"type": "bool", "default": False},
+    drop_safeguards={"type": "list", "elements": "str", "default": []},
+    hooks={"type": "list", "elements": "str", "choices": ["before_drain", "after_drain"], "default": []},
     plan={"type": "raw"},
     step={"type": "int"},
     stop_timeout={"type": "str", "default": "3m"},

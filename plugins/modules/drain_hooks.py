@@ -30,17 +30,24 @@ options:
     required: true
   step:
     description:
+      - V(load) checks O(files) as C(--syntax-check) would.
       - V(wait) waits for moves in progress from the node, V(wait_back) for those to it.
       - V(add) records O(guests). V(due) returns the recorded guests that run again.
       - V(settle) removes O(guests) from the record, and warns of the others. V(abandon) then removes those too.
     type: str
     required: true
-    choices: [wait, wait_back, add, due, settle, abandon]
+    choices: [load, wait, wait_back, add, due, settle, abandon]
   guests:
     description: Guests as in RV(pve.mobility.drain#module:guests).
     type: list
     elements: dict
     default: []
+  files:
+    description: The user's files of tasks, for V(load).
+    type: list
+    elements: str
+    default: []
+    version_added: 1.1.0
   journal:
     description: As in M(pve.mobility.drain). A record that is not kept in the cluster is kept beside it.
     type: path
@@ -85,8 +92,9 @@ from ..module_utils.work.record import RECORD_OPTIONS
 
 SPEC = spec(
     node={"type": "str", "required": True},
-    step={"type": "str", "required": True, "choices": ["wait", "wait_back", "add", "due", "settle", "abandon"]},
+    step={"type": "str", "required": True, "choices": ["load", "wait", "wait_back", "add", "due", "settle", "abandon"]},
     guests={"type": "list", "elements": "dict", "default": []},
+    files={"type": "list", "elements": "str", "default": []},
     journal={"type": "path"},
     **RECORD_OPTIONS,
 )
@@ -94,6 +102,9 @@ SPEC = spec(
 
 def work(call: Call) -> dict[str, Any]:
     params = call.params
+    if params["step"] == "load":
+        # The action plugin has done that.
+        return {"changed": False}
     guests = params["guests"] or []
     if not all(isinstance(row.get("vmid"), int) and row.get("action") in ACTIONS for row in guests):
         raise Invalid("Each of guests needs a vmid and an action, as the module drain returns them.")

@@ -44,6 +44,7 @@ work:
     - C(state) is V(running), V(interrupted), V(waiting) (the last run has ended, and something is left), V(unreadable),
       or V(unknown) for an upgrade of an older version. A run that died elsewhere is V(running) for C(lease_s) seconds.
     - C(since) is a Unix time. C(cordoned) lists the nodes that take no guests. C(command) resumes or finishes the work.
+    - C(safeguards) names what has to be added to that command, such as V(proof) and V(after_drain).
   returned: success
   type: list
   elements: dict
@@ -60,6 +61,7 @@ work:
       away: [{vmid: 100, name: web, home: pve1, node: pve2, status: running}]
       stopped: [{vmid: 120, name: gpu, home: pve1, node: pve1, status: stopped}]
       flags: [{kind: maintenance, subject: pve1}]
+      safeguards: []
       command: ansible-playbook pve.mobility.evacuate_node -e node=pve1 -e state=returned
 left_behind:
   description: What is left to deal with, as findings with the IDs C(left-behind), C(backup-lost) and C(offsite-lost).

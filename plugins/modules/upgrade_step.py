@@ -35,7 +35,7 @@ options:
     required: true
     choices: [look, abandon, resume, check, checklist, plan, begin_round, allow_hook, fail_hook, end_hook, empty,
       start_installation, switch_sources, finish_installation, allow_restarts, restart, wait, release, end_round,
-      plan_moves, move, find_owed, complete, close]
+      plan_moves, move, find_owed, complete, save_versions, close]
   node:
     description: The node, for steps that work on one.
     type: str
@@ -117,7 +117,7 @@ from ..module_utils.surface import Call, main, spec
 _STEPS = """
     look abandon resume check checklist plan begin_round allow_hook fail_hook start_installation switch_sources
     finish_installation allow_restarts restart wait end_round complete close end_hook empty release
-    plan_moves move find_owed
+    plan_moves move find_owed save_versions
 """
 SPEC = spec(
     step={"type": "str", "required": True, "choices": _STEPS.split()},

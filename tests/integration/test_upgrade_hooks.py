@@ -138,5 +138,5 @@ def test_a_new_job_catches_up_before_it_moves_more_guests(start, step):
 def test_a_job_without_the_tasks_names_their_guests(start):
     cordons = Cordons(lab := effect.cluster(start, effect.REVISION))
     killed(lab, "move", **cordons.options)
-    done = job(lab, take_over=True).succeed()
+    done = job(lab, take_over=True, drop_safeguards=list(cordons.options)).succeed()
     assert "after_drain have not run for pve1, with the guests 100 web." in done.report["answer"]

@@ -23,9 +23,9 @@ def test_a_later_run_keeps_the_budget(start):
     lab.put("/nodes/pve1/qemu/120/config", {"tags": "other"})
     lab.put("/nodes/pve2/qemu/110/config", {"tags": "other"})
     lab.advance(30)
-    assert "max_down: no guest has the tag dns" in job(lab).run().error
+    assert "max_down: no guest has the tag dns" in job(lab, drop_safeguards=["before"]).run().error
     assert operator_state(lab)["running"] == [120]
-    job(lab, max_down={"other": 2}, accept_checks=["guests"]).succeed()
+    job(lab, max_down={"other": 2}, drop_safeguards=["before"], accept_checks=["guests"]).succeed()
     assert outdated(lab) == []
 
 
@@ -34,7 +34,7 @@ def test_a_failed_check_of_the_user_cannot_be_left_out(start):
     job(lab, after=steps.refuse).run()
     lab.gateway.log.clear()
     for check in (True, False):
-        assert "Run this again with -e after=FILE" in job(lab, check=check).run().error
+        assert "started with the safeguard after, which this run lacks" in job(lab, check=check).run().error
     assert (lab.gateway.log.writes, operator_state(lab)["maintenance"]) == (0, ["pve1"])
 
 

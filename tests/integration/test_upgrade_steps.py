@@ -155,7 +155,7 @@ def test_a_paused_job_starts_nothing_after_a_takeover(start):
     lab = start()
 
     def pause(_node):
-        job(lab, take_over=True, max_nodes=1).succeed()
+        job(lab, take_over=True, max_nodes=1, drop_safeguards=["before"]).succeed()
         lab.gateway.log.clear()
 
     assert "was taken over by" in job(lab, before=pause).run().error
@@ -186,7 +186,7 @@ def test_a_node_that_is_not_proven_healthy_stays_out_of_service(start, monkeypat
     assert "pve2" in outdated(lab)
     monkeypatch.undo()
     checked = []
-    job(lab, after=checked.append).succeed()
+    job(lab, after=checked.append, drop_safeguards=["install"]).succeed()
     assert checked == ["pve1", "pve2"]
     assert_finished(lab, before)
 
@@ -246,7 +246,7 @@ def test_no_restart_with_a_guest_or_without_quorum(start):
     assert lab.cluster.nodes["pve1"].daemon_starts == 1
     lab.cluster.reconnect(lab.cluster.nodes["pve2"])
     lab.advance(600)
-    job(lab).succeed()
+    job(lab, drop_safeguards=["before"]).succeed()
     assert_finished(lab, before)
 
 
@@ -264,7 +264,7 @@ def test_a_node_that_does_not_come_back(start):
     lost = job(lab, restart=lambda _node: lab.cluster.power_off(node), back_timeout="2m").run()
     assert "pve1 is not back after" in lost.error
     lab.cluster.power_on(node)
-    assert "your own tasks for restart; this run has none" in job(lab).succeed().text
+    assert "It continues without restart" in job(lab, drop_safeguards=["restart"]).succeed().text
     assert_finished(lab, before)
 
 
@@ -272,7 +272,7 @@ def test_a_node_that_does_not_come_back(start):
 def test_a_guest_that_died_stops_the_upgrade(start, vmid):
     lab = start()
     failed = job(lab, after=lambda _node: lab.cluster.nodes[places(lab)[vmid]].running.pop(vmid)).run()
-    for error in (failed.error, job(lab).run().error):
+    for error in (failed.error, job(lab, drop_safeguards=["after"]).run().error):
         assert error.startswith(f"pve1: {vmid} ")
         assert "ran before and does not run now" in error
     assert outdated(lab) == ["pve2"]
@@ -445,7 +445,10 @@ def test_an_upgrade_of_an_earlier_release_is_finished(release, scene, tmp_path):
     with scratch(), connected(lab):
         if release not in WITH_RECORD:
             assert "Another upgrade of this cluster is not finished" in Job(lab).run().error
-        done = Job(lab, folder=tmp_path / "state/pve.mobility", take_over=release in WITH_RECORD).succeed()
+        options = {"folder": tmp_path / "state/pve.mobility", "take_over": release in WITH_RECORD}
+        if release in WITH_RECORD and scene == "upgrade-emptied":
+            assert "started with the safeguard before" in Job(lab, **options).run().error
+        done = Job(lab, before=lambda _node: None, **options).succeed()
     assert done.report["answer"].startswith("2 of 2 nodes done")
     assert done.report["totals"]["moves"] >= 4
     assert_finished(

@@ -26,6 +26,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.surface import with_p
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import Report
 from ansible_collections.pve.mobility.plugins.plugin_utils.reports.upgrade import of_journal
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.plan import upgrade_lines
+from ansible_collections.pve.mobility.plugins.plugin_utils.versions_file import write_versions_file
 from pve_lab.pve.upgrade import boot_kernel
 from tests.integration.lab_host import LabHost
 from tools.area import CHECKOUT
@@ -65,6 +66,9 @@ class Job(Report):
             self.say(*line)
 
     confirm = say
+
+    def save_versions(self, tested):
+        return write_versions_file(self.variables["save_versions"], tested)
 
     def session(self):
         hosts = tuple(f"{name}:8006" for name in self.lab.cluster.nodes)
@@ -115,8 +119,9 @@ class Job(Report):
             if self.check:
                 return
             self._round()
-        self.step("check")
-        needs = {name: self._ask(name) for name in self.looked["waiting"] if name not in self.variables["needs"]}
+        wanted = self.step("check")["versions"]
+        unknown = [name for name in self.looked["waiting"] if name not in self.variables["needs"]]
+        needs = {name: self._ask(name, wanted[name]) for name in unknown}
         for name in self.looked["waiting"] if self.looked["major"] else ():
             if name not in needs:
                 self.step("checklist", name, needs=self.variables["needs"])
@@ -128,10 +133,12 @@ class Job(Report):
             self._moves(purpose)
         self._catch_up()
         self.step("complete")
+        if self.variables["save_versions"]:
+            self.step("save_versions")
 
-    def _ask(self, node):
+    def _ask(self, node, versions):
         options = {key: self.looked[key] for key in ("goal", "major", "reboot")}
-        request = packages.PackageRequest(node, self.looked["packages"], **options)
+        request = packages.PackageRequest(node, self.looked["packages"], versions=versions, **options)
         return packages.run(self.session(), LabHost(self.lab.cluster, node), request, self.check, self)
 
     def _round(self):

@@ -43,6 +43,7 @@ SCENES = {
     "upgrade-releasing": (UPGRADE, "ending the maintenance of pve1"),
     "upgrade-settling": (UPGRADE, "checking guests and replication after pve1"),
     "upgrade-canary": (UPGRADE + " -e max_nodes=1", None),
+    "upgrade-proof": (UPGRADE + " -e max_nodes=1 -e proof=true -e boot_timeout=20s", None),
     "upgrade-second-node": (UPGRADE, "/110/migrate"),
     "upgrade-homing": (UPGRADE + " -e homing=end", "2 of 2 nodes done.*/migrate"),
     "recovery-starting": (RECOVER, "/status/start"),

@@ -7,8 +7,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from ..model.record import RecordedGuest
+from ..model.record import RecordedGuest, WorkRecord
 from ..planning.upgrade.progress import UpgradeChoices, UpgradeProgress, from_record
+
+ANY_PROOF = "proof"
+"""Those records do not say whether it was ``proof`` or ``proof_by_tag``."""
 
 
 def is_unfinished_state(journal: Mapping[str, Any]) -> bool:
@@ -36,6 +39,19 @@ def progress_from_state(state: Mapping[str, Any], given: UpgradeChoices) -> Upgr
     choices = {} if "only" in plan else {"nodes": given.nodes, "to": given.to}
     choices |= {name: plan[old] for name, old in names.items() if plan.get(old)}
     return from_record({"id": str(state["id"]), "nodes": nodes, "choices": choices, "marked": True})
+
+
+def safeguards_of(record: WorkRecord) -> list[str]:
+    """Return those of any record. Before format 3, an upgrade noted its hooks and the guests with a proof."""
+    found = list(record.safeguards)
+    if record.kind != "upgrade":
+        return found
+    hooks = record.data.get("hooks")
+    if isinstance(hooks, list):
+        found += [str(name) for name in hooks if name not in found]
+    if record.data.get("proven") and not any(name.startswith("proof") for name in found):
+        found.append(ANY_PROOF)
+    return found
 
 
 def current_rows(rows: Mapping[str, Any]) -> dict[str, Any]:

@@ -15,6 +15,7 @@ from ..api.session import Session
 from ..checks.finding import Finding
 from ..checks.left_behind import outstanding
 from ..checks.protection import unprotected
+from ..compat.upgrade import safeguards_of
 from ..model.cluster import Guest, Resources
 from ..model.codec import plain
 from ..model.left_behind import DATASET, FAILBACK, LIST_DATASETS, recorded
@@ -28,6 +29,7 @@ from .drain.hooks import owed_lines
 from .drain.record import open_moves, unrecorded_drains
 from .imports.live_lock import LOCK_KIND
 from .locate import read_resources
+from .move.safeguards import known_in
 from .node.host import Host
 from .rights import read_rights
 from .snapshot.collect import SnapshotParts, collect
@@ -151,6 +153,7 @@ def _row(records: Records, record: WorkRecord, guests: Mapping[int, Guest]) -> d
         "away": [describe(item) for item in away],
         "stopped": [describe(item) for item in record.stopped if record.kind != "recovery" or item in record.away],
         "flags": plain(record.flags),
+        "safeguards": known_in(safeguards_of(record)),
         "command": _command(record, running),
     }
 
@@ -199,6 +202,8 @@ def _lines(row: Mapping[str, Any]) -> Iterator[str]:
     for kind in dict.fromkeys(flag["kind"] for flag in row["flags"]):
         subjects = [flag["subject"] or "the cluster" for flag in row["flags"] if flag["kind"] == kind]
         yield "  " + _FLAGS.get(kind, f"{kind} is set for: {{}}").format(few(subjects, LISTED))
+    if row["safeguards"]:
+        yield f"  Add these to the command as before, or name them in drop_safeguards: {', '.join(row['safeguards'])}"
     if not row["command"]:
         yield "  Update the collection to finish it."
     elif row["state"] == "running":

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping
-from functools import cmp_to_key
+from functools import cache, cmp_to_key
 from itertools import zip_longest
 
 from .kernel import kernels_in
@@ -36,6 +36,7 @@ _NAME = re.compile(r"[a-z0-9][a-z0-9.+-]{1,99}")
 _VERSION = re.compile(r"(\d{1,9}:)?\d[A-Za-z0-9.+~-]{0,99}")
 
 
+@cache
 def part_of(package: str) -> str | None:
     """Return to what a package belongs, such as ``QEMU``. None for Debian's other packages."""
     if _NEVER_FIXED.fullmatch(package):
@@ -51,6 +52,7 @@ def hypervisor_versions(packages: Mapping[str, str], kernels: Iterable[str] = ()
     return dict(sorted(found.items()))
 
 
+@cache
 def why_invalid(name: str, version: str) -> str:
     """Return what is wrong with an entry that comes from a file or a record; empty if nothing."""
     if not _NAME.fullmatch(name):

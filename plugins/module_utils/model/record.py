@@ -19,8 +19,11 @@ from .cluster import Node
 from .codec import Malformed, built, plain
 from .names import TaskSubject
 
-FORMAT = 2
-"""Records of format 1 are only in nested pools, and are removed without a last revision."""
+FORMAT = 3
+"""Records of format 1 are only in nested pools, and are removed without a last revision.
+
+Format 3 adds safeguards, and the versions and health of an upgrade. An older release would resume without them.
+"""
 PARENT_POOL = "pve-mobility"
 MAX_UNPACKED_BYTES = 2_000_000
 MAX_TEXT = 200
@@ -92,6 +95,7 @@ class WorkRecord:
     :ivar owner: the last run; it is at work until ``lease_until``, which is 0 once it has ended.
     :ivar step: for people, such as ``installing on pve2``. :ivar cordoned: nodes that take no guests.
     :ivar away: guests to bring home. :ivar stopped: guests to start again.
+    :ivar safeguards: the names of those that a run needs to resume the work, such as ``proof``.
     :ivar data: plain values of the feature, which has to validate them.
     :ivar problem: why the record cannot be read; then only ``kind``, ``subject`` and ``format`` are known.
     """
@@ -107,6 +111,7 @@ class WorkRecord:
     away: tuple[RecordedGuest, ...] = ()
     stopped: tuple[RecordedGuest, ...] = ()
     flags: tuple[RecordFlag, ...] = ()
+    safeguards: tuple[str, ...] = ()
     data: Mapping[str, object] = field(default_factory=dict)
     format: int = FORMAT
     problem: str = ""
@@ -273,7 +278,7 @@ def decode(revision: Revision) -> WorkRecord:
 def _validate(record: WorkRecord) -> None:
     guests = (*record.away, *record.stopped)
     names = {*record.cordoned, *(guest.node for guest in guests), *(flag.kind for flag in record.flags)}
-    texts = (record.step, record.who, *(flag.subject for flag in record.flags))
+    texts = (record.step, record.who, *record.safeguards, *(flag.subject for flag in record.flags))
     processes = record.owner.processes if record.owner is not None else ()
     wrong = [
         *(name for name in (*names, record.subject or record.kind) if not _NAME.fullmatch(name)),

@@ -41,6 +41,7 @@ def of_journal(journal: Mapping[str, Any]) -> dict[str, Any]:
     report = of_nodes(title, rows, left_by(plan))
     outstanding = list(journal.get("outstanding", ()))
     sentences = [figures(report), *(["Not in effect:", *outstanding] if outstanding else []), *journal.get("owed", ())]
+    sentences += journal.get("differences", ())
     return report | {
         "outstanding": outstanding,
         "load": journal.get("load", {}),

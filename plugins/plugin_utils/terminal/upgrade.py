@@ -13,6 +13,7 @@ from ansible.errors import AnsiblePromptInterrupt, AnsiblePromptNoninteractive
 from ansible.utils.display import Display
 
 from ...module_utils.model.errors import Invalid
+from ...module_utils.model.hypervisor import Versions
 from ...module_utils.model.state import ClusterState
 from ...module_utils.planning.placement.plan import Plan
 from ...module_utils.planning.upgrade.policy import UpgradePolicy
@@ -22,6 +23,7 @@ from ..reports import maintenance as work_report
 from ..reports import page
 from ..reports import plan as plan_page
 from ..reports.upgrade import of_journal
+from ..versions_file import write_versions_file
 from . import plan as plan_show
 
 _AUTO = "To start without being asked, add -e auto=true (in the role: rolling_upgrade_auto)."
@@ -60,6 +62,9 @@ class UpgradeTerminal:
         if not (plan.nodes or plan.moves or plan.problems or self.check):
             self._write(work_report.of_nodes(plan_show.title(plain), [], work_report.left_by(plain)), plain)
 
+    def save_versions(self, tested: Versions) -> bool:
+        return write_versions_file(self.variables["save_versions"], tested)
+
     def show_report(self, journal: Mapping[str, Any]) -> dict[str, Any]:
         """Print and write the report of a run, and return its summary."""
         report = of_journal(journal)
@@ -69,7 +74,7 @@ class UpgradeTerminal:
             self.report.say(text)
         for text in report["outstanding"]:
             self.report.say(f"  Not in effect: {text}", "yellow")
-        for text in journal.get("owed", ()):
+        for text in (*journal.get("owed", ()), *journal.get("differences", ())):
             self.report.say(f"  {text}", "yellow")
         for text in report["balance"]:
             self.report.say(f"  {text}")

@@ -27,6 +27,7 @@ drain_node_max_down: {}
 drain_node_max_pause: ""
 drain_node_with_conntrack_state:
 drain_node_take_over: false
+drain_node_drop_safeguards: []
 drain_node_record: ""
 drain_node_before_drain: ""
 drain_node_after_drain: ""

@@ -140,6 +140,12 @@ argument_specs:
         description: Whether to take the work over from another run at once.
         type: bool
         default: false
+      drain_node_drop_safeguards: &drop_safeguards
+        description: Safeguards of unfinished work to continue without, such as V(proof) or V(after_drain), as in M(pve.mobility.drain).
+        type: list
+        elements: str
+        default: []
+        version_added: 1.1.0
       drain_node_record: &record
         description: Where to record the work, V(cluster) or V(file); empty as in M(pve.mobility.drain).
         type: str
@@ -206,4 +212,5 @@ argument_specs:
       drain_node_max_pause: *max_pause
       drain_node_with_conntrack_state: *with_conntrack_state
       drain_node_take_over: *take_over
+      drain_node_drop_safeguards: *drop_safeguards
       drain_node_record: *record

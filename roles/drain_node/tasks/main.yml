@@ -4,6 +4,13 @@
 #
 # Guests first, maintenance mode second: what the HA manager has been asked to move stays where it was sent, and what it
 # moves on its own comes back.
+- name: Load your tasks
+  pve.mobility.drain_hooks:
+    step: load
+    node: "{{ drain_node_name }}"
+    files: ["{{ drain_node_before_drain }}", "{{ drain_node_after_drain }}"]
+  when: drain_node_hook_names != []
+
 - name: Find the host of the node
   pve.mobility.node_hosts_info:
     nodes: ["{{ drain_node_name }}"]
@@ -47,6 +54,8 @@
     thresholds: "{{ drain_node_thresholds or omit }}"
     stop_timeout: "{{ drain_node_stop_timeout }}"
     exclude: "{{ drain_node_exclude }}"
+    hooks: "{{ drain_node_hook_names }}"
+    drop_safeguards: "{{ drain_node_drop_safeguards }}"
     take_over: "{{ drain_node_take_over }}"
     record: "{{ drain_node_record or omit }}"
     maintenance: "{{ drain_node_maintenance }}"

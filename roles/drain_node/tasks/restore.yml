@@ -1,6 +1,13 @@
 ---
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
+- name: Load your tasks
+  pve.mobility.drain_hooks:
+    step: load
+    node: "{{ drain_node_name }}"
+    files: ["{{ drain_node_before_drain }}", "{{ drain_node_after_drain }}"]
+  when: drain_node_hook_names != []
+
 - name: Find out what the drain has set
   pve.mobility.status_info:
   register: drain_node_status
@@ -51,6 +58,8 @@
         # In check mode, the node is still in maintenance mode.
         accept: "{{ drain_node_accept + (['node-maintenance'] if ansible_check_mode and drain_node_switched is not skipped else []) }}"
         exclude: "{{ drain_node_exclude }}"
+        hooks: "{{ drain_node_hook_names }}"
+        drop_safeguards: "{{ drain_node_drop_safeguards }}"
         take_over: "{{ drain_node_take_over }}"
         record: "{{ drain_node_record or omit }}"
         journal: "{{ drain_node_journal or omit }}"

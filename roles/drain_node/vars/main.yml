@@ -14,6 +14,8 @@ drain_node_single:
 drain_node_both: "{{ drain_node_single | combine(drain_node_policy) }}"
 # For the module, a limit of 0 would lift the limits of the cluster.
 drain_node_whole: "{{ drain_node_both | combine({'bwlimit': ''} if drain_node_both.bwlimit | string == '0' else {}) }}"
+drain_node_hook_files: {before_drain: "{{ drain_node_before_drain }}", after_drain: "{{ drain_node_after_drain }}"}
+drain_node_hook_names: "{{ drain_node_hook_files | dict2items | selectattr('value') | map(attribute='key') }}"
 # The user's own tasks do not run in check mode.
 drain_node_has_hooks: "{{ (drain_node_before_drain != '' or drain_node_after_drain != '') and not ansible_check_mode }}"
 drain_node_owes: "{{ drain_node_after_drain != '' and not ansible_check_mode }}"

@@ -3,11 +3,14 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 rolling_upgrade_nodes: []
 rolling_upgrade_goal: ""
+rolling_upgrade_versions: ""
+rolling_upgrade_save_versions: ""
 rolling_upgrade_major: false
 rolling_upgrade_restart_only: false
 rolling_upgrade_auto: false
 rolling_upgrade_state: upgraded
 rolling_upgrade_take_over: false
+rolling_upgrade_drop_safeguards: []
 rolling_upgrade_record: ""
 rolling_upgrade_max_nodes: 0
 rolling_upgrade_start_until: ""

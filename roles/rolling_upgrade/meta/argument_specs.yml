@@ -20,9 +20,22 @@ argument_specs:
         elements: str
         default: []
       rolling_upgrade_goal:
-        description: Target version of pve-manager, such as V(9.2.11). Nodes that already run it are left alone.
+        description: The version of pve-manager to install, such as V(9.2.11), or V(9.2) for the newest of that release.
         type: str
         default: ""
+      rolling_upgrade_versions:
+        description:
+          - A file from O(rolling_upgrade_save_versions), with the versions of the kernel, Proxmox VE, QEMU, LXC, ZFS, corosync and
+            Ceph to install. By default, all nodes get those of the first node.
+          - V(newest) gives the nodes that an unfinished upgrade has left the newest versions instead.
+        type: str
+        default: ""
+        version_added: 1.1.0
+      rolling_upgrade_save_versions:
+        description: A file that gets those versions when this run has succeeded, also if it had nothing to upgrade.
+        type: path
+        default: ""
+        version_added: 1.1.0
       rolling_upgrade_major:
         description:
           - Upgrade nodes with Proxmox VE 8.4 to 9. The checklist C(pve8to9) must find no failures on any of them. When a node is
@@ -46,6 +59,14 @@ argument_specs:
         description: Take the upgrade over from another run at once. Not needed if that run is known to be dead.
         type: bool
         default: false
+      rolling_upgrade_drop_safeguards:
+        description:
+          - An upgrade is only resumed with the files of tasks, V(proof), V(proof_by_tag), V(placement) and V(max_pause) that it had.
+            Name those here that you want to continue without, such as V(after).
+        type: list
+        elements: str
+        default: []
+        version_added: 1.1.0
       rolling_upgrade_record:
         description: Where the upgrade is recorded, V(cluster) or V(file), as in M(pve.mobility.drain).
         type: str
@@ -153,6 +174,8 @@ argument_specs:
         description:
           - Checks of M(pve.mobility.cluster_ready) whose problems are ignored, such as V(replication) or V(storages), or single checks of
             Ceph, such as V(POOL_NEARFULL). V(guests) accepts that guests that ran before a round no longer run.
+          - V(links), V(ports), V(multipath) and V(pools) accept that a node comes back with fewer of them, and V(dkms) that its next
+            kernel lacks modules. V(ports:bond0) or V(dkms:nvidia) accepts that for one.
           - V(pve8to9:WORD) accepts the failures and boot loader warnings of C(pve8to9) that contain the word.
         type: list
         elements: str

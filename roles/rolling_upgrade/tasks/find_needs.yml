@@ -8,10 +8,11 @@
     node: "{{ item }}"
     state: "{{ rolling_upgrade_run.packages }}"
     goal: "{{ rolling_upgrade_run.goal or omit }}"
+    versions: "{{ rolling_upgrade_checked.versions[item] }}"
     major: "{{ rolling_upgrade_run.major }}"
     accept_checks: "{{ rolling_upgrade_accept_checks }}"
     reboot: "{{ rolling_upgrade_run.reboot }}"
-  delegate_to: "{{ rolling_upgrade_found.hosts[item] | default(item) }}"
+  delegate_to: "{{ rolling_upgrade_inventory.hosts[item] | default(item) }}"
   loop: "{{ rolling_upgrade_unknown }}"
   register: rolling_upgrade_asked
 

@@ -8,6 +8,8 @@
     node: "{{ rolling_upgrade_node }}"
     state: started
     run_id: "{{ rolling_upgrade_round.id }}"
+    goal: "{{ rolling_upgrade_turn.goal or omit }}"
+    versions: "{{ rolling_upgrade_turn.versions }}"
     major: "{{ rolling_upgrade_leaps }}"
   delegate_to: "{{ rolling_upgrade_host }}"
 
@@ -16,5 +18,7 @@
     node: "{{ rolling_upgrade_node }}"
     state: installed
     run_id: "{{ rolling_upgrade_round.id }}"
+    goal: "{{ rolling_upgrade_turn.goal or omit }}"
+    versions: "{{ rolling_upgrade_turn.versions }}"
     major: "{{ rolling_upgrade_leaps }}"
   delegate_to: "{{ rolling_upgrade_host }}"

@@ -14,7 +14,7 @@
 - name: Find the hosts of the nodes
   pve.mobility.node_hosts_info:
     given: "{{ rolling_upgrade_hosts }}"
-  register: rolling_upgrade_found
+  register: rolling_upgrade_inventory
 
 - name: Give the upgrade up
   pve.mobility.upgrade_step: {step: abandon}

@@ -29,7 +29,7 @@
       loop_control: *step
     - name: Start the installation
       pve.mobility.upgrade_step: {step: start_installation, node: "{{ item }}"}
-      delegate_to: &node "{{ rolling_upgrade_found.hosts[item] | default(item) }}"
+      delegate_to: &node "{{ rolling_upgrade_inventory.hosts[item] | default(item) }}"
       loop: &nodes "{{ rolling_upgrade_round.steps | map(attribute='node') }}"
     - name: Run your tasks that install
       ansible.builtin.include_tasks: upgrade_hook.yml

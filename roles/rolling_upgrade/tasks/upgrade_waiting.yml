@@ -4,10 +4,11 @@
 - name: Make sure that the cluster can run without a node
   pve.mobility.upgrade_step: {step: check}
   delegate_to: "{{ rolling_upgrade_shell }}"
+  register: rolling_upgrade_checked
 
 - name: Make sure that the hosts are the nodes
   pve.mobility.node_identity_info: {node: "{{ item }}"}
-  delegate_to: "{{ rolling_upgrade_found.hosts[item] | default(item) }}"
+  delegate_to: "{{ rolling_upgrade_inventory.hosts[item] | default(item) }}"
   loop: "{{ rolling_upgrade_run.waiting | select('in', rolling_upgrade_needs) }}"
 
 - name: Find out what the nodes need
@@ -15,7 +16,7 @@
 
 - name: Run pve8to9 on the nodes whose packages were not checked
   pve.mobility.upgrade_step: {step: checklist, node: "{{ item }}", needs: "{{ rolling_upgrade_found }}"}
-  delegate_to: "{{ rolling_upgrade_found.hosts[item] | default(item) }}"
+  delegate_to: "{{ rolling_upgrade_inventory.hosts[item] | default(item) }}"
   loop: "{{ rolling_upgrade_run.waiting if rolling_upgrade_run.major else [] }}"
   when: item in rolling_upgrade_needs or rolling_upgrade_find_needs != 'find_needs.yml'
 
@@ -45,3 +46,8 @@
 - name: Renew the QEMU of VMs, and move guests back, after the last node
   pve.mobility.upgrade_step: {step: complete, began: "{{ rolling_upgrade_run.began }}"}
   delegate_to: "{{ rolling_upgrade_shell }}"
+
+- name: Save the versions
+  pve.mobility.upgrade_step: {step: save_versions}
+  delegate_to: "{{ rolling_upgrade_shell }}"
+  when: rolling_upgrade_save_versions != ''

@@ -3,12 +3,12 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
 # The host for commands about the whole cluster, and the nodes that are asked what they need.
-rolling_upgrade_shell: "{{ rolling_upgrade_found.hosts[rolling_upgrade_run.shell] | default(rolling_upgrade_run.shell) }}"
+rolling_upgrade_shell: "{{ rolling_upgrade_inventory.hosts[rolling_upgrade_run.shell] | default(rolling_upgrade_run.shell) }}"
 rolling_upgrade_unknown: "{{ rolling_upgrade_run.waiting | reject('in', rolling_upgrade_needs) }}"
 
 # For the user's own tasks.
 rolling_upgrade_node: "{{ rolling_upgrade_step.node }}"
-rolling_upgrade_host: "{{ rolling_upgrade_found.hosts[rolling_upgrade_node] | default(rolling_upgrade_node) }}"
+rolling_upgrade_host: "{{ rolling_upgrade_inventory.hosts[rolling_upgrade_node] | default(rolling_upgrade_node) }}"
 rolling_upgrade_empties: "{{ rolling_upgrade_step.kind != 'install' }}"
 rolling_upgrade_leaps: "{{ rolling_upgrade_step.major }}"
 rolling_upgrade_journal: "{{ rolling_upgrade_run.journal }}"

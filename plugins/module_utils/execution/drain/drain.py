@@ -47,6 +47,9 @@ def run(
     request = resolve_guests(session, request)
     with DrainRecord(session, request, lease) as work:
         work.require_node_not_held()
+        # After its node was restored, a drain is new work.
+        if not work.borrowed and work.record.step != RESTORED:
+            request.safeguards.require(work.record.safeguards, work.record.title)
         result = DrainRun(work, request, work.path, report=report).run(check)
         if work.record.stopped and request.node and not work.borrowed and not check:
             result = _start_left_off(work, result, report)
@@ -120,6 +123,7 @@ class DrainRun:
             self.report.plan(state.plan.as_dict(), state.step)
             if check:
                 return check_mode_result(state.plan, state.current_step, self.path) | {"changed": True, "resumed": True}
+            work.own().save(safeguards=self._safeguards())
             state.note("resume")
             return self._carry_out(state, [])
         if not check:
@@ -142,6 +146,13 @@ class DrainRun:
         if check or not result["changed"]:
             return self._unless_hidden(result)
         return self._carry_out(self._begin(prepared), prepared.warnings) | {"findings": prepared.findings}
+
+    def _safeguards(self) -> tuple[str, ...]:
+        """Return those that a later run needs until the moves have succeeded. Larger work notes its own."""
+        record = self.work.record
+        if self.work.borrowed:
+            return record.safeguards
+        return self.request.safeguards.added_to(() if record.step == RESTORED else record.safeguards)
 
     def _require_proofs(self, prepared: PreparedDrain) -> None:
         """:raises Unsupported: the proof of a container that will be started again cannot be checked."""
@@ -247,6 +258,7 @@ class DrainRun:
             changes |= {
                 "step": f"moving {count(len(moves), 'guest')} {'away' if self.nodes else 'back'}",
                 "cordoned": self.nodes,
+                "safeguards": self._safeguards(),
                 "data": plain(OpenMoves(state.id, state.options if self.nodes else {}, restarts)),
             }
         lease.save(**changes)
@@ -260,14 +272,16 @@ class DrainRun:
         result = step.run(self.started) | {"resumed": self.interrupted}
         result["warnings"] = [*work.warnings, *warnings, *result["warnings"]]
         error = failure(state, result, borrowed=work.borrowed)
+        safeguards = lease.record.safeguards if error else ()
         if not work.borrowed and self.nodes:
             flags = [flag for flag in self.session.insist(self._flags) if error is None or flag.kind == EMPTIED]
             excused = self.request.policy.failing.intersection(item.vmid for item in lease.record.stopped)
             flags += [RecordFlag(UNPROVEN, str(vmid)) for vmid in sorted(excused)]
             all_flags = tuple(dict.fromkeys([*lease.record.flags, *flags]))
-            lease.release(step="partly drained" if error else "drained", cordoned=(), data={}, flags=all_flags)
+            outcome = "partly drained" if error else "drained"
+            lease.release(step=outcome, cordoned=(), data={}, flags=all_flags, safeguards=safeguards)
         elif not work.borrowed:
-            lease.save(step="partly returned", data={})
+            lease.save(step="partly returned", data={}, safeguards=safeguards)
         state.note("end", outcome={"empty": result["empty"], "summary": result["summary"]})
         if error is not None:
             raise error

@@ -16,6 +16,7 @@ from ...planning.placement.policy import Pinned, Policy
 from ..accepting import check_minimum, requested
 from ..move.policy import KEPT, each_move, move_policy
 from ..move.request import MoveRequest
+from ..move.safeguards import Safeguards
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,6 +43,7 @@ class DrainRequest:
     require_empty: bool = False
     record: str | None = None
     take_over: bool = False
+    safeguards: Safeguards = field(default_factory=Safeguards)
 
     def step_of(self, plan: Plan) -> Step:
         """:raises Invalid: the plan has no such step."""
@@ -97,6 +99,7 @@ def from_options(options: Mapping[str, Any]) -> DrainRequest:
         policy=policy,
         move=each_move(options, policy),
         plan=plan,
+        safeguards=Safeguards.from_options(options, given.get("hooks", ())),
         journal=Path(given["journal"]) if "journal" in given else None,
         nodes=(),
         exclude=tuple(map(str, given.get("exclude", ()))),

@@ -59,6 +59,7 @@ def bring_back(
                 f"The drain of {work.subject} was interrupted. Run it again first; then its guests can return. Or give"
                 " it up with state=abandoned."
             )
+        request.safeguards.require(work.record.safeguards, work.record.title)
         recorded = not work.record.settled
         result = _back_in_service(work, request, report, check, "partly returned") | {"moves": [], "left": []}
         if not recorded:

@@ -30,12 +30,14 @@ class Option:
     :ivar type: as Ansible names it.
     :ivar unit: reads what people type, such as ``88s``, as a number.
     :ivar kept: work that is resumed keeps the value with which it started.
+    :ivar safeguard: work that was started with it is only resumed with it; see ``safeguards.py``.
     """
 
     type: str
     default: Any = None
     unit: Callable[[Any], float] | None = None
     kept: bool = False
+    safeguard: bool = False
 
     @property
     def spec(self) -> dict[str, Any]:
@@ -47,17 +49,17 @@ POLICY = {
     "parallel_target": Option("int"),
     "parallel_cluster": Option("int"),
     "max_down": Option("dict", kept=True),
-    "max_pause": Option("str", unit=seconds),
+    "max_pause": Option("str", unit=seconds, safeguard=True),
     "bwlimit": Option("str", unit=kib),
     "target_storage": Option("raw"),
     "with_conntrack_state": Option("bool"),
     "restart_timeout": Option("str", unit=seconds),
     "sync_first": Option("bool"),
     "sync_max_age": Option("str", "15m", unit=seconds),
-    "proof": Option("str", ""),
-    "proof_by_tag": Option("dict", {}),
+    "proof": Option("str", "", safeguard=True),
+    "proof_by_tag": Option("dict", {}, safeguard=True),
     "boot_timeout": Option("str", "5m", unit=seconds),
-    "placement": Option("raw"),
+    "placement": Option("raw", safeguard=True),
 }
 """Every module and playbook that moves guests takes these. ``doc_fragments/policy.py`` describes them."""
 UNITS = {name: option.unit for name, option in POLICY.items() if option.unit}

@@ -19,6 +19,12 @@ from .apt import Apt, InstalledPackages, PendingUpgrade
 NEWEST = "To go on with the newest packages, add versions=newest."
 
 
+def read_versions(apt: Apt, installed: InstalledPackages) -> dict[str, str]:
+    """Return the versions of the hypervisor that a node has."""
+    listing = apt.host.run(("proxmox-boot-tool", "kernel", "list"))[0].text
+    return hypervisor_versions(installed.versions, listed_kernels(listing))
+
+
 @dataclass(slots=True)
 class Selection:
     """The versions that one node is to get.
@@ -37,8 +43,7 @@ class Selection:
 
     @classmethod
     def read(cls, apt: Apt, installed: InstalledPackages, wanted: Versions) -> Selection:
-        listing = apt.host.run(("proxmox-boot-tool", "kernel", "list"))[0].text
-        present = hypervisor_versions(installed.versions, listed_kernels(listing))
+        present = read_versions(apt, installed)
         names = {*present, *wanted, *apt.kernel_packages()} - {KERNEL}
         return cls(apt.node, wanted, present, held=installed.held, offered=apt.offered(names))
 

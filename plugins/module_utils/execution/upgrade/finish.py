@@ -9,19 +9,22 @@ from typing import Any
 
 from ...api.errors import ApiError, Invalid, MobilityError
 from ...compat.upgrade import is_unfinished_state
+from ...model.hypervisor import listed
 from ...model.quantity import count, few
 from ...planning.upgrade.next_step import may_be_released
 from ...planning.upgrade.progress import NodeStep, UpgradeProgress
 from ...work.owner import NotOwner
 from ...work.record import Lease
-from . import batches, drain_hooks, guests, homes, lock_pool, moves, service
+from . import batches, drain_hooks, guests, homes, lock_pool, moves, service, versions
 from .baseline import require_back
 from .effect import not_in_effect
 from .journal import read_journal, writable, write_journal
 from .readiness import look_at, window_of
 from .round import give_back
 from .run import KIND, UpgradeRun, UpgradeTask, progress_of
+from .start import Operator
 from .unfinished import ABANDON, acquire, find_unfinished
+from .whole import require_whole
 
 _BOOT_S = 300
 """How long giving up waits for a node that restarts."""
@@ -44,6 +47,19 @@ def complete(run: UpgradeRun, began: int) -> None:
         lock_pool.unlock(run.task)
     progress.complete = True
     run.save()
+
+
+def save_versions(task: UpgradeTask, operator: Operator) -> dict[str, Any]:
+    """Write the file of versions. The role only gets here if no step has failed."""
+    path = task.request.save_versions
+    if task.check:
+        task.report.say(f"The versions would be saved in {path}.")
+        return {}
+    record = task.record()
+    tested = versions.to_save(task, progress_of(record) if record is not None and record.data else None)
+    changed = operator.save_versions(tested)
+    task.report.say(f"The versions are saved in {path}: {listed(tested)}.")
+    return {"changed": changed}
 
 
 def explain_stop(run: UpgradeRun, error: MobilityError) -> None:
@@ -94,6 +110,7 @@ def close(task: UpgradeTask, began: int) -> dict[str, Any]:
     done = [step["number"] for step in journal["plan"]["steps"] if step["node"] not in waiting and not step["skipped"]]
     journal.update(finished=progress.complete, done=done, outstanding=not_in_effect(run), **homes.balance(run))
     journal["owed"] = drain_hooks.still_owed(task, progress)
+    journal["differences"] = versions.differences(progress)
     write_journal(run.task.journal_path, journal)
     if progress.complete:
         run.lease.close()
@@ -157,6 +174,7 @@ def _settle_node(run: UpgradeRun, name: str) -> list[str]:
         if _only_checks_are_left(run.progress, name):
             expected = {"booted_after": node.restarted_at or None, "kernel": node.kernel or None}
             require_back(run, name, ["quorum", "ceph"], timeout=_BOOT_S, **expected)
+            require_whole(run, name)
             node.step = NodeStep.RELEASE
         give_back(run, name)
     except NotOwner:

@@ -18,6 +18,8 @@ from .baseline import require_back
 from .effect import note_outstanding
 from .readiness import look_at, require_dispensable
 from .run import UpgradeRun
+from .versions import note_installed
+from .whole import remember_health, require_modules, require_whole
 
 HOOK_LEASE_S = 1800
 """The lease cannot be renewed during the user's own tasks."""
@@ -45,6 +47,8 @@ def allow_hook(run: UpgradeRun, name: str, hook: str) -> bool:
         # A half-installed node cannot show its certificates. It has done so before this step was recorded.
         if hook != "install" or run.host.read("uname", "-n").strip().partition(".")[0] != name:
             raise
+    if hook == "before":
+        remember_health(run, name)
     run.save(lease_s=HOOK_LEASE_S)
     return True
 
@@ -54,6 +58,7 @@ def start_installation(run: UpgradeRun, name: str) -> None:
     node = run.progress.nodes[name]
     if node.step is NodeStep.PREPARE:
         run.host.prove(run.session, name)
+        remember_health(run, name)
         node.modified, node.restarted_at = True, 0
         run.advance([name], NodeStep.INSTALL, "upgrade")
     if node.step is NodeStep.INSTALL and node.installs and "install" not in run.request.hooks:
@@ -75,6 +80,7 @@ def finish_installation(run: UpgradeRun, name: str) -> None:
         return
     built_in = node.installs and "install" not in run.request.hooks
     result = _packages(run, name, "installed" if built_in else "inspected")
+    note_installed(run, name, result["versions"])
     restarts = result["reboot"]
     if restarts and not node.empties and look_at(run.task, name).runs_guests:
         # Nobody has agreed to move its guests. It works as it is, and the next upgrade plans with the restart.
@@ -93,6 +99,7 @@ def _packages(run: UpgradeRun, name: str, state: str) -> dict[str, Any]:
         state=state,
         run_id=progress.id,
         goal=progress.choices.goal,
+        versions=progress.versions_for(name),
         major=progress.is_major(name),
         accept_checks=run.request.accept_checks,
         reboot=progress.nodes[name].reboot.value,
@@ -117,6 +124,7 @@ def _restart_is_due(run: UpgradeRun, name: str) -> bool:
     if seen.booted_at is not None and next_step(node, seen) is NodeStep.VERIFY:
         return False
     require_dispensable(run.task, run.progress.open, ["quorum", "nodes", "ceph"])
+    require_modules(run, name)
     require_no_guests(run.session, name)
     require_no_processes(run.session, name, run.host)
     run.say(name, f"restarts{f' with kernel {node.kernel}' if node.kernel else ''}")
@@ -156,5 +164,6 @@ def wait_until_back(run: UpgradeRun, name: str) -> None:
             f"{name} has booted kernel {back['kernel']}, not {node.kernel}. Check its boot loader and restart it, or"
             " pin the running kernel (proxmox-boot-tool kernel pin)."
         )
+    require_whole(run, name)
     node.kernel, node.after = "", back["version"]
     run.advance([name], NodeStep.VERIFY, "reboot" if node.restarted_at else "checks")

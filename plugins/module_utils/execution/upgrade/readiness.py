@@ -20,9 +20,8 @@ from ...planning.upgrade.next_step import NodeSeen
 from ...planning.upgrade.window import Window, read_window
 from ...work.engine import wait
 from ..node import ready
-from ..packages.major import is_acceptance
 from ..replication.writes import run_soon
-from .request import GUESTS_CHECK
+from .request import is_own_check
 from .run import KIND, UpgradeTask
 
 BACKUP_POLL_S = 15.0
@@ -32,7 +31,7 @@ ALL_BUT_CEPH = tuple(name for name in ready.CHECKS if name != "ceph")
 
 def require_ready(task: UpgradeTask, checks: Sequence[str] = ready.CHECKS, **options: Any) -> dict[str, Any]:
     """Return the result of ``cluster_ready`` with these options, without backups and what the user accepts."""
-    accept = [name for name in task.request.accept_checks if name != GUESTS_CHECK and not is_acceptance(name)]
+    accept = [name for name in task.request.accept_checks if not is_own_check(name)]
     accept.append("backups")
     accept += options.get("accept", ())
     wanted = ready.from_options({**options, "checks": list(checks), "accept": accept})

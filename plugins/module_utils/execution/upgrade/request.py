@@ -11,6 +11,7 @@ from typing import Any
 
 from ...api.errors import Invalid
 from ...model.codec import built, plain
+from ...model.hypervisor import Versions
 from ...model.meant import meant
 from ...model.quantity import seconds
 from ...planning.placement.budgets import parse_max_down
@@ -19,11 +20,17 @@ from ...planning.upgrade.progress import Reboot, UpgradeChoices
 from ...work.stores import state_folder
 from ..accepting import check_minimum, requested
 from ..move.policy import UNITS
+from ..move.safeguards import Safeguards
+from ..node import health
 from ..node.ready import CHECKS, NODE_CHECKS
 from ..packages.major import is_acceptance
 from .policy import upgrade_policy
 
 GUESTS_CHECK = "guests"
+DKMS_CHECK = "dkms"
+PART_CHECKS = (*health.COMMANDS, DKMS_CHECK)
+"""They are accepted as a whole, or for one part: ``ports:bond0``."""
+NEWEST = "newest"
 _BUILT_IN_TASKS = {"before": "", "install": "install.yml", "restart": "restart.yml", "after": ""}
 _BUILT_IN_TASKS |= {"before_drain": "", "after_drain": ""}
 _TIMEOUTS = ("stop", "maintenance", "back", "settle", "backup")
@@ -35,12 +42,17 @@ class UpgradeRequest:
 
     :ivar options: all of them, for plans and drains. :ivar hooks: which files of tasks are the user's own.
     :ivar explicit: names of those that are extra variables of this run.
+    :ivar versions: those of the user's file. :ivar newest: the versions that earlier runs have fixed do not count.
     """
 
     options: Mapping[str, Any]
     choices: UpgradeChoices
     hooks: tuple[str, ...]
     explicit: Collection[str]
+    safeguards: Safeguards
+    versions: Versions
+    newest: bool
+    save_versions: str
     abandon: bool
     take_over: bool
     record: str | None
@@ -75,8 +87,13 @@ class UpgradeRequest:
         return not choices.restart_only and bool(self.needs.get(node, {}).get("upgrade", True))
 
 
+def is_own_check(name: str) -> bool:
+    """Whether an entry of ``accept_checks`` is for the upgrade itself, and not for ``cluster_ready``."""
+    return name == GUESTS_CHECK or name.partition(":")[0] in PART_CHECKS or is_acceptance(name)
+
+
 def from_variables(variables: Mapping[str, Any], explicit: Collection[str] = ()) -> UpgradeRequest:
-    """:raises Invalid: a value that cannot be right."""
+    """:param variables: with the content of the file as ``versions``. :raises Invalid: a value cannot be right."""
     options = {**variables, "target_storage": variables["target_storage"] or None}
     options["goal"] = options["goal"].strip()
     options["max_down"] = parse_max_down(options["max_down"])
@@ -91,19 +108,25 @@ def from_variables(variables: Mapping[str, Any], explicit: Collection[str] = ())
     check_minimum(options, max_nodes=0, stop_timeout=1)
     if options["restart_only"] and (options["goal"] or options["major"] or options["reboot"] == "never"):
         raise Invalid("restart_only restarts nodes and installs nothing. Leave out goal, major and reboot=never.")
-    known = (*CHECKS, *NODE_CHECKS, GUESTS_CHECK)
+    if options["restart_only"] and options["versions"]:
+        raise Invalid("restart_only restarts nodes and installs nothing. Leave out versions.")
+    known = (*CHECKS, *NODE_CHECKS, GUESTS_CHECK, *PART_CHECKS)
     for name in options["accept_checks"]:
-        if name not in known and not name.isupper() and not is_acceptance(name):
+        if name not in known and not name.isupper() and not is_own_check(name):
             raise Invalid(
                 f"accept_checks: unknown check {name}. Use {', '.join(known)}, pve8to9:WORD, or a check of Ceph in"
                 f" upper case.{meant(name, known)}"
             )
+    hooks = tuple(name for name, usual in _BUILT_IN_TASKS.items() if options[name] not in ("", usual))
     request = requested(
         UpgradeRequest,
         options,
         options=options | {"bwlimit": options["bwlimit"] or None},
         choices=built(UpgradeChoices, options),
-        hooks=tuple(name for name, usual in _BUILT_IN_TASKS.items() if options[name] not in ("", usual)),
+        hooks=hooks,
+        safeguards=Safeguards.from_options(options, hooks),
+        versions=options["versions"] if isinstance(options["versions"], Mapping) else {},
+        newest=options["versions"] == NEWEST,
         explicit=explicit,
         abandon=options["state"] == "abandoned",
         record=options["record"] or (None if options["mark"] else "file"),

@@ -20,7 +20,7 @@ from ...planning.upgrade.rounds import obstacle
 from ..node.ready import CHECKS
 from ..node.restart import require_no_guests
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
-from . import batches, drain_hooks, guests, moves, service
+from . import batches, drain_hooks, guests, moves, service, versions
 from .baseline import remember_faults, require_back
 from .readiness import (
     ALL_BUT_CEPH,
@@ -93,6 +93,7 @@ def _choose(run: UpgradeRun, plan: Plan, began: int) -> list[Step]:
     require_dispensable(
         task, [step.node for step in steps], CHECKS if steps[0].kind is StepKind.UPGRADE else ALL_BUT_CEPH
     )
+    versions.require_offered(run, [step.node for step in steps])
     return [] if window.closed(started, task.records.now()) else steps
 
 
@@ -143,6 +144,7 @@ def _resume(run: UpgradeRun) -> None:
         with run.failing(*names):
             for name in names:
                 require_back(run, name, [], timeout=run.request.back_timeout)
+            versions.require_offered(run, [name for name in names if not progress.nodes[name].modified])
             wait_for_backups(task, names)
             if any(progress.nodes[name].empties for name in names):
                 require_dispensable(task, progress.open, _RESTART_CHECKS)
@@ -252,6 +254,9 @@ def _settle(run: UpgradeRun, names: list[str]) -> None:
         # Replication to a node that has failed cannot catch up. It is checked when that node is finished.
         require_back(run, names[-1], CHECKS, timeout=run.request.settle_timeout)
         progress.running, progress.affected, progress.round_began = (), (), 0
+    for name in names:
+        # The record has little room.
+        progress.nodes[name].health = None
     run.advance(names, NodeStep.DONE, "checks")
     for name in names:
         seconds = sum(run.journal["nodes"][name]["times"].values())
@@ -268,4 +273,5 @@ def give_back(run: UpgradeRun, name: str) -> None:
         # The HA manager may not have read the request to turn it on yet.
         run.session.clock.sleep(guests.LAG_S)
     service.put_back(run, [name])
+    node.health = None
     run.advance([name], NodeStep.DONE if node.modified else NodeStep.WAITING)

@@ -13,6 +13,7 @@ from typing import Any, Protocol
 from ...api.errors import Blocked, Conflict
 from ...checks import old_code
 from ...checks.finding import Severity
+from ...model.hypervisor import Versions, differing
 from ...model.propstring import natural
 from ...model.quantity import count, few, joined, several
 from ...model.record import RecordedGuest, utc
@@ -20,7 +21,6 @@ from ...model.state import ClusterState
 from ...model.version import ordered
 from ...planning.placement.plan import Plan, StepKind
 from ...planning.preflight import check_cluster
-from ...planning.upgrade.next_step import may_be_released
 from ...planning.upgrade.onboot import with_onboot
 from ...planning.upgrade.planner import plan_upgrade
 from ...planning.upgrade.policy import UpgradePolicy
@@ -33,13 +33,13 @@ from ..node.ready import NODE_CHECKS
 from ..packages import major
 from ..packages.apt import Apt
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
-from . import drain_hooks, effect, homes, lock_pool
+from . import drain_hooks, effect, homes, lock_pool, versions
 from .baseline import refuse_late_failures
 from .policy import NEEDS, refuse_blind
 from .readiness import ALL_BUT_CEPH, backing_up, refuse_other_work, require_ready, wait_for_moves, window_of
 from .run import UpgradeTask, describe
-from .serving import failing_now, has_proofs
-from .unfinished import ABANDON, UnfinishedUpgrade, acquire, find_unfinished
+from .serving import failing_now
+from .unfinished import ABANDON, UnfinishedUpgrade, acquire, find_unfinished, noted_safeguards
 
 
 class Operator(Protocol):
@@ -50,6 +50,9 @@ class Operator(Protocol):
 
     def confirm(self, question: str) -> None:
         """:raises MobilityError: the answer is not yes."""
+
+    def save_versions(self, tested: Versions) -> bool:
+        """Write the file ``save_versions``, and return whether it has changed."""
 
 
 def look(task: UpgradeTask) -> dict[str, Any]:
@@ -86,33 +89,44 @@ def resume(task: UpgradeTask, operator: Operator) -> dict[str, Any]:
     if found is None:
         return {"open": []}
     progress, record = found.progress, found.record
-    unproven = [name for name in progress.open if not may_be_released(progress.nodes[name])]
-    if unproven and "after" in progress.hooks and "after" not in task.request.hooks:
-        raise Blocked(
-            f"{joined(unproven)} cannot return to service until your tasks for 'after' have passed, and this run has"
-            " none. Run this again with -e after=FILE (in the role, rolling_upgrade_after). To continue without your"
-            " check, name a file that contains only []."
-        )
+    task.request.safeguards.require(noted_safeguards(task, record), "upgrade")
     origin = f"that began at {utc(record.since)} (last run: {record.who})" if record else "of an earlier release"
     task.report.say(f"Resuming the upgrade {origin}: {describe(progress)}. {ABANDON}")
-    if missing := [name for name in progress.hooks if name not in task.request.hooks]:
-        task.report.say(f"It was started with your own tasks for {joined(missing)}; this run has none.", "yellow")
-    if progress.proven and not has_proofs(task):
-        task.report.say("It was started with a proof; this run has none, and only checks that guests run.", "yellow")
+    if dropped := [name for name in noted_safeguards(task, record) if task.request.safeguards.drops(name)]:
+        task.report.say(f"It continues without {joined(dropped)} (drop_safeguards).", "yellow")
     for text in drain_hooks.still_owed(task, progress):
         task.report.say(text, "yellow")
     if progress.open and task.check:
         task.report.say(f"{joined(progress.open)} would be finished first. The rest can only be planned after that.")
     elif progress.open:
+        # An installation that has begun is finished with the packages that it has begun with.
+        if not any(progress.nodes[name].modified for name in progress.open):
+            versions.read_from_finished_nodes(task, progress)
         operator.confirm(f"Finish {joined(progress.open)}?")
         acquire(task, found)
     return {"open": progress.open}
 
 
-def check(task: UpgradeTask) -> None:
-    """Fail unless the cluster can run without a node."""
+def check(task: UpgradeTask) -> dict[str, Any]:
+    """Fail unless the cluster can run without a node. Return the versions that each node has to get."""
     refuse_other_work(task)
     require_ready(task, ALL_BUT_CEPH)
+    progress = (_find_with_versions(task) or _new_upgrade(task)).progress
+    return {"versions": {node.name: progress.versions_for(node.name) for node in task.resources().nodes}}
+
+
+def _find_with_versions(task: UpgradeTask) -> UnfinishedUpgrade | None:
+    found = find_unfinished(task)
+    if found is not None:
+        versions.read_from_finished_nodes(task, found.progress)
+    return found
+
+
+def _new_upgrade(task: UpgradeTask) -> UnfinishedUpgrade:
+    request = task.request
+    return UnfinishedUpgrade(
+        UpgradeProgress(uuid.uuid4().hex[:12], {}, request.choices, versions=dict(request.versions))
+    )
 
 
 def checklist(task: UpgradeTask, name: str | None, needs: Mapping[str, Any]) -> None:
@@ -142,7 +156,7 @@ def _ask_ceph(task: UpgradeTask, made: Plan) -> None:
 
 def plan(task: UpgradeTask, operator: Operator, needs: Mapping[str, Any], began: int) -> dict[str, Any]:
     """Plan for the nodes that are waiting, ask, and record the upgrade. :param needs: by node, what it reported."""
-    found = find_unfinished(task)
+    found = _find_with_versions(task)
     owned = found is not None and task.owns(found.record)
     if found is not None and found.progress.open:
         raise Conflict("Another run has started an upgrade of this cluster meanwhile. Run this again to resume it.")
@@ -153,6 +167,7 @@ def plan(task: UpgradeTask, operator: Operator, needs: Mapping[str, Any], began:
         return window.forecast(made.steps, started, task.records.now())
 
     made = _make_plan(task, operator, found.progress if found else None, needs, forecast)
+    own_versions = versions.compare_checks(task, (found or _new_upgrade(task)).progress, made.nodes, needs)
     outlook = forecast(made)
     reached = outlook.reached
     if outlook.text:
@@ -169,7 +184,7 @@ def plan(task: UpgradeTask, operator: Operator, needs: Mapping[str, Any], began:
         return result
     if reached or only_moves:
         operator.confirm("Carry out this plan?")
-    _record(task, found, made, needs)
+    _record(task, found, made, needs, own_versions)
     # A round that is judged again may fall into several.
     return result | {"rounds": min(len(made.nodes), task.request.max_nodes or len(made.nodes))}
 
@@ -284,11 +299,18 @@ def _audit(task: UpgradeTask, state: ClusterState, policy: UpgradePolicy) -> Non
         )
 
 
-def _record(task: UpgradeTask, found: UnfinishedUpgrade | None, made: Plan, needs: Mapping[str, Any]) -> None:
+def _record(
+    task: UpgradeTask,
+    found: UnfinishedUpgrade | None,
+    made: Plan,
+    needs: Mapping[str, Any],
+    own_versions: Mapping[str, dict[str, str]],
+) -> None:
     request, new = task.request, found is None
-    found = found or UnfinishedUpgrade(UpgradeProgress(uuid.uuid4().hex[:12], {}, request.choices, hooks=request.hooks))
+    found = found or _new_upgrade(task)
     progress = found.progress
     progress.target = (made.goal or progress.target).strip()
+    earlier = {name: differing(progress.versions_for(name), progress.versions) for name in progress.nodes}
     progress.nodes = {name: node for name, node in progress.nodes.items() if node.step is NodeStep.DONE}
     for step in made.steps:
         if step.node and not step.skipped:
@@ -297,6 +319,7 @@ def _record(task: UpgradeTask, found: UnfinishedUpgrade | None, made: Plan, need
                 empties=step.kind is not StepKind.INSTALL,
                 reboot=request.reboot_of(step.node, progress.choices),
                 installs=request.installs_on(step.node, progress.choices),
+                own_versions=earlier.get(step.node, {}) | own_versions.get(step.node, {}),
             )
     if not progress.round_began:
         # What has failed between two runs is not the fault of the upgrade.

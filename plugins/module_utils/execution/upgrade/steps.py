@@ -45,6 +45,8 @@ def run_step(task: UpgradeTask, operator: start.Operator, options: Mapping[str, 
             return start.resume(task, operator)
         case "check" | "checklist" | "plan":
             return _prepare(task, operator, options)
+        case "save_versions":
+            return finish.save_versions(task, operator)
         case "close" if not task.check:
             return finish.close(task, options["began"])
     if step in _ALSO_WITHOUT_WORK and (task.check or not task.owns(task.record())):
@@ -69,10 +71,9 @@ def _prepare(task: UpgradeTask, operator: start.Operator, options: Mapping[str, 
     try:
         if options["step"] == "plan":
             return start.plan(task, operator, options["needs"], options["began"])
-        if options["step"] == "checklist":
-            start.checklist(task, options["node"], options["needs"])
-        else:
-            start.check(task)
+        if options["step"] == "check":
+            return start.check(task)
+        start.checklist(task, options["node"], options["needs"])
     except MobilityError as error:
         if task.owns(task.record()):
             finish.explain_stop(task.attach(), error)
@@ -111,7 +112,8 @@ def _work(run: UpgradeRun, options: Mapping[str, Any]) -> dict[str, Any]:
     elif not run.progress.nodes[name].failure:
         with run.failing(name):
             if step == "allow_hook":
-                return {"due": node.allow_hook(run, name, options["hook"])}
+                due = node.allow_hook(run, name, options["hook"])
+                return {"due": due, "goal": run.progress.choices.goal, "versions": run.progress.versions_for(name)}
             if step == "fail_hook":
                 run.fail([name], f"your tasks for '{options['hook']}' failed: {options['why']}")
             else:

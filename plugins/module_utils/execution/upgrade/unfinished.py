@@ -10,18 +10,29 @@ from pathlib import Path
 from typing import Any
 
 from ...api.errors import Conflict, Invalid
-from ...compat.upgrade import current_rows, guests_away, guests_shut_down, is_unfinished_state, progress_from_state
+from ...compat.upgrade import (
+    ANY_PROOF,
+    current_rows,
+    guests_away,
+    guests_shut_down,
+    is_unfinished_state,
+    progress_from_state,
+    safeguards_of,
+)
 from ...model.record import WorkRecord
 from ...planning.placement.plan import plan_from
 from ...planning.upgrade.next_step import resumed_choices
 from ...planning.upgrade.progress import Reboot, UpgradeProgress
+from ..move.safeguards import HOOKS
 from ..moving.journal import Journal
 from ..node.ceph import read_ceph_of
 from ..node.noout import CLUSTER
 from ..plan_origin import is_for_cluster
+from . import versions
 from .journal import read_journal
 from .journal_lock import refuse_locked
 from .run import KIND, UpgradeRun, UpgradeTask, progress_of
+from .serving import has_proofs
 
 ABANDON = "To give the upgrade up instead, add state=abandoned."
 
@@ -52,6 +63,8 @@ def find_unfinished(task: UpgradeTask) -> UnfinishedUpgrade | None:
         found = UnfinishedUpgrade(progress_of(record), record)
     if found is not None and not request.abandon:
         _apply_choices(task, found.progress)
+        if not task.owns(record):
+            versions.apply_choice(task, found.progress)
     return found
 
 
@@ -63,6 +76,14 @@ def _apply_choices(task: UpgradeTask, progress: UpgradeProgress) -> None:
     for name in progress.open:
         if (reboot := task.request.reboot_of(name, progress.choices)) is not Reboot.AUTO:
             progress.nodes[name].reboot = reboot
+
+
+def noted_safeguards(task: UpgradeTask, record: WorkRecord | None) -> list[str]:
+    """Return those that this run has to give or drop."""
+    noted = safeguards_of(record) if record is not None else []
+    if record is not None and ANY_PROOF not in record.safeguards and has_proofs(task):
+        return [name for name in noted if name != ANY_PROOF]
+    return noted
 
 
 def _from_files(task: UpgradeTask) -> UnfinishedUpgrade | None:
@@ -107,15 +128,19 @@ def acquire(task: UpgradeTask, found: UnfinishedUpgrade) -> UpgradeRun:
             lease.release()
             raise Conflict("Another run has worked on the upgrade of this cluster meanwhile. Run this again.")
         progress = replace(progress_of(lease.record), choices=progress.choices)
+        versions.apply_choice(task, progress)
     for text in lease.warnings:
         task.report.say(text, "yellow")
     run = UpgradeRun(task, lease, progress)
     if not task.owns(found.record):
         run.journal.update(started=[], stopped="", nodes=current_rows(run.journal["nodes"]))
-    progress.hooks = tuple(dict.fromkeys((*progress.hooks, *task.request.hooks)))
+    safeguards = task.request.safeguards.added_to(noted_safeguards(task, lease.record))
+    progress.hooks = tuple(name for name in safeguards if name in HOOKS)
+    if not any(name.startswith(ANY_PROOF) for name in safeguards):
+        progress.proven = ()
     for node in progress.nodes.values():
         node.failure = ""
-    run.save(**found.debts)
+    run.save(safeguards=safeguards, **found.debts)
     for name in progress.open if found.debts else ():
         # The record has its debts now, so a later drain of this node must not find them again.
         with suppress(Invalid):

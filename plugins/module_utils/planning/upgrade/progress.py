@@ -12,12 +12,14 @@ from itertools import accumulate, pairwise
 from typing import Any
 
 from ...model.codec import Malformed, built, plain
+from ...model.hypervisor import Versions, why_invalid
 from ..fates import ACTIONS, Owed
 from ..placement.policy import Pinned
 from .policy import Homing
 
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.+~-]{0,127}")
 _FAULT = re.compile(r"[a-z]+:[\w.-]{1,128}")
+_PART = re.compile(r"[\w.:+-]{1,128}")
 _FLAG = re.compile(r"cluster|osd\.[0-9]+")
 
 
@@ -55,6 +57,10 @@ class NodeProgress:
         ``onboot`` was turned off. Each is recorded before it is done.
     :ivar faults: what did not work there before its round, such as ``storages:pbs``. None if that was not read.
     :ivar installs: False if it is only restarted. :ivar outstanding: what of its update is not in effect, for people.
+    :ivar versions: of the hypervisor, after its installation.
+    :ivar own_versions: those in which its check differed from the first node's, because its sources do.
+    :ivar health: what worked before its installation, such as ``{"ports:bond0": ["eno1"]}``. None if not read.
+    :ivar modules: that DKMS had built for its running kernel then.
     """
 
     step: NodeStep = NodeStep.WAITING
@@ -72,6 +78,10 @@ class NodeProgress:
     faults: tuple[str, ...] | None = None
     installs: bool = True
     outstanding: str = ""
+    versions: dict[str, str] = field(default_factory=dict)
+    own_versions: dict[str, str] = field(default_factory=dict)
+    health: dict[str, tuple[str, ...]] | None = None
+    modules: tuple[str, ...] = ()
 
     @property
     def open(self) -> bool:
@@ -114,6 +124,7 @@ class UpgradeProgress:
     :ivar renew: nodes whose VMs move after the last node, if they run an older QEMU.
     :ivar returning: by node, the VMs that only get its newer QEMU by leaving it and coming back.
     :ivar owed: by node, the guests for which the user's tasks after the drain have yet to run.
+    :ivar versions: of the hypervisor, for the nodes that are left: those of a file, or of the first node.
     """
 
     id: str
@@ -130,6 +141,7 @@ class UpgradeProgress:
     proven: tuple[int, ...] = ()
     returning: dict[str, tuple[int, ...]] = field(default_factory=dict)
     owed: dict[str, Owed] = field(default_factory=dict)
+    versions: dict[str, str] = field(default_factory=dict)
 
     @property
     def open(self) -> list[str]:
@@ -147,6 +159,11 @@ class UpgradeProgress:
     def at(self, step: NodeStep) -> list[str]:
         """Return the nodes at a step, except those that have failed."""
         return [name for name, node in self.nodes.items() if node.step is step and not node.failure]
+
+    def versions_for(self, name: str) -> dict[str, str]:
+        """Return the versions that a node has to get; empty for the newest."""
+        own = self.nodes[name].own_versions if name in self.nodes else {}
+        return {package: own.get(package, version) for package, version in self.versions.items()}
 
     def is_major(self, name: str) -> bool:
         """Return whether a node goes from Proxmox VE 8 to 9."""
@@ -184,9 +201,19 @@ def from_record(data: Any) -> UpgradeProgress:
     wrong += [fault for node in nodes for fault in node.faults or () if not _FAULT.fullmatch(fault)]
     wrong += [text for node in nodes for text in (node.failure, node.outstanding) if not text.isprintable()]
     wrong += [f"{tag}={limit}" for tag, limit in choices.max_down.items() if limit < 0 or not tag.isprintable()]
+    wrong += _invalid_versions(progress.versions)
+    for node in nodes:
+        wrong += _invalid_versions(node.versions) + _invalid_versions(node.own_versions)
+        wrong += [name for name in node.modules if not _PART.fullmatch(name)]
+        for part, members in (node.health or {}).items():
+            wrong += [name for name in (part, *members) if not _PART.fullmatch(name)]
     if wrong:
         raise Malformed(f"{wrong[0][:60]!r} is not valid")
     return progress
+
+
+def _invalid_versions(versions: Versions) -> list[str]:
+    return [f"{name} {version}" for name, version in versions.items() if why_invalid(name, version)]
 
 
 def _gaps(vmids: Iterable[int]) -> list[int]:

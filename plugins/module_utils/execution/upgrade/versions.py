@@ -1,0 +1,173 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Gives each node of an upgrade the versions of the first one, or those of a file, and says where they differ."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any
+
+from ...api.errors import Blocked, MobilityError, TaskFailed
+from ...api.session import Session
+from ...model.grouped import grouped
+from ...model.hypervisor import MANAGER, Versions, differing, exceeds_goal, listed, part_of
+from ...model.propstring import natural
+from ...model.quantity import are, few
+from ...planning.upgrade.progress import NodeStep, UpgradeProgress
+from ..node.host import Argv, Host, Output
+from ..packages.apt import Apt
+from ..packages.selection import NEWEST, Selection, read_versions
+from .run import UpgradeRun, UpgradeTask
+
+
+class _Through(Host):
+    """A node, reached through the host of the task."""
+
+    def __init__(self, host: Host, session: Session, node: str) -> None:
+        super().__init__(node)
+        self._host, self._session = host, session
+
+    def run(self, *commands: Argv) -> list[Output]:
+        return self._host.run_on(self._session, self.name, *commands)
+
+    def run_line(self, line: str) -> Output:
+        return self.run(("sh", "-c", line))[0]
+
+
+def _apt(task: UpgradeTask, node: str) -> Apt:
+    return Apt(_Through(task.host, task.session, node), node, task.session.clock)
+
+
+def _installed_on(task: UpgradeTask, node: str) -> dict[str, str]:
+    apt = _apt(task, node)
+    return read_versions(apt, apt.installed())
+
+
+def apply_choice(task: UpgradeTask, progress: UpgradeProgress) -> None:
+    """Let a file, or ``versions=newest``, replace the versions that earlier runs have fixed."""
+    request = task.request
+    is_new_file = not request.versions.items() <= progress.versions.items()
+    if request.newest or is_new_file:
+        progress.versions = dict(request.versions)
+        for node in progress.nodes.values():
+            node.own_versions = {}
+
+
+def read_from_finished_nodes(task: UpgradeTask, progress: UpgradeProgress) -> None:
+    """Make up for a record of format 2 or older, which has no versions. :raises Blocked: they cannot be read."""
+    must_follow = not (progress.versions or task.request.newest)
+    for name in progress.at(NodeStep.DONE):
+        node = progress.nodes[name]
+        if node.versions or not node.installs:
+            continue
+        try:
+            node.versions = _installed_on(task, name)
+        except MobilityError as error:
+            if must_follow and not progress.versions and not progress.all_done:
+                raise Blocked(f"The versions that {name} has got are unknown. {error.message} {NEWEST}") from None
+        if must_follow:
+            progress.versions = node.versions | progress.versions
+
+
+def compare_checks(
+    task: UpgradeTask, progress: UpgradeProgress, nodes: Sequence[str], needs: Mapping[str, Any]
+) -> dict[str, dict[str, str]]:
+    """Report the nodes whose sources, pins or holds lead to other versions, and return those by node.
+
+    :param nodes: in the order of the plan. :param needs: their results of ``node_packages``.
+    """
+    expected, own = dict(progress.versions), {}
+    unknown: set[str] = set()
+    for name in nodes:
+        if not task.request.installs_on(name, progress.choices):
+            continue
+        foreseen = needs.get(name, {}).get("versions") or {}
+        other = differing(foreseen, expected)
+        own[name] = {package: version for package, version in other.items() if package not in progress.versions}
+        unknown |= foreseen.keys() - progress.versions.keys()
+        expected = foreseen | expected
+    for other_versions, names in grouped((listed(other), name) for name, other in own.items() if other).items():
+        instead = listed({package: expected[package] for package in own[names[0]]})
+        task.report.say(
+            f"{few(names)} will have {other_versions}, where earlier nodes have {instead}. Compare their package"
+            " sources, pins and held packages.",
+            "yellow",
+        )
+    if unknown and task.request.versions:
+        parts = sorted({part_of(package) or package for package in unknown})
+        task.report.say(
+            f"The file of versions lacks {few(sorted(unknown))} ({', '.join(parts)}), which"
+            f" {are(sorted(unknown), 'gets its', 'get their')} newest version.",
+            "yellow",
+        )
+    return own
+
+
+def require_offered(run: UpgradeRun, names: Iterable[str]) -> None:
+    """Look again before the guests of a round move: a node refreshes its package lists every night.
+
+    :raises Blocked: a version has gone from them.
+    """
+    for name in names:
+        wanted = run.progress.versions_for(name)
+        if not wanted or run.progress.is_major(name):
+            continue
+        apt = _apt(run.task, name)
+        try:
+            selection = Selection.read(apt, apt.installed(), wanted)
+        except MobilityError:
+            # Its own connection may work, and the installation checks again.
+            continue
+        selection.require_offered(lists_are_fresh=False)
+
+
+def note_installed(run: UpgradeRun, name: str, versions: Versions) -> None:
+    """The first node that has a package fixes its version. :raises TaskFailed: the node has passed the goal."""
+    progress = run.progress
+    node, goal, manager = progress.nodes[name], progress.choices.goal, versions[MANAGER]
+    if not node.installs:
+        return
+    if "install" in run.request.hooks and goal and exceeds_goal(manager, goal) and not exceeds_goal(node.before, goal):
+        raise TaskFailed(
+            f"Your tasks for 'install' have given {name} Proxmox VE {manager}, which is newer than the goal {goal}."
+            " Guests may be unable to leave it again. Let them include install.yml of the role, or give the upgrade"
+            " up and start one without goal."
+        )
+    node.versions = dict(versions)
+    progress.versions = node.versions | progress.versions
+
+
+def differences(progress: UpgradeProgress) -> list[str]:
+    """Return a sentence for each group of finished nodes that differs from those before it."""
+    expected: dict[str, str] = {}
+    found = []
+    for name in progress.at(NodeStep.DONE):
+        versions = progress.nodes[name].versions
+        if other := differing(versions, expected):
+            instead = {package: expected[package] for package in other}
+            found.append((f"{listed(other)}, where earlier nodes have {listed(instead)}", name))
+        expected = versions | expected
+    return [
+        f"Versions differ: {few(names, 32)} {are(names, 'has', 'have')} {text}."
+        for text, names in grouped(found).items()
+    ]
+
+
+def to_save(task: UpgradeTask, progress: UpgradeProgress | None) -> dict[str, str]:
+    """Return the versions that have passed: those of the finished nodes, or else those that the nodes have."""
+    found: dict[str, str] = {}
+    if progress is not None:
+        for name in progress.at(NodeStep.DONE):
+            found = progress.nodes[name].versions | found
+    if found:
+        return found
+    online = (node.name for node in task.resources().nodes if node.online)
+    for name in sorted(task.request.choices.nodes or online, key=natural):
+        versions = _installed_on(task, name)
+        if other := differing(versions, found):
+            raise Blocked(
+                f"No versions were saved, because the nodes differ: {name} has {listed(other)}, and others do not."
+                " Name the node that has the tested ones (nodes=NAME)."
+            )
+        found |= versions
+    return found

@@ -1,0 +1,90 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A node is only back when it is as whole as before, and only restarts into a kernel that has its modules."""
+
+from __future__ import annotations
+
+from ...api.errors import Blocked, MobilityError, TaskFailed
+from ...model.kernel import kernel_to_boot
+from ...model.quantity import are, few, several
+from ...work.engine import wait
+from ..node.health import COMMANDS, LostPart, losses, read_health, unreadable
+from ..packages import dkms
+from .request import DKMS_CHECK
+from .run import UpgradeRun
+
+RECOVER_S = 180.0
+"""For links and paths to come up after the API of their node."""
+POLL_S = 10.0
+_SSH_FAILED = 255
+
+
+def remember_health(run: UpgradeRun, name: str) -> None:
+    """Read the node before anything is done to it. The host is that node, and the caller saves the record.
+
+    :raises Blocked: something cannot be read, so that its loss would go unnoticed.
+    """
+    node, accept = run.progress.nodes[name], run.request.accept_checks
+    if node.health is not None or node.modified:
+        return
+    kernel, status, *outputs = run.host.run(("uname", "-r"), dkms.STATUS, *COMMANDS.values())
+    # A node of its own runs no corosync.
+    alone = len(run.task.resources().nodes) == 1
+    for check, why in unreadable(outputs).items():
+        if check not in accept and not (check == "links" and alone):
+            run.warn(name, f"Its {check} will not be compared after the upgrade, because they are unknown: {why}.")
+    if DKMS_CHECK not in accept:
+        # The update of a module removes its build for the running kernel.
+        node.modules = tuple(dkms.modules_for(kernel.text.strip(), status, name))
+    node.health = read_health(outputs)
+
+
+def require_modules(run: UpgradeRun, name: str) -> None:
+    """:raises Blocked: the kernel that would boot lacks a DKMS module of the running one."""
+    accept = run.request.accept_checks
+    if DKMS_CHECK in accept:
+        return
+    running, listing, status = run.host.run(("uname", "-r"), ("proxmox-boot-tool", "kernel", "list"), dkms.STATUS)
+    needed = {*run.progress.nodes[name].modules, *dkms.modules_for(running.text.strip(), status, name)}
+    # The operator may have pinned another kernel since the installation.
+    kernel = kernel_to_boot(listing.text) or running.text.strip()
+    built = dkms.modules_for(kernel, status, name)
+    missing = sorted(module for module in needed if module not in built and f"{DKMS_CHECK}:{module}" not in accept)
+    if missing:
+        raise Blocked(
+            f"{name} is not restarted, because kernel {kernel} lacks the DKMS {are(missing, 'module', 'modules')}"
+            f" {few(missing)}. Install proxmox-headers-{kernel} and run dkms autoinstall -k {kernel}, or pin a kernel"
+            f" that has {are(missing, 'it', 'them')}, or accept that with"
+            f" accept_checks={','.join(f'{DKMS_CHECK}:{module}' for module in missing)}."
+        )
+
+
+def require_whole(run: UpgradeRun, name: str) -> None:
+    """Wait until the node has all that it had. The host is any node. :raises TaskFailed: it stays worse."""
+    before, clock = run.progress.nodes[name].health, run.session.clock
+    if before is None:
+        run.warn(name, "Its links, ports, paths and pools were not compared: an earlier release began its upgrade.")
+        return
+    lost: list[LostPart] = []
+
+    def is_whole() -> bool:
+        nonlocal lost
+        outputs = run.host.run_on(run.session, name, *COMMANDS.values())
+        if all(output.rc == _SSH_FAILED for output in outputs):
+            raise MobilityError(f"It is unknown whether {name} is as whole as before: {outputs[0].reason}.")
+        lost = losses(before, read_health(outputs), _peers(run), run.request.accept_checks)
+        return not lost
+
+    until = clock.monotonic() + min(RECOVER_S, run.request.back_timeout)
+    if not wait(is_whole, clock, until, POLL_S, lambda: f"{name}: {lost[0].message}"):
+        raise TaskFailed(
+            f"{name} is worse than before its upgrade: {several([part.message for part in lost], 5)}. Fix that (see"
+            f" {', '.join(dict.fromkeys(part.see for part in lost))}), or accept it with"
+            f" accept_checks={','.join(part.part for part in lost)}."
+        )
+
+
+def _peers(run: UpgradeRun) -> dict[str, str]:
+    """Return the nodes by their ID in corosync. Those of the round count once they are online again."""
+    rows = (row for row in run.session.get("/cluster/status") or () if row.get("type") == "node")
+    return {str(row["nodeid"]): str(row["name"]) for row in rows if row.get("online")}

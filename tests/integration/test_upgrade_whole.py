@@ -1,0 +1,96 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A node is back when it has the links, ports, paths and disks that it had, and its kernel has its modules."""
+
+from __future__ import annotations
+
+import pytest
+
+from pve_lab.pve.parts import set_state
+from tests.integration import test_upgrade_steps as steps
+from tests.integration.test_upgrade_steps import CLUSTER, VM, job
+from tests.integration.upgrade_job import Job, outdated
+
+start = steps.start
+REDUNDANT = {
+    "links": ["10.0.0.1<n>", "10.1.0.1<n>"],
+    "network": {
+        "eno1": {},
+        "eno2": {},
+        "eno3": {},
+        "bond0": {"slaves": ["eno1", "eno2"]},
+        "vmbr0": {"address": "10.0.0.1<n>/24", "ports": "bond0"},
+        "vmbr1": {"address": "10.1.0.1<n>/24", "ports": "eno3"},
+    },
+    "multipath": {"3600a0980": 4},
+    "dkms": ["nvidia", "r8125"],
+}
+LOSSES = {
+    "link:1": ("corosync's link 1 is down to pve2, pve3", "links:1"),
+    "port:eno2": ("bond0 has 1 of its 2 ports, without eno2", "ports:bond0"),
+    "port:eno3": ("vmbr1 has 0 of its 1 port, without eno3", "ports:vmbr1"),
+    "path:3600a0980": ("the multipath device 3600a0980 has 3 of its 4 paths", "multipath:3600a0980"),
+    "pool:tank": ("the ZFS pool tank is not online", "pools:tank"),
+}
+
+
+def cluster(start, **first):
+    return start(
+        node_defaults=CLUSTER["node_defaults"] | REDUNDANT,
+        nodes=CLUSTER["nodes"] | {"pve1": first},
+        storages=CLUSTER["storages"] | {"tank": {"type": "zfspool", "pool": "tank", "size": "1T"}},
+        guests={100: VM},
+        ceph=None,
+        ha=None,
+    )
+
+
+@pytest.mark.parametrize("part", LOSSES)
+def test_no_round_starts_after_a_node_has_come_back_worse(start, part):
+    lab, (words, name) = cluster(start, down_after_boot=[part]), LOSSES[part]
+    error = job(lab).run().error
+    assert f"pve1 is worse than before its upgrade: {words}. Fix that" in error
+    assert f"accept_checks={name}." in error and "pve1 stays out of service" in error
+    assert words in job(lab, accept_checks=["ports:bond9"], back_timeout="10s").run().error
+    assert outdated(lab) == ["pve2"]
+    job(lab, accept_checks=[name]).succeed()
+    assert outdated(lab) == []
+
+
+def test_what_was_down_before_or_comes_up_late_stops_nothing(start):
+    lab = cluster(start, down=["port:eno2", "link:1", "pool:tank"], down_after_boot=["path:3600a0980"])
+    node = lab.cluster.nodes["pve1"]
+
+    def log_in():
+        boot = node.boot_time
+        while node.boot_time == boot:
+            yield lab.engine.sleep(5)
+        yield lab.engine.sleep(90)
+        set_state(lab.cluster, node, "path:3600a0980", "up")
+
+    lab.engine.spawn(log_in())
+    job(lab).succeed()
+
+
+def test_what_the_tasks_before_break_counts_and_giving_up_does_not_hide_it(start):
+    lab = cluster(start)
+    node = lab.cluster.nodes["pve1"]
+    assert (
+        "without eno2" in job(lab, before=lambda _node: set_state(lab.cluster, node, "port:eno2", "down")).run().error
+    )
+    assert "pve1 was not returned to service. pve1 is worse" in Job(lab, state="abandoned").succeed().text
+
+
+@pytest.mark.parametrize("remedy", ["build", "pin", "accept"])
+def test_no_restart_into_a_kernel_without_a_module(start, remedy):
+    lab = cluster(start, down=["dkms:r8125"])
+    node = lab.cluster.nodes["pve1"]
+    error = job(lab).run().error
+    assert "pve1 is not restarted, because kernel 7.0.2-1-pve lacks the DKMS module r8125." in error
+    assert node.daemon_starts == 1
+    if remedy == "build":
+        set_state(lab.cluster, node, "dkms:r8125", "up")
+    if remedy == "pin":
+        node.pinned_kernel = node.kernel
+    job(lab, accept_checks=["dkms:r8125"] if remedy == "accept" else []).succeed()
+    assert node.kernel == ("6.17.4-1-pve" if remedy == "pin" else "7.0.2-1-pve")
