@@ -262,6 +262,8 @@ HARMLESS = {
         "execution/remote/settle.py:_go_back unlock",
         "execution/remote/settle.py:may_delete destroy",
         "execution/storage/orphans.py:orphan_warning destroy",
+        "execution/packages/selection.py:verify install",
+        "execution/upgrade/effect.py:old_services restart",
         "execution/upgrade/service.py:_onboot_command unlock",
         "model/streams.py:end_command kill",
         "planning/recovery/datasets.py:unpin_commands destroy",
@@ -286,6 +288,7 @@ HARMLESS = {
     ),
     "Our own files, records and process": (
         "execution/api_access.py:_carry_out rm",
+        "execution/packages/apt.py:preferring rm",
         "execution/packages/checked.py:forget rm",
         "execution/packages/job.py:_SCRIPT rm",
         "execution/packages/job.py:begin rm",
@@ -293,6 +296,7 @@ HARMLESS = {
         "execution/packages/major.py:trial rm",
         "plugin_utils/reports/page.py:write_text rm",
         "plugin_utils/terminal/printer.py:interruptible kill",
+        "plugin_utils/versions_file.py:write_versions_file rm",
         "work/stores.py:delete DELETE rm",
     ),
     "A question, a simulation, a download, or the signal 0": (

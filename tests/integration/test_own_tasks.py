@@ -96,6 +96,7 @@ def test_an_upgrade_reports_a_lost_connection_in_each_of_them(tmp_path, noting, 
 
         (tmp_path / "play.yml").write_text(OWN_PLAY)
         options = {"auto": True, "after": lose, "folder": str(tmp_path / "state"), **noting}
+        options["drop_safeguards"] = ["before"]
         own = play(
             tmp_path / "play.yml",
             lab,

@@ -91,6 +91,42 @@ def test_what_cannot_work_is_refused_first(lab: Lab, tmp_path: Path, given: dict
     assert words in refused, refused.text
 
 
+def test_a_broken_file_of_tasks_is_refused_before_a_guest_moves(lab: Lab, tmp_path: Path) -> None:
+    (tmp_path / "after.yml").write_text("- import_tasks: part.yml\n- block:\n  - include_tasks: {file: later.yml}\n")
+    (tmp_path / "part.yml").write_text("- debug: {msg: fine}\n")
+    (tmp_path / "later.yml").write_text("- debug: {msg: fine}\n- ansible.builtin.comand: ls\n")
+    (tmp_path / "cut.yml").write_text("- debug: {msg: fine}\n- debug: {msg: 'cut\n")
+    lab.control("DELETE", "/requests")
+    refused = upgrade(lab, tmp_path, after=str(tmp_path / "after.yml"))
+    assert "later.yml cannot be loaded: couldn't resolve module/action 'ansible.builtin.comand'" in refused, (
+        refused.text
+    )
+    drain = play(
+        "pve.mobility.evacuate_node", lab, variables={"node": "pve2", "after_drain": str(tmp_path / "cut.yml")}
+    )
+    assert "cut.yml cannot be loaded: YAML parsing failed" in drain, drain.text
+    assert lab.writes() == []
+
+
+def test_the_inventory_may_name_the_nodes_with_their_domain(lab: Lab, tmp_path: Path) -> None:
+    inventory = write(tmp_path / "hosts", lab.info["control"], lab.info["nodes"])
+    hosts = json.loads(inventory.read_text())["pve_nodes"]["hosts"]
+    inventory.write_text(json.dumps({"pve_nodes": {"hosts": {f"{name}.example.org": hosts[name] for name in hosts}}}))
+    (tmp_path / "tested.yml").write_text("format: 1\nversions: {pve-manager: 9.2.11, pve-qemu-kvm: 10.1.2-4}\n")
+    variables = {"pinned": "stop", "versions": str(tmp_path / "tested.yml")}
+    environment = QUICK | {"ANSIBLE_SSH_EXECUTABLE": "/bin/false"}
+    shown = play(
+        "pve.mobility.rolling_upgrade",
+        lab,
+        "--check",
+        variables=variables,
+        inventory=inventory,
+        environment=environment,
+    )
+    assert shown.code == 0 and "Rolling upgrade of 2 nodes" in shown, shown.text
+    assert "It keeps pve-qemu-kvm 11.0.0-2, newer than wanted" in shown
+
+
 def test_without_a_terminal_auto_is_required(lab: Lab, tmp_path: Path) -> None:
     refused = upgrade(lab, tmp_path, auto=False)
     assert refused.code != 0
@@ -122,7 +158,12 @@ def test_shown_stopped_gone_on_with_and_reported(lab: Lab, tmp_path: Path) -> No
     with webhook() as (url, messages):
         # restart.yml is the default of the first release.
         checked = upgrade(
-            lab, tmp_path, after=str(tmp_path / "after.yml"), rolling_upgrade_restart="restart.yml", pve_notify_url=url
+            lab,
+            tmp_path,
+            drop_safeguards="install",
+            after=str(tmp_path / "after.yml"),
+            rolling_upgrade_restart="restart.yml",
+            pve_notify_url=url,
         )
     assert checked.code != 0
     assert "1 of 2 nodes done, failed while restarting pve1" in checked, checked.text

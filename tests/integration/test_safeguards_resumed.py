@@ -78,6 +78,7 @@ def drained_in_part(tmp_path, monkeypatch):
     options = {"node": "pve1", "proof": "serves", "boot_timeout": "20s", "hooks": ["after_drain"], "parallel": 1}
     lab.cluster.faults.add({"task": "qmigrate", "vmid": 101, "phase": "memory", "effect": {"fail": "no luck"}})
     assert call(lab, "drain", options).failed
+    lab.cluster.faults.clear(None)
     return lab, options
 
 
@@ -93,7 +94,6 @@ def test_a_drain_that_a_proof_has_stopped_does_not_continue_without(drained_in_p
 def test_after_a_finished_drain_guests_return_without(drained_in_part):
     lab, options = drained_in_part
     set_failing(lab, 100)
-    lab.cluster.faults.clear(None)
     assert not call(lab, "drain", options).failed
     assert work(lab)["safeguards"] == []
     assert not call(lab, "drain", {"node": "pve1", "state": "returned"}).failed

@@ -142,7 +142,7 @@ def test_restart_only_installs_nothing_and_needs_no_repository(start):
     installed = []
     assert "Leave out goal" in job(lab, restart_only=True, goal="9.2").run().error
     job(lab, restart_only=True, max_nodes=1, install=installed.append).succeed()
-    job(lab).succeed()
+    job(lab, install=installed.append).succeed()
     assert (restarted(lab), installed) == (["pve1", "pve2", "pve3"], [])
     assert all(node.packages_pending == REVISION for node in lab.cluster.nodes.values())
 

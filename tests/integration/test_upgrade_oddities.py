@@ -10,6 +10,7 @@ from unittest import mock
 
 import pytest
 
+from pve_lab.pve.parts import set_state
 from tests.integration import test_upgrade_steps as steps
 from tests.integration.test_upgrade_steps import CLUSTER, VM, job, killed
 from tests.integration.upgrade_job import Job, operator_state, outdated
@@ -94,6 +95,9 @@ LATE_CHECKS = {
         answers("/pve1/replication", fail_replication),
     ),
     "require_serving": case(FINISHES, {"guests": {100: VM}}, proof="systemctl is-active missing"),
+    "require_whole": case(
+        FINISHES, SMALL, lambda lab: set_state(lab.cluster, lab.cluster.nodes["pve1"], "link:0", "down")
+    ),
     "require_no_guests": case("120 gpu cannot leave", GPU, pinned="fail"),
     "require_no_processes": case("running on it: 100", arrange=answers("/cluster/resources", hide)),
     "handle_onboot": case("101 desk off, because it has a backup lock", {"guests": {101: OFF | {"lock": "backup"}}}),
@@ -110,6 +114,9 @@ LATE_CHECKS = {
 }
 """Each check that follows an installation, with a cluster in which it would fail, and the refusal if there is one."""
 BY_THEIR_CHECKS = {"require_back", "require_ready", "require_dispensable"}
+NOT_LATE = {"require_offered"}
+BY_THE_NEW_KERNEL = {"require_modules"}
+"""Only the installation shows whether a module builds. The check of the packages warns if headers are missing."""
 
 
 @pytest.mark.parametrize("name", LATE_CHECKS)
@@ -142,7 +149,7 @@ def test_the_table_has_every_late_check():
             found.add(name)
     # The loss of the quorum names its own check.
     found |= {"fencing", "handle_onboot", "put_back"}
-    assert found - BY_THEIR_CHECKS == {name.partition(",")[0] for name in LATE_CHECKS}
+    assert found - BY_THEIR_CHECKS - NOT_LATE - BY_THE_NEW_KERNEL == {name.partition(",")[0] for name in LATE_CHECKS}
 
 
 def test_a_storage_that_was_offline_before_is_reported_and_lets_the_upgrade_be_given_up(start):
@@ -167,7 +174,7 @@ def test_a_storage_that_the_upgrade_has_lost_stops_it_until_it_is_accepted(start
     failed = job(lab, before=lambda _node: lose(lab), back_timeout="3m").run()
     assert "not active on pve1; see pvesm status, or accept the check storages" in failed.error
     assert operator_state(lab)["maintenance"] == ["pve1"]
-    job(lab, accept_checks=["storages"]).succeed()
+    job(lab, accept_checks=["storages"], drop_safeguards=["before"]).succeed()
 
 
 def test_the_plan_says_what_a_restart_does_to_locked_guests(start):
