@@ -303,6 +303,7 @@ HARMLESS = {
         "execution/move/prepare.py:_precondition migrate",
         "execution/packages/apt.py:download install",
         "execution/packages/apt.py:pending install",
+        "execution/snapshot/guests.py:_read delete=",
         "work/owner.py:_is_gone kill",
     ),
 }
