@@ -16,6 +16,7 @@ action_groups:
     - drain_hooks
     - drain_storage
     - drift_info
+    - export
     - export_info
     - failover_drill
     - failover_info

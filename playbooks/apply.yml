@@ -16,7 +16,13 @@
 #
 # Variables, with defaults in parentheses (lists can be separated by commas):
 #   file: the cluster file, instead of -e @FILE or the variables of the inventory; it may also be UTF-16
-#   allow: moves (of guests and disks), stops (of guests), removals (of replicas, storage IDs and copied disks) (list)
+#   allow: moves (of guests and disks), stops (of guests), removals (of replicas, storage IDs, copied disks and
+#     limits) (list)
+#   plan: the ID that --check has printed; the run takes no other steps, and does not ask
+#   auto (false): in a terminal, do not ask before guests are stopped or something is removed
+#   report: files, .html, .md or .json (list)
+#   pve_notify_url: webhook for a message about a change or a failure (Slack, Mattermost, Gotify, ntfy and others)
+#   pve_notify_fields: more fields for it, such as the topic of ntfy or the chat_id of Telegram (dictionary)
 #   policy: how guests move; its options, such as parallel, max_down, max_pause and bwlimit, are also variables of their
 #     own, as in the module apply (dictionary)
 #   accept: IDs of findings that do not stop a move
@@ -38,6 +44,9 @@
         takes:
           file: ""
           allow: []
+          plan: ""
+          auto: false
+          report: []
           accept: []
           step_timeout: 1h
           take_over: false
@@ -53,18 +62,35 @@
       register: apply_hosts
       failed_when: false
 
-    - name: Repair the drift
-      pve.mobility.apply:
-        file: "{{ variables.given.file or omit }}"
-        host_facts: "{{ apply_hosts.results }}"
-        allow: "{{ variables.given.allow }}"
-        policy: "{{ variables.given.policy }}"
-        accept: "{{ variables.given.accept }}"
-        timeout: "{{ variables.given.step_timeout }}"
-        take_over: "{{ variables.given.take_over }}"
-        record: "{{ variables.given.record or omit }}"
-      register: applied
+    - name: Repair the drift, and tell how it went
+      block:
+        - name: Repair the drift
+          pve.mobility.apply:
+            file: "{{ variables.given.file or omit }}"
+            host_facts: "{{ apply_hosts.results }}"
+            allow: "{{ variables.given.allow }}"
+            plan: "{{ variables.given.plan or omit }}"
+            ask: "{{ not variables.given.auto }}"
+            report: "{{ variables.given.report }}"
+            policy: "{{ variables.given.policy }}"
+            accept: "{{ variables.given.accept }}"
+            timeout: "{{ variables.given.step_timeout }}"
+            take_over: "{{ variables.given.take_over }}"
+            record: "{{ variables.given.record or omit }}"
+          register: applied
 
-    - name: Show the result
-      ansible.builtin.debug:
-        msg: "{{ applied.summary }}"
+        - name: Show the result
+          ansible.builtin.debug:
+            msg: "{{ applied.summary }}"
+
+      always:
+        - name: Show the paths of the reports
+          ansible.builtin.debug:
+            msg: "Report: {{ applied.report | join(', ') }}"
+          when: applied.report | default([]) | length > 0
+
+        - name: Send a notification about a change or a failure
+          ansible.builtin.include_tasks: tasks/notify.yml
+          vars:
+            notify_text: "Repair of drift: {{ applied.summary | default(applied.msg) }}"
+          when: not ansible_check_mode and (applied is changed or applied is failed)

@@ -6,6 +6,7 @@
 # changed in the cluster.
 #
 #   ansible-playbook pve.mobility.export -e dest=cluster.yml
+#   ansible-playbook pve.mobility.export -e dest=cluster.yml -e update=true --diff
 #
 # The token needs the feature audit.
 #
@@ -15,6 +16,8 @@
 #
 # Variables, with defaults in parentheses (lists can be separated by commas):
 #   dest (cluster.yml): the file. A folder such as host_vars gets HOST.yml for each cluster.
+#   update (false): take the changes of the cluster into the file, and keep its comments and your own rules; needs
+#     ruamel.yaml
 #   overwrite (false): replace a file that differs
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Export a cluster
@@ -27,12 +30,14 @@
       pve.mobility.variables:
         takes:
           dest: cluster.yml
+          update: false
           overwrite: false
       register: variables
 
     - name: Write the cluster to a file
-      pve.mobility.export_info:
+      pve.mobility.export:
         dest: "{{ variables.given.dest }}"
+        update: "{{ variables.given['update'] }}"
         overwrite: "{{ variables.given.overwrite }}"
       register: exported
 

@@ -75,14 +75,16 @@ STEPS = {
     "remove-storage": Step(
         what="Remove a storage from the cluster or from nodes. Its data stays",
         by="zfs_storage apply",
-        proof="Each node that loses it has listed its volumes, and no guest needs one.",
+        proof="Each node that loses it has listed its volumes, and no guest needs one. For ``apply``, the file has"
+        " ``state: absent`` or another ID of the dataset, and no setting names the ID.",
         places=("execution/storage/zfs_storage.py:_write DELETE delete=",),
     ),
     "remove-replica": Step(
         what="Remove a replication job with its copy (``cleanup``)",
         by="replication_job replication_policy recover_node remote_migrate apply",
         proof="If replicas remain declared, one of them has a usable copy. No job that a recovery holds is removed by a"
-        " declaration. A move to another cluster records the jobs first.",
+        " declaration, and not the last copy in reach of a guest whose node is offline. A move to another cluster"
+        " records the jobs first.",
         places=("execution/replication/writes.py:_send DELETE",),
     ),
     "restart": Step(
@@ -294,6 +296,7 @@ HARMLESS = {
         "execution/packages/job.py:begin rm",
         "execution/packages/job.py:forget rm",
         "execution/packages/major.py:trial rm",
+        "plugin_utils/export_file.py:_replace rm",
         "plugin_utils/reports/page.py:write_text rm",
         "plugin_utils/terminal/printer.py:interruptible kill",
         "plugin_utils/versions_file.py:write_versions_file rm",

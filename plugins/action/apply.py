@@ -5,26 +5,61 @@
 
 from __future__ import annotations
 
+import os
 from contextlib import closing
 from functools import partial
 from types import ModuleType
 from typing import Any
 
+from ansible.errors import AnsiblePromptInterrupt, AnsiblePromptNoninteractive
+from ansible.utils.display import Display
+
+from ..module_utils.execution.drift.identity import is_rehearsal
+from ..module_utils.model.errors import Invalid
 from ..module_utils.surface import Work
 from ..plugin_utils.inventory_shell import InventoryShell
-from ..plugin_utils.wanted import WantedAction
+from ..plugin_utils.reports import page
+from ..plugin_utils.reports.drift import write_steps
+from ..plugin_utils.wanted import WantedAction, report_paths
 
 
 class ActionModule(WantedAction):
-    """It only connects to a node whose guests need that."""
+    """It only connects to a node whose guests need that. Its reports are written whatever the work came to."""
 
     _guards_changes = True
     _shell: InventoryShell
 
     def act(self) -> dict[str, Any]:
+        paths = report_paths(self._task.args.get("report"), self._vars, page.TYPES)
         with closing(InventoryShell(self)) as self._shell:
             # The rules of the variable pve_placement are among the wanted ones, unless a file replaces them.
-            return self.module(self.name, {"placement": None} | self.arguments())
+            result = self.module(self.name, {"placement": None} | self.arguments() | {"report": []})
+        written = []
+        for path in paths:
+            try:
+                write_steps(path, result | result.get("failure", {}), self._vars["inventory_hostname"])
+            except Invalid as problem:
+                # Good work does not fail because the disk is full now.
+                Display().warning(problem.message)
+            else:
+                written.append(path)
+        return result | {"report": written}
 
     def work_of(self, module: ModuleType) -> Work:
-        return partial(module.work, host_of=self._shell.host)
+        return partial(module.work, host_of=self._shell.host, confirm=_confirm)
+
+
+def _confirm(question: str) -> bool:
+    """Return whether somebody was asked. :raises Invalid: the answer was not yes."""
+    # ansible-runner, and so AWX, gives the playbook a terminal at which nobody sits.
+    if "AWX_ISOLATED_DATA_DIR" in os.environ or is_rehearsal():
+        return False
+    try:
+        answer = bytes(Display().prompt_until(f"\n{question} Type yes to start:"))
+    except AnsiblePromptNoninteractive:
+        return False
+    except AnsiblePromptInterrupt:
+        answer = b""
+    if answer.strip().lower() != b"yes":
+        raise Invalid("The answer was not yes. To start without being asked, add -e auto=true, or the ID of the plan.")
+    return True

@@ -7,31 +7,22 @@ from __future__ import annotations
 
 from typing import Any
 
-from ansible.module_utils.common.validation import check_type_list
 from ansible.utils.display import Display
 
 from ..module_utils.execution.drift.compare import verdict
-from ..module_utils.inputs.files import absolute
 from ..module_utils.model.errors import Invalid
 from ..module_utils.planning.drift.found import UNKNOWN, Item
 from ..plugin_utils.action import failed
 from ..plugin_utils.reports import drift as report
-from ..plugin_utils.reports import page
 from ..plugin_utils.terminal.drift import lines
-from ..plugin_utils.wanted import WantedAction, for_host
+from ..plugin_utils.wanted import WantedAction, report_paths
 
 
 class ActionModule(WantedAction):
     """A report that says "in order" must not outlast a night in which the cluster could not be read."""
 
     def act(self) -> dict[str, Any]:
-        try:
-            typed = check_type_list(self._task.args.get("report") or [])
-        except TypeError:
-            raise Invalid("report must be a file or a list of files, such as drift.html.") from None
-        paths = [str(for_host(absolute(str(path).strip()), self._vars)) for path in typed]
-        for path in paths:
-            page.ready(path, report.TYPES)
+        paths = report_paths(self._task.args.get("report"), self._vars, report.TYPES)
         try:
             result = self.module(self.name, self.arguments() | {"report": []})
         except Invalid as wrong:

@@ -5,8 +5,8 @@
 
 from __future__ import annotations
 
-from ..plugin_utils.actions import ApiAction
+from ..plugin_utils.inventory_action import InventoryAction
 
 
-class ActionModule(ApiAction):
-    """It only talks to the API."""
+class ActionModule(InventoryAction):
+    """It only connects to nodes to see whether a disk on ZFS would lose its encryption."""

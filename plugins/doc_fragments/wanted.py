@@ -17,6 +17,8 @@ options:
         C(pve_placement), and of the role C(migration_network) the network, type, isolated, replication, bwlimit,
         min_speed, min_mtu and accept.
       - With C(pve_exact), what they leave out has to be at its default, and guests without a rule have no replicas.
+      - C(pve_cluster) has the C(name) and the C(ca_fingerprint) of the only cluster that they are for. C(pve_guests)
+        has a line with ID and name for each guest that existed when they were exported.
     type: dict
   file:
     description:

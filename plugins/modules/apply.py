@@ -14,11 +14,14 @@ author: pve.mobility contributors (@pve-mobility)
 description:
   - Repairs what M(pve.mobility.drift_info) finds, in the order storages, network, disks, replicas, placement. It does
     so as the modules C(zfs_storage), C(cluster_options), C(move_disk), C(replication_policy) and C(drain) would.
-  - It prints its steps with an estimate first. A step that is not allowed, is not possible or fails stops no other one.
-    The task fails unless a new comparison at the end finds no drift.
-  - Disks on a ZFS storage that is not wanted move to a wanted one, and its ID is removed. If both are IDs of one
-    dataset, nothing is copied, replicas included. Guests are shut down for a moment then, and their replication rests
-    until the old ID is gone. Snapshots need the node in the inventory, with SSH as root.
+  - It plans all steps first, prints them with an estimate and the ID of the plan, and takes no others. A step that is
+    not allowed, is not possible or fails only stops those that rest on it. The task fails unless a new comparison at
+    the end finds no drift.
+  - A storage is only emptied and removed if it has C(state=absent), and its disks only go to its C(move_to). The
+    exception is an ID whose dataset has another ID in the variables. Nothing is copied then, replicas included. Guests
+    are shut down for a moment, and their replication rests until the old ID is gone. Snapshots need the node in the
+    inventory, with SSH as root.
+  - No replica is removed while the node of its guest is offline.
   - After an interruption, run it again. Guests that it has shut down and jobs that it has disabled are recorded.
 notes:
   - "Privileges: C(VM.Audit) on C(/vms), C(Sys.Audit) on C(/), C(Datastore.Audit) on C(/storage), and those of the
@@ -39,9 +42,28 @@ options:
     description:
       - V(moves) of guests and disks, V(stops) of guests, which a move of a container or a change of a storage ID needs,
         and V(removals) of replicas, storage IDs and the sources of copied disks.
+      - V(removals) is also needed to unset a limit or a network, to disable a job, and to take a storage from a node
+        that has replicas on it.
     type: list
     elements: str
     default: []
+  plan:
+    description:
+      - The RV(plan_id) of an earlier check. If the steps are others now, none is taken.
+      - It is required to remove more than a third of the replicas, if those are more than five.
+    type: str
+    version_added: 1.1.0
+  ask:
+    description: Ask in a terminal before guests are stopped or something is removed, unless O(plan) is set.
+    type: bool
+    default: false
+    version_added: 1.1.0
+  report:
+    description: Files on the controller for the steps, also if the task fails (C(.html), C(.md) or C(.json)).
+    type: list
+    elements: path
+    default: []
+    version_added: 1.1.0
   accept:
     description: IDs of findings that do not stop a move.
     type: list
@@ -78,6 +100,25 @@ steps:
   sample:
     [{area: placement, what: Move 210 dns2 to pve2, state: done, why: "", needs: [moves, stops], bytes: 0,
     duration_s: 6}]
+plan_id:
+  description: The ID of the possible steps, for O(plan). It does not depend on O(allow).
+  returned: success
+  type: str
+  sample: c7f3a91c
+  version_added: 1.1.0
+cluster:
+  description: As in M(pve.mobility.drift_info).
+  returned: success
+  type: dict
+  sample: {name: demo, version: 9.2.11, collected_at: 1795402691}
+  version_added: 1.1.0
+report:
+  description: The reports that were written.
+  returned: success
+  type: list
+  elements: str
+  sample: []
+  version_added: 1.1.0
 estimate:
   description: What the allowed steps were expected to copy and to take. New replicas count with their boot disk.
   returned: success
@@ -106,16 +147,20 @@ failure:
 
 from typing import Any
 
+from ..module_utils.execution.drift.apply import Confirm
 from ..module_utils.execution.drift.apply import run as repair
 from ..module_utils.execution.drift.wanted import WANTED_OPTIONS
 from ..module_utils.execution.move.policy import WHOLE
-from ..module_utils.execution.status import HostOf
+from ..module_utils.execution.zfs.encryption import HostOf
 from ..module_utils.inputs.host_facts import port_speeds
 from ..module_utils.surface import Call, main, spec
 from ..module_utils.work.record import RECORD_OPTIONS
 
 SPEC = spec(
     **WANTED_OPTIONS,
+    plan={"type": "str"},
+    ask={"type": "bool", "default": False},
+    report={"type": "list", "elements": "path", "default": []},
     allow={"type": "list", "elements": "str", "default": []},
     accept={"type": "list", "elements": "str", "default": []},
     timeout={"type": "str", "default": "1h"},
@@ -124,9 +169,16 @@ SPEC = spec(
 )
 
 
-def work(call: Call, host_of: HostOf | None = None) -> dict[str, Any]:
-    speeds = port_speeds(call.params["host_facts"])
-    return repair(call.session, call.params, call.report, speeds=speeds, check=call.check, host_of=host_of)
+def work(call: Call, host_of: HostOf | None = None, confirm: Confirm | None = None) -> dict[str, Any]:
+    return repair(
+        call.session,
+        call.params,
+        call.report,
+        speeds=port_speeds(call.params["host_facts"]),
+        check=call.check,
+        host_of=host_of,
+        confirm=confirm if call.params["ask"] else None,
+    )
 
 
 if __name__ == "__main__":

@@ -16,7 +16,9 @@ description:
     found. Each is V(ok), V(drifted), or V(unknown) if it could not be read.
   - A move to a replica, a reversed job, and what a recorded drain, upgrade or recovery has changed are no drift.
   - Drift does not fail the task; see RV(state). The playbook C(pve.mobility.drift) fails on it.
-  - A rule that selects no guest, names a node that is gone, or contradicts another one fails the task.
+  - A guest that a rule names and that is gone is one drifted item, and so is a rule that selects no guest.
+  - The task fails for the variables of another cluster, and for a rule that names a node that is gone or contradicts
+    another one.
 notes:
   - "Privileges: C(VM.Audit) on C(/vms), C(Sys.Audit) on C(/), C(Datastore.Audit) on C(/storage). If the account may not
     read the records of work, maintenance by other controllers looks like drift."

@@ -25,16 +25,20 @@ extends_documentation_fragment:
   - pve.mobility.attributes.info
   - pve.mobility.attributes
 options:
-  dest:
+  base:
     description:
-      - A file on the controller to save the text in. A folder gets C(HOST.yml), as C(host_vars) needs it.
-      - In a play with several hosts, the name of the host is added to a name that does not have it.
+      - The variables of an earlier export. RV(variables) are then these, changed only where the cluster differs.
+    type: dict
+    version_added: 1.1.0
+  dest:
+    description: Deprecated; use M(pve.mobility.export). A file on the controller to save the text in.
     type: path
   overwrite:
-    description: Whether to replace a file with other content. Otherwise the task fails.
+    description: Deprecated. Whether to replace a file with other content. Otherwise the task fails.
     type: bool
     default: false
 seealso:
+  - module: pve.mobility.export
   - module: pve.mobility.drift_info
   - module: pve.mobility.apply
 """
@@ -75,12 +79,12 @@ from typing import Any
 from ..module_utils.execution.drift.export import run as export
 from ..module_utils.surface import Call, main, observes, spec
 
-SPEC = spec(dest={"type": "path"}, overwrite={"type": "bool", "default": False})
+SPEC = spec(base={"type": "dict"}, dest={"type": "path"}, overwrite={"type": "bool", "default": False})
 
 
 @observes
 def work(call: Call) -> dict[str, Any]:
-    return export(call.session)
+    return export(call.session, call.params["base"])
 
 
 if __name__ == "__main__":

@@ -28,6 +28,7 @@ from ansible.utils.plugin_docs import get_docstring
 from ..module_utils.api.writes import Writes
 from ..module_utils.failure import failure_result
 from ..module_utils.inputs.files import read_document
+from ..module_utils.inputs.placement import with_known_guests
 from ..module_utils.model.errors import Invalid, MobilityError
 from ..module_utils.surface import (
     CONNECTION_SPEC,
@@ -144,7 +145,8 @@ class Action(ActionBase):
         """Return the arguments, with the variable ``pve_placement`` if the module takes rules and the task has none."""
         if "placement" not in spec or "placement" in arguments or "pve_placement" not in self._vars:
             return dict(arguments)
-        return {**arguments, "placement": self._templar.template(self._vars["pve_placement"])}
+        rules = self._templar.template(self._vars["pve_placement"])
+        return {**arguments, "placement": with_known_guests(rules, self._vars.get("pve_guests"))}
 
     @property
     def name(self) -> str:

@@ -28,6 +28,9 @@ def published(host: str, module: str, result: Mapping[str, Any], *, check: bool)
     if module == "status_info":
         # Workflows know it by the name of the playbook.
         module = "status"
+    if module == "export":
+        # Workflows know it by the name of the module that the playbook had in 1.0.
+        module = "export_info"
     if module == "upgrade_step":
         # It would tell only of the last step.
         del short["changed"]

@@ -4,21 +4,26 @@
 
 from __future__ import annotations
 
+import contextlib
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+import yaml
+from ansible.context import CLIARGS
 from ansible.errors import AnsibleError
+from ansible.module_utils.common.validation import check_type_list
 from ansible.template import trust_as_template
 from ansible.utils.display import Display
 
 from ..module_utils.execution.drift.wanted import VARIABLES
 from ..module_utils.inputs.files import absolute, read_text
 from ..module_utils.model.errors import Invalid
-from ..module_utils.model.quantity import few
+from ..module_utils.model.quantity import are, few
 from .action import ROLES, Action
 from .extra_vars import refuse_misspelt, role_variables
+from .reports import page
 
 MAX_FILE_BYTES = 8 * 2**20
 _BEGINNINGS = ("pve", "zfs", "mig", "rep", "pla")
@@ -30,18 +35,21 @@ class WantedAction(Action):
     _supports_async = False
 
     def arguments(self) -> dict[str, Any]:
-        """:raises Invalid: the file cannot be read, or a variable is misspelt."""
+        """:raises Invalid: the file cannot be read, or a variable is misspelt or repeated."""
         arguments = dict(self._task.args)
         file = arguments.pop("file", None)
         if file and arguments.get("wanted"):
             raise Invalid("Give either wanted or file, not both.")
-        if not arguments.get("wanted"):
-            arguments["wanted"] = self._picked(self._file(str(file)) if file else self._vars)
+        if file:
+            arguments["wanted"] = self.variables_in(read_cluster_file(str(file)), absolute(str(file)))
+        elif not arguments.get("wanted"):
+            self._check_files_of_variables()
+            arguments["wanted"] = self._picked(self._vars) or self._refuse_misplaced()
         return arguments
 
-    def _file(self, path: str) -> Mapping[str, Any]:
-        where = absolute(path)
-        text = read_text(path, "cluster file", max_bytes=MAX_FILE_BYTES, fallback="cp1252")
+    def variables_in(self, text: str, where: Path, *, warn: bool = True) -> dict[str, Any]:
+        """Return the variables of a cluster file. :param warn: of those that are for something else."""
+        refuse_repeated(text, where)
         try:
             found = self._loader.load(trust_as_template(text), file_name=str(where))
         except (AnsibleError, RecursionError) as problem:
@@ -51,10 +59,37 @@ class WantedAction(Action):
             raise Invalid(f"The cluster file {where} is not valid YAML ({reason}). {place}") from None
         if not isinstance(found, Mapping):
             raise Invalid(f"The cluster file {where} has no variables. Write it with the playbook pve.mobility.export.")
-        if others := [str(name) for name in found if name not in VARIABLES]:
-            refuse_misspelt(others, VARIABLES, found)
+        others = [str(name) for name in found if name not in VARIABLES]
+        refuse_misspelt(others, VARIABLES, found)
+        if others and warn:
             Display().warning(f"Of the cluster file {where}, these variables are not used: {few(others)}.")
-        return found
+        return self._picked(found)
+
+    def _check_files_of_variables(self) -> None:
+        """Look at the files of ``-e @FILE``, and at those of the host and its groups beside the inventory."""
+        files = [Path(item[1:]) for item in CLIARGS.get("extra_vars", ()) if item.startswith("@")]
+        owners = [("host_vars", self._vars["inventory_hostname"])]
+        owners += [("group_vars", group) for group in ("all", *self._vars.get("group_names", ()))]
+        for folder in filter(None, [self._vars.get("inventory_dir")]):
+            for kind, name in owners:
+                files += map(Path, self._loader.find_vars_files(str(Path(folder, kind)), name))
+        for file in files:
+            # Ansible has read them already, so this only fails for what is no regular file, such as a pipe.
+            with contextlib.suppress(OSError, UnicodeError):
+                if file.is_file():
+                    refuse_repeated(file.read_text(encoding="utf-8-sig"), absolute(str(file)))
+
+    def _refuse_misplaced(self) -> dict[str, Any]:
+        """:raises Invalid: the variables are those of the nodes, and not of the host that stands for the cluster."""
+        own = self._vars["inventory_hostname"]
+        for node in self._vars.get("groups", {}).get("pve_nodes", ())[:1]:
+            if names := [name for name in VARIABLES if name in self._vars["hostvars"][node]]:
+                raise Invalid(
+                    f"{few(names, 2)} {are(names)} set for {node}, but this play runs for {own}, which stands for the"
+                    f" cluster. Move the file from group_vars/pve_nodes.yml to host_vars/{own}.yml or"
+                    " group_vars/all.yml, or give it with -e @FILE."
+                )
+        return {}
 
     def _picked(self, variables: Mapping[str, Any]) -> dict[str, Any]:
         of_roles = set().union(*role_variables(self._loader, ROLES).values())
@@ -71,6 +106,55 @@ class WantedAction(Action):
                     " braces."
                 ) from None
         return found
+
+
+def read_cluster_file(path: str | Path) -> str:
+    return read_text(path, "cluster file", max_bytes=MAX_FILE_BYTES, fallback="cp1252")
+
+
+def refuse_repeated(text: str, where: Path) -> None:
+    """YAML keeps the last of two equal keys, which is what a bad merge leaves.
+
+    :raises Invalid: one of our variables, or a key in one, is there twice.
+    """
+    try:
+        root = yaml.compose(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader))
+    except (yaml.YAMLError, RecursionError):
+        return
+    if not isinstance(root, yaml.MappingNode):
+        return
+    waiting: list[Any] = [yaml.MappingNode(root.tag, [pair for pair in root.value if pair[0].value in VARIABLES])]
+    visited = set()
+    while waiting:
+        node = waiting.pop()
+        if isinstance(node, yaml.ScalarNode) or id(node) in visited:
+            continue
+        visited.add(id(node))
+        if isinstance(node, yaml.SequenceNode):
+            waiting += node.value
+            continue
+        lines: dict[str, int] = {}
+        for key, value in node.value:
+            name, line = str(key.value), key.start_mark.line + 1
+            if name in lines and name != "<<":
+                raise Invalid(
+                    f"{where} has {name} twice, in lines {lines[name]} and {line}, and only the last would count. Join"
+                    " the two."
+                )
+            lines[name] = line
+            waiting.append(value)
+
+
+def report_paths(typed: Any, variables: Mapping[str, Any], types: Sequence[str]) -> list[str]:
+    """Return the files of the option ``report``. :raises Invalid: one cannot be written."""
+    try:
+        names = check_type_list(typed or [])
+    except TypeError:
+        raise Invalid("report must be a file or a list of files, such as report.html.") from None
+    paths = [str(for_host(absolute(str(name).strip()), variables)) for name in names]
+    for path in paths:
+        page.ready(path, types)
+    return paths
 
 
 def for_host(path: Path, variables: Mapping[str, Any]) -> Path:

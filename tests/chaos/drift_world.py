@@ -142,6 +142,26 @@ def move(lab, vmid, target):
     raise AssertionError(f"the lab did not move {vmid} to {target}: {answer.reason}")
 
 
+def create_guest(lab, vmid, name, node, *replicas, tags=None):
+    values = {"vmid": vmid, "name": name, "memory": 512, "scsi0": "tank:1"} | ({"tags": tags} if tags else {})
+    lab.wait_task(lab.post(f"/nodes/{node}/qemu", values))
+    for number, target in enumerate(replicas):
+        lab.post("/cluster/replication", {"id": f"{vmid}-{number}", "type": "local", "target": target})
+    lab.advance(130 if replicas else 15)
+
+
+def delete_guest(lab, vmid):
+    entry = lab.cluster.fs.vmlist[vmid]
+    path = f"/nodes/{entry.node}/{entry.type}/{vmid}"
+    for name in [name for name in jobs(lab) if name.startswith(f"{vmid}-")]:
+        lab.delete(f"/cluster/replication/{name}")
+    if lab.cluster.is_running(entry):
+        lab.wait_task(lab.post(f"{path}/status/stop"))
+    lab.advance(130)
+    lab.wait_task(lab.delete(path, {"purge": 1}))
+    lab.advance(15)
+
+
 def on(lab, storage):
     """Return the guests whose configuration names a storage."""
     return [vmid for vmid, entry in lab.cluster.fs.vmlist.items() if f" {storage}:" in lab.cluster.fs.read(entry.path)]

@@ -10,8 +10,11 @@ from functools import partial
 import yaml
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 
+from ansible_collections.pve.mobility.plugins.module_utils.execution.drift.wanted import VARIABLES
+from ansible_collections.pve.mobility.plugins.module_utils.model.known_guests import parse_known
 from ansible_collections.pve.mobility.plugins.module_utils.surface import result_of
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
+from ansible_collections.pve.mobility.plugins.plugin_utils.yaml_edit import edited
 from tests.chaos.wire import ACCESS, connected
 from tests.integration.as_user import MODULES
 from tests.integration.lab_host import LabHost
@@ -26,13 +29,15 @@ class Loader(yaml.SafeLoader):
 Loader.add_constructor("!unsafe", Loader.construct_scalar)
 
 
-def run(lab, name, *, check=False, step=lambda: None, shell=True, **options):
+def run(lab, name, *, check=False, step=lambda: None, shell=True, confirm=None, **options):
     module = importlib.import_module(f"{MODULES}.{name}")
     checked = ArgumentSpecValidator(module.SPEC).validate({**ACCESS, "api_host": list(lab.cluster.nodes), **options})
     assert not checked.error_messages
     work = module.work
-    if name in ("apply", "move_disk", "drain_storage") and shell:
+    if name in ("apply", "move_disk", "drain_storage", "migrate") and shell:
         work = partial(work, host_of=lambda _session, node: LabHost(lab.cluster, node))
+    if confirm is not None:
+        work = partial(work, confirm=confirm)
     with connected(lab, step):
         return result_of(module.SPEC, work, checked.validated_parameters, check=check, report=SILENT)
 
@@ -44,6 +49,17 @@ def exported(lab):
     variables = yaml.load(result["text"], Loader)
     assert variables == result["variables"]
     return variables
+
+
+def updated(lab, text):
+    """Return the text of a file after ``export`` with ``update``."""
+    old = {name: value for name, value in yaml.load(text, Loader).items() if name in VARIABLES}
+    result = run(lab, "export_info", base=old)
+    assert not result.get("failed"), result.get("exception") or result["msg"]
+    new = result["variables"]
+    after = edited(text, old, new, parse_known(new.get("pve_guests")) or {})
+    assert {name: value for name, value in yaml.load(after, Loader).items() if name in VARIABLES} == new, after
+    return after
 
 
 def not_in_order(lab, wanted, **options):

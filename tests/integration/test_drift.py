@@ -14,7 +14,7 @@ from xml.etree import ElementTree
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.execution.drift import disks
+from ansible_collections.pve.mobility.plugins.module_utils.execution.drift import departure
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
 from tests.chaos import drift_world as world
 from tests.chaos.judge import running
@@ -72,7 +72,10 @@ def deletions(lab):
 
 
 def test_the_file_has_no_defaults_and_a_schedule_for_each_replica():
-    assert exported(cluster()) == {
+    variables = exported(cluster())
+    assert variables.pop("pve_cluster")["name"] == "grown"
+    assert variables == {
+        "pve_guests": "100 db\n101 mail\n200 dns1\n201 dns2\n",
         "pve_exact": True,
         "zfs_storage_standard": {"tank": {"pool": "tank/vm", "sparse": True}},
         "replication_rules": [
@@ -228,18 +231,18 @@ def test_by_hand_a_new_id_costs_the_replica():
     assert free.call_args.args[:2] == ("tank:vm-100-disk-0", "pve2")
 
 
-def test_without_a_shell_for_snapshots_no_job_is_disabled():
+def test_without_a_shell_for_snapshots_nothing_is_begun():
     lab = cluster()
     result = run(lab, "apply", wanted=renamed(lab), allow=EVERYTHING, shell=False)
     assert "Only root on pve1 can change the storage ID in snapshot before of 100 db" in result["msg"]
-    assert (world.on(lab, "tank"), [job for job in world.jobs(lab).values() if "disable" in job]) == ([100], [])
+    assert (world.on(lab, "tank"), [job for job in world.jobs(lab).values() if "disable" in job]) == ([100, 101], [])
 
 
 def test_disks_are_copied_to_another_dataset_and_the_old_replicas_go():
     storages = CLUSTER["storages"] | {"fast": CLUSTER["storages"]["tank"] | {"pool": "nvme/vm"}}
     lab = cluster(storages=storages, guests=CLUSTER["guests"] | {100: CLUSTER["guests"][100] | {"snapshots": []}})
     wanted = exported(lab)
-    del wanted["zfs_storage_standard"]["tank"]
+    wanted["zfs_storage_standard"]["tank"] = {"state": "absent", "move_to": "fast"}
     with deletions(lab) as free:
         result = run(lab, "apply", wanted=wanted, allow=EVERYTHING)
     assert result.get("done"), result["msg"]
@@ -271,10 +274,11 @@ def test_a_change_of_id_that_is_killed_after_any_write_is_finished():
 
 def test_the_real_sed_changes_volumes_and_nothing_else(tmp_path):
     lines = ["#a.b:x", "name: a.b", "scsi0: {}:vm-1-disk-0,size=1G", "[s]", "vmstate: {}:vm-1-state-s", "scsi1: axb:v"]
-    (tmp_path / "1.conf").write_text("\n".join(lines).format("a.b", "a.b"))
-    with mock.patch.dict(disks._FILES, qemu=(f"{tmp_path}/lock", f"{tmp_path}/{{1}}.conf")):
-        subprocess.run(shlex.split(disks.rewrite_line(Guest(1, "qemu", "pve1"), "a.b", "new")), check=True)
-    assert (tmp_path / "1.conf").read_text() == "\n".join(lines).format("new", "new")
+    lines += ["vmstatestorage: {}"]
+    (tmp_path / "1.conf").write_text("\n".join(lines).format(*["a.b"] * 3))
+    with mock.patch.dict(departure._FILES, qemu=(f"{tmp_path}/lock", f"{tmp_path}/{{1}}.conf")):
+        subprocess.run(shlex.split(departure.rewrite_line(Guest(1, "qemu", "pve1"), "a.b", "new")), check=True)
+    assert (tmp_path / "1.conf").read_text() == "\n".join(lines).format(*["new"] * 3)
 
 
 @pytest.mark.main_path

@@ -112,6 +112,17 @@ def test_a_disk_only_loses_its_encryption_if_that_is_accepted():
     assert run(lab, "move_disk", **MOVE, accept=["disk-decrypted"])["changed"]
 
 
+@pytest.mark.parametrize("guest", ["100", "100-101"])
+def test_a_migration_only_decrypts_a_disk_if_that_is_accepted(guest):
+    lab = cluster({"node": "pve1", "memory": "1G", "disk": "secure:1G"})
+    move = {"guest": guest, "target": ["pve2"], "target_storage": "new"}
+    assert "disk-decrypted" in str(run(lab, "migrate", **move))
+    assert "disk-decrypted" not in str(run(lab, "migrate", **move | {"target_storage": "vault"}, check=True))
+    assert config(lab)["scsi0"].startswith("secure:")
+    run(lab, "migrate", **move, accept=["disk-decrypted"])
+    assert config(lab)["scsi0"].startswith("new:")
+
+
 def test_migrate_judges_everything_with_its_own_feature():
     lab = cluster({"node": "pve1", "memory": "1G", "disk": "old:1G"})
     options = {"guest": "100", "target": ["pve2"]}

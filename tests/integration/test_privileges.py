@@ -24,8 +24,8 @@ from tests.integration.as_user import ACCOUNT, Grant, Outcome, call, grant
 from tests.integration.privilege_cases import CLUSTER, Case, cases
 from tools.area import CHECKOUT
 
-BY_PLAYBOOK = {"preflight", "upgrade_plan"}
-"""Action plugins without a module of their own: they read by cluster_info, and judge what it says, as below."""
+BY_PLAYBOOK = {"preflight", "upgrade_plan", "export"}
+"""Action plugins without a module of their own: they read by cluster_info, as below, or by export_info."""
 # remote_migrate needs two clusters: see tests/unit/remote/test_refusals.py. offsite_note: see test_protection.py.
 IDS = [use.id for use in USES if use.id not in {*BY_PLAYBOOK, "remote_migrate", "offsite_note"}]
 

@@ -19,6 +19,7 @@ from .scope import Scope
 STRICT = Kind("placement-strict", Severity.BLOCK, "choose another node, move the other guests too, or change the rule")
 YIELDS = Kind("placement-preferred", Severity.WARN, "a return, or the end of an upgrade, makes it hold again")
 BROKEN = Kind("placement-broken", Severity.WARN, "make the moves that preflight returns as repair")
+GONE = Kind("placement-guest-gone", Severity.WARN, "correct the rule; the playbook export does that with update=true")
 
 
 def rules(move: MoveFacts) -> Iterator[Finding]:
@@ -51,6 +52,12 @@ def broken(scope: Scope) -> Iterator[Finding]:
         for rule in scope.placement.broken(scope.state.guests):
             message = f"the {'strict ' if rule.strict else ''}placement rule '{rule.name}' does not hold"
             yield BROKEN.found(f"{message}: {violation(rule, scope.state)}", rule=rule.name, strict=rule.strict)
+
+
+def gone(scope: Scope) -> Iterator[Finding]:
+    """A deleted guest must not hold up maintenance, but its name may also be misspelt."""
+    for rule, guest in scope.placement.gone:
+        yield GONE.found(f"the placement rule '{rule}' names {guest.label}, but {guest.why}", rule=rule)
 
 
 def violation(rule: PlacementRule, state: ClusterState) -> str:

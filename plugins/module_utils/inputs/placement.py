@@ -12,6 +12,7 @@ from typing import Any
 from ..model.cluster import Guest
 from ..model.errors import Invalid
 from ..model.grouped import grouped
+from ..model.known_guests import NOBODY, GoneGuest, Roster, parse_known
 from ..model.meant import meant, spelled
 from ..model.placement import APART, TOGETHER, Placement, PlacementRule, WantedRule
 from ..model.quantity import count, few
@@ -19,6 +20,7 @@ from .guests import GuestIndex, parse_guests
 from .values import yes_or_no
 
 _KEYS = ("name", "guests", "keep", "nodes", "strict")
+_KNOWN = "pve_guests"
 _SINGULAR = {"guest": "guests", "node": "nodes"}
 _PROXLB = {"plb_anti_affinity_": APART, "plb_affinity_": TOGETHER}
 _PROXLB_PIN = "plb_pin_"
@@ -40,7 +42,7 @@ def _rule(row: Any, number: int) -> WantedRule:
     name = " ".join(str(values.get("name", number)).split())
     about = _about(name)
     for key in values:
-        if key not in _KEYS:
+        if key not in (*_KEYS, _KNOWN):
             raise Invalid(f"{about} has no option {key}: use {', '.join(_KEYS)}.{meant(key, _KEYS)}")
     guests = parse_guests(values.get("guests"), f"{about}: guests")
     if not guests:
@@ -53,7 +55,20 @@ def _rule(row: Any, number: int) -> WantedRule:
     if not keep and not nodes:
         raise Invalid(f"{about} asks for nothing. Add keep: {APART}, keep: {TOGETHER}, or nodes.")
     strict = yes_or_no(values.get("strict", False), f"{about}: strict")
-    return WantedRule(name, guests, keep, nodes=tuple(nodes), strict=strict)
+    return WantedRule(name, guests, keep, nodes=tuple(nodes), strict=strict, known=parse_known(values.get(_KNOWN)))
+
+
+def with_known_guests(rules: Any, pve_guests: Any) -> Any:
+    """Return the rules as typed, each with the lines of ``pve_guests`` for its own guests."""
+    known = parse_known(pve_guests)
+    if not known or not isinstance(rules, list):
+        return rules
+    completed = []
+    for row, rule in zip(rules, parse_placement(rules), strict=True):
+        vmids = [int(word) for words in rule.guests.values() for word in words if word.isdecimal()]
+        lines = [f"{vmid} {known[vmid]}\n" for vmid in vmids if vmid in known]
+        completed.append({**row, _KNOWN: "".join(lines)} if lines else row)
+    return completed
 
 
 def _about(name: str) -> str:
@@ -69,20 +84,28 @@ def placement_of(
     lenient: bool = False,
     with_tags: bool = True,
 ) -> Placement:
-    """Return all rules with their guests. Templates have no place.
+    """Return all rules with their guests. Templates have no place, and a single guest that is gone is left out.
 
-    :param lenient: for work that must not wait for a tidy file. Guests and nodes that are gone are left out.
+    :param lenient: for work that must not wait for a tidy file. A condition may select nobody, and a node be gone.
     :param with_tags: add the rules that tags stand for.
     :raises Invalid: a rule selects nobody, names a node that is gone, or can never hold.
     """
     # Some minutes after a node has gone off, the names of its guests are unknown.
     index = GuestIndex(guests, lenient=lenient or not all(guest.name for guest in guests))
-    own = [_resolved(rule, index, nodes, lenient) for rule in wanted]
+    own = []
+    gone: list[tuple[str, GoneGuest]] = []
+    roster = Roster(guests if wanted else ())
+    for rule in wanted:
+        selection, missing = roster.knowing(rule.known).sift(rule.guests)
+        gone += [(rule.name, guest) for guest in missing]
+        if selection is not NOBODY:
+            own.append(_resolved(replace(rule, guests=selection), index, nodes, lenient))
     if not lenient:
         _refuse_contradictions(own, nodes)
     real = [guest for guest in guests if with_tags and not guest.template]
     rules = [*own, *_of_tags(real, max_down, nodes)]
-    return Placement(tuple(_attainable(rule, nodes) for rule in rules if len(rule.guests) > (0 if rule.nodes else 1)))
+    binding = [rule for rule in rules if len(rule.guests) > (0 if rule.nodes else 1)]
+    return Placement(tuple(_attainable(rule, nodes) for rule in binding), tuple(gone))
 
 
 def _resolved(rule: WantedRule, index: GuestIndex, nodes: Collection[str], lenient: bool) -> PlacementRule:

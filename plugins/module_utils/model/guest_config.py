@@ -21,6 +21,7 @@ from .names import (
     NodeName,
     Sentence,
     SnapshotName,
+    StorageName,
     VolumeId,
 )
 from .propstring import natural, properties, truth, whole, words
@@ -228,6 +229,7 @@ class GuestConfig:
     pending_disks: tuple[Disk, ...] = ()
     used: Mapping[str, int] = field(default_factory=dict)
     migrate_speed: int = 0
+    vmstatestorage: StorageName | None = None
     next_start: GuestConfig | None = None
 
     @property

@@ -11,6 +11,7 @@ from functools import cached_property
 
 from .cluster import Guest
 from .grouped import grouped
+from .known_guests import GoneGuest
 
 APART, TOGETHER = "apart", "together"
 Where = Callable[[int], "str | None"]
@@ -19,13 +20,17 @@ Where = Callable[[int], "str | None"]
 
 @dataclass(frozen=True, slots=True)
 class WantedRule:
-    """A rule as the user has written it. ``guests``: a selector, as ``inputs/guests.py`` parses it."""
+    """A rule as the user has written it. ``guests``: a selector, as ``inputs/guests.py`` parses it.
+
+    :ivar known: the names that its VMIDs had when it was written.
+    """
 
     name: str
     guests: Mapping[str, Sequence[str]]
     keep: str = ""
     nodes: tuple[str, ...] = ()
     strict: bool = False
+    known: Mapping[int, str] | None = None
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -69,9 +74,13 @@ class PlacementRule:
 
 @dataclass(frozen=True)
 class Placement:
-    """All rules of a cluster, except those of HA, which the snapshot has."""
+    """All rules of a cluster, except those of HA, which the snapshot has.
+
+    :ivar gone: the name of a rule, and a guest that it names and that the cluster does not have.
+    """
 
     rules: tuple[PlacementRule, ...] = field(default=())
+    gone: tuple[tuple[str, GoneGuest], ...] = ()
 
     def __bool__(self) -> bool:
         return bool(self.rules)

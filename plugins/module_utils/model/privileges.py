@@ -257,6 +257,7 @@ USES: tuple[Use, ...] = (
         _unknown("Datastore.Allocate", STORAGES),
     )),
     Use("export_info", needs=(SEE_ALL, CLUSTER, Need("Datastore.Audit", STORAGES))),
+    Use("export", like=("export_info",)),
     Use("drift_info", needs=(
         _unknown("VM.Audit", GUESTS),
         _unknown("Sys.Audit", "/"),

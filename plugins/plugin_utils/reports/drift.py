@@ -52,6 +52,26 @@ def _page(path: str, result: Mapping[str, Any], host: str) -> None:
     )
 
 
+def write_steps(path: str, result: Mapping[str, Any], host: str) -> None:
+    """Write the report of ``apply``. :raises Invalid: the file cannot be written."""
+    cluster = result.get("cluster") or {"name": None, "version": None}
+    left = [item for item in result.get("compared", ()) if item["state"] != "ok"]
+    facts = {key: value for key, value in result.items() if key not in ("msg", "invocation", "exception", "failure")}
+    plan = f", plan {result['plan_id']}" if result.get("steps") else ""
+    write_lists(
+        path,
+        f"Repair of {cluster['name'] or host}{plan}",
+        result.get("msg") or result["summary"],
+        {
+            "Steps": (("state", "area", "what", "needs", "why"), result.get("steps")),
+            "Warnings": (("warning",), [{"warning": text} for text in result.get("warnings", ())]),
+            "Not as wanted": (_COLUMNS, left),
+        },
+        {"summary": result.get("msg"), **facts, "cluster": cluster},
+        good=bool(result.get("done")),
+    )
+
+
 def _junit(result: Mapping[str, Any], host: str) -> str:
     counts = result["counts"]
     totals = {"tests": sum(counts.values()), "failures": counts["drifted"], "errors": counts["unknown"]}

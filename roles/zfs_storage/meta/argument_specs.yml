@@ -17,7 +17,7 @@ argument_specs:
         description:
           - The standard. Maps the ID of each storage to its C(pool) and, optionally, C(content) (default images and
             rootdir), C(nodes) (default all), C(sparse), C(blocksize), C(mountpoint), C(bwlimit) and C(disable) (default
-            false).
+            false). A storage with C(state=absent) is left to the playbook C(apply).
         type: dict
         required: true
       zfs_storage_nodes:

@@ -4,6 +4,7 @@
 
 from dataclasses import replace
 
+from ansible_collections.pve.mobility.plugins.module_utils.inputs.placement import parse_placement, placement_of
 from ansible_collections.pve.mobility.plugins.module_utils.model.placement import APART, Placement, PlacementRule
 
 from .fixtures import Fixture
@@ -22,8 +23,15 @@ def with_container_on(node):
     return replace(scope(guests=(VM, replace(CT, node=node))), placement=apart())
 
 
+def naming(*vmids):
+    seen = with_container_on("pve2")
+    rules = parse_placement([{"guests": list(vmids), "keep": "apart"}])
+    return replace(seen, placement=placement_of(rules, {}, seen.state.guests, ["pve1", "pve2"]))
+
+
 FIXTURES = [
     Fixture("placement-strict", lambda: towards("pve2", strict=True), lambda: towards("pve3", strict=True)),
     Fixture("placement-preferred", lambda: towards("pve2", strict=False), lambda: towards("pve3", strict=False)),
     Fixture("placement-broken", lambda: with_container_on("pve1"), lambda: with_container_on("pve2")),
+    Fixture("placement-guest-gone", lambda: naming(104, 999), lambda: naming(104)),
 ]

@@ -5,42 +5,34 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
 from ...api.errors import Blocked, PermissionDenied, TaskFailed
 from ...api.session import Session
+from ...checks.judge import disk_kinds, kinds
 from ...checks.links import PortSpeeds
 from ...model.quantity import and_more, count, duration, gib
 from ...planning.drift.found import DRIFTED, OK, Item
 from ...work.record import Records
 from ...work.report import Report
+from ..accepting import accepted
 from ..move.policy import for_cluster, move_policy
 from ..rights import read_rights, require
-from ..status import HostOf
-from .compare import items_of, verdict
+from ..zfs.encryption import Encryption, HostOf
+from . import consent
+from .compare import cluster_row, items_of, verdict
 from .debts import KIND
-from .disks import debt_steps, disk_steps
-from .placement import await_moves, placement_steps
-from .replicas import ha_steps, replica_steps
+from .identity import identity_warnings
+from .placement import await_moves
+from .plan import make_plan, plan_id
 from .resolve import Comparison, look
 from .run import ALLOWANCES, DONE, FAILED, IMPOSSIBLE, NOT_ALLOWED, PLANNED, ApplyRun, ApplyStep, allowances
-from .settings import definition_steps, option_steps
 from .wanted import Wanted, read_wanted
 
-Stage = Callable[[ApplyRun], Iterable[ApplyStep]]
-STAGES: tuple[Stage, ...] = (
-    definition_steps,
-    option_steps,
-    disk_steps,
-    debt_steps,
-    replica_steps,
-    ha_steps,
-    placement_steps,
-)
-AFTER_MOVES: tuple[Stage, ...] = (debt_steps, replica_steps, ha_steps)
-"""A move may fail with its guest off, or take it to a node that has no replica."""
+Confirm = Callable[[str], bool]
+"""Asks a question, and returns whether somebody was there to ask. :raises Invalid: the answer is no."""
 
 
 def run(
@@ -51,43 +43,57 @@ def run(
     speeds: PortSpeeds,
     check: bool = False,
     host_of: HostOf | None = None,
+    confirm: Confirm | None = None,
 ) -> dict[str, Any]:
     """Return the module's result. :raises MobilityError: drift is left; its details are the whole result."""
-    wanted, allow, policy = read_wanted(options["wanted"]), allowances(options["allow"]), move_policy(options)
+    wanted, allow = read_wanted(options["wanted"]), allowances(options["allow"])
+    accept = accepted(options, [*kinds(), *disk_kinds()])
+    options = {**options, "accept": sorted(accept.intersection(kinds()))}
+    policy = move_policy(options)
     more = (rule for rule in policy.rules if rule not in wanted.placement)
     wanted = replace(wanted, placement=(*wanted.placement, *more))
-    policy = replace(policy, rules=wanted.placement)
     require(read_rights(session), ["apply"], "to see all that is to be repaired")
     seen = _look(session, wanted)
+    consent.refuse_empty_rules(seen)
+    policy = replace(policy, rules=seen.placement_rules)
     for_cluster(policy, seen.found.state.guests, seen.found.state.nodes)
     records = Records(session, place=options.get("record"))
     take_over = bool(options.get("take_over"))
     earlier = records.find(KIND)
     records.require_available(earlier, take_over=take_over, discard=take_over)
-    before = list(items_of(seen, speeds))
     with contextlib.ExitStack() as exits:
         work = ApplyRun(
             session=session,
             options=options,
-            allow=allow,
+            accept=accept,
             policy=policy,
             seen=seen,
             report=report,
             host_of=host_of,
+            encryption=Encryption(session, host_of),
             exits=exits,
         )
-        steps = [step for stage in STAGES for step in work.judged(stage(work))]
-        estimate = _show_plan(steps, report)
-        if not check and earlier is not None:
-            # Its record goes at the end, also if it owes nothing.
-            work.own()
-        if not check and any(step.state == PLANNED for step in steps):
-            steps = _carry_out(work)
-    after = before if work.seen is seen else list(items_of(work.seen, speeds))
-    result = _result(steps, before, after, check) | {
+        if not check and await_moves(work):
+            work.seen = _look(session, wanted)
+        before = after = list(items_of(work.seen, speeds))
+        steps, plan = _plan(work, allow)
+        estimate = _show_plan(work, steps, plan)
+        if not check:
+            steps = _agreed(work, steps, plan, confirm)
+            if earlier is not None:
+                # Its record goes at the end, also if it owes nothing.
+                work.own()
+            if _carry_out(work, steps):
+                after = list(items_of(_look(session, wanted), speeds))
+    foreseen = [text for step in steps if step.state != IMPOSSIBLE for text in step.warnings]
+    result = _result(steps, before, after, allow, check) | {
+        "cluster": cluster_row(seen),
+        "plan_id": plan,
         "estimate": estimate,
-        "warnings": list(dict.fromkeys(work.warnings)),
+        "warnings": list(dict.fromkeys([*identity_warnings(wanted), *foreseen, *work.warnings])),
     }
+    if check and any(not step.why for step in steps):
+        result["summary"] += f" Plan {plan}."
     if check or result["done"]:
         return result
     error = TaskFailed if any(step.state == FAILED for step in steps) else Blocked
@@ -101,28 +107,37 @@ def _look(session: Session, wanted: Wanted) -> Comparison:
     return seen
 
 
-def _carry_out(work: ApplyRun) -> list[ApplyStep]:
-    taken: list[ApplyStep] = []
+def _plan(work: ApplyRun, allow: frozenset[str]) -> tuple[list[ApplyStep], str]:
+    """Return the steps and their ID."""
+    steps = make_plan(work)
+    consent.judge_steps(steps, allow)
+    return steps, plan_id(work.seen.found.state, steps)
 
-    def take(stage: Stage) -> bool:
-        known = {step.what for step in taken if step.state != DONE}
-        steps = [step for step in work.judged(stage(work)) if step.what not in known]
-        taken.extend(steps)
-        due = any(step.state == PLANNED for step in steps)
-        work.take(steps)
-        if due:
-            work.seen = _look(work.session, work.seen.wanted)
-        return due
 
-    await_moves(work)
+def _agreed(work: ApplyRun, steps: list[ApplyStep], plan: str, confirm: Confirm | None) -> list[ApplyStep]:
+    """Return the steps to take. :raises MobilityError: the user has not agreed to them."""
+    reviewed = str(work.options.get("plan") or "").strip().lower()
+    consent.require_reviewed(work.seen, steps, plan, reviewed)
+    if reviewed or confirm is None or not consent.destroys(steps):
+        return steps
+    if not confirm(f"Carry out the plan {plan} on {work.seen.found.state.name or work.session.host}?"):
+        return steps
+    # The answer may have taken hours.
     work.seen = _look(work.session, work.seen.wanted)
-    moved = [take(stage) for stage in STAGES][-1]
-    for stage in AFTER_MOVES if moved else ():
-        take(stage)
-    return taken
+    steps, now = _plan(work, allowances(work.options["allow"]))
+    consent.require_reviewed(work.seen, steps, now, plan)
+    return steps
 
 
-def _show_plan(steps: Sequence[ApplyStep], report: Report) -> dict[str, int]:
+def _carry_out(work: ApplyRun, steps: Sequence[ApplyStep]) -> bool:
+    """Return whether there was a step to take."""
+    planned = [step for step in steps if step.state == PLANNED]
+    for step in planned:
+        work.take(step)
+    return bool(planned)
+
+
+def _show_plan(work: ApplyRun, steps: Sequence[ApplyStep], plan: str) -> dict[str, int]:
     """Return the estimate for the steps that may be taken."""
     planned = [step for step in steps if step.state == PLANNED]
     estimate = {
@@ -130,13 +145,16 @@ def _show_plan(steps: Sequence[ApplyStep], report: Report) -> dict[str, int]:
         "duration_s": round(sum(step.seconds for step in planned)),
     }
     if steps:
-        report.say(f"{len(planned)} of {count(len(steps), 'step')} can be taken{_effort(**estimate)}")
+        work.say(f"Plan {plan}: {len(planned)} of {count(len(steps), 'step')} can be taken{_effort(**estimate)}")
     for step in steps:
         note = {NOT_ALLOWED: f"  (needs allow={','.join(step.as_dict()['needs'])})", IMPOSSIBLE: f"  ({step.why})"}
         effort = _effort(step.bytes, step.seconds) if step.state == PLANNED else note[step.state]
-        report.say(
-            f"  {step.area:<9}  {step.state:<11}  {step.what}{effort}", None if step.state == PLANNED else "yellow"
+        text = f"  {step.area:<9}  {step.state:<11}  {step.what}{effort}"
+        work.say(
+            "".join(char if char.isprintable() else " " for char in text), None if step.state == PLANNED else "yellow"
         )
+    if why := consent.why_id_is_needed(work.seen, [step for step in steps if not step.why]):
+        work.say(f"  {why}, which needs plan={plan}.", "yellow")
     return estimate
 
 
@@ -146,7 +164,9 @@ def _effort(bytes: int, duration_s: float) -> str:
     return f": {', '.join(parts)}" if parts else ""
 
 
-def _result(steps: Sequence[ApplyStep], before: Sequence[Item], after: list[Item], check: bool) -> dict[str, Any]:
+def _result(
+    steps: Sequence[ApplyStep], before: Sequence[Item], after: list[Item], allow: frozenset[str], check: bool
+) -> dict[str, Any]:
     left = verdict(after)
     stuck = [step for step in steps if step.state not in (DONE, PLANNED)]
     still = set() if check else {(item.area, item.subject) for item in after if item.state != OK}
@@ -155,7 +175,7 @@ def _result(steps: Sequence[ApplyStep], before: Sequence[Item], after: list[Item
         **left,
         "changed": any(step.state == (PLANNED if check else DONE) for step in steps),
         "done": left["state"] == OK and not stuck,
-        "summary": _summary(steps, left, check),
+        "summary": _summary(steps, left, allow, check),
         "steps": [step.as_dict() for step in steps],
         "diff": {
             "before": "".join(f"{item.area}: {item.subject}: {item.found}\n" for item in repaired),
@@ -164,11 +184,11 @@ def _result(steps: Sequence[ApplyStep], before: Sequence[Item], after: list[Item
     }
 
 
-def _summary(steps: Sequence[ApplyStep], left: Mapping[str, Any], check: bool) -> str:
+def _summary(steps: Sequence[ApplyStep], left: Mapping[str, Any], allow: frozenset[str], check: bool) -> str:
     of = {state: [step for step in steps if step.state == state] for state in (DONE, PLANNED, NOT_ALLOWED)}
     parts = [f"{count(len(of[DONE]), 'step')} done."] if of[DONE] else []
     parts += [f"{count(len(of[PLANNED]), 'step')} would be taken."] if check and of[PLANNED] else []
-    if stuck := [step for step in steps if step.state in (FAILED, IMPOSSIBLE)]:
+    if stuck := [step for state in (FAILED, IMPOSSIBLE) for step in steps if step.state == state]:
         verb = "Failed" if stuck[0].state == FAILED else "Not possible"
         parts.append(f"{verb}{and_more(len(stuck) - 1)}: {stuck[0].what}. {stuck[0].why}")
     if of[NOT_ALLOWED]:
@@ -176,5 +196,7 @@ def _summary(steps: Sequence[ApplyStep], left: Mapping[str, Any], check: bool) -
         parts.append(
             f"For {count(len(of[NOT_ALLOWED]), 'more step' if parts else 'step')}, run this with allow={needs}."
         )
+    elif stuck and not stuck[0].needs <= allow:
+        parts.append(f"It also needs allow={','.join(stuck[0].as_dict()['needs'])}.")
     state = left["summary"] if left["state"] == OK or check else f"The cluster is not as wanted yet. {left['summary']}"
     return " ".join([state, *parts])

@@ -18,6 +18,7 @@ from ...planning.drift.placement import placement_items
 from ...planning.drift.replicas import ha_items, ha_judgement, replica_items, uncovered
 from ...planning.drift.storages import storage_items
 from .debts import unfinished
+from .identity import identity_warnings
 from .read import why_unknown
 from .resolve import Comparison, lacks_names, look
 from .wanted import Wanted
@@ -25,15 +26,20 @@ from .wanted import Wanted
 
 def run(session: Session, wanted: Wanted, speeds: PortSpeeds) -> dict[str, Any]:
     """Return the module's result."""
-    seen = look(session, wanted)
-    state = seen.found.state
+    seen = look(session, wanted, lenient=True)
     return {
         "changed": False,
-        "cluster": {"name": state.name, "version": state.version, "collected_at": state.collected_at},
+        "cluster": cluster_row(seen),
         **verdict(list(items_of(seen, speeds))),
         "uncovered": uncovered(seen.found, seen.rules) if wanted.rules is not None else [],
         "not_compared": [area for area, said in _areas(wanted).items() if not said],
+        "warnings": identity_warnings(wanted),
     }
+
+
+def cluster_row(seen: Comparison) -> dict[str, Any]:
+    state = seen.found.state
+    return {"name": state.name, "version": state.version, "collected_at": state.collected_at}
 
 
 def _areas(wanted: Wanted) -> dict[str, bool]:
@@ -52,7 +58,7 @@ def items_of(seen: Comparison, speeds: PortSpeeds) -> Iterator[Item]:
         if said and area in found.hidden:
             yield Item(area, "all", UNKNOWN, wanted="as the variables say", found=found.hidden[area])
     if wanted.storages is not None:
-        yield from storage_items(found, seen.storages)
+        yield from storage_items(found, seen.storages, seen.leaving, wanted.exact)
     yield from network_items(found, wanted.options)
     yield from link_items(found, wanted.options, wanted.links, speeds)
     if wanted.rules is not None:
@@ -65,6 +71,7 @@ def items_of(seen: Comparison, speeds: PortSpeeds) -> Iterator[Item]:
         unsure = [rule.name for rule in wanted.placement if lacks_names(found, rule.guests)]
         yield from placement_items(found, [rule for rule in seen.placement if rule.name not in unsure])
         yield from (Item(PLACEMENT, name, UNKNOWN, wanted="as the rule says", found=NO_NAMES) for name in unsure)
+    yield from seen.stale
     for debt in unfinished(found):
         yield Item(STORAGES, "an earlier apply", DRIFTED, wanted="finished", found=debt)
 

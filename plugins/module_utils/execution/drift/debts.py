@@ -34,6 +34,16 @@ def paused_jobs(record: WorkRecord) -> dict[RecordFlag, tuple[str, str]]:
     return {flag: (job, storage) for flag, (job, _between, storage) in parts.items()}
 
 
+def guest_of(job: str) -> int:
+    """Return the VMID in the ID of a job; 0 if the record was edited."""
+    vmid = job.partition("-")[0]
+    return int(vmid) if vmid.isdecimal() else 0
+
+
+def paused_guests(record: WorkRecord) -> set[int]:
+    return {guest_of(job) for job, _storage in paused_jobs(record).values()}
+
+
 def unfinished(found: FoundCluster) -> Iterator[str]:
     record = record_in(found)
     if record.problem:

@@ -4,34 +4,53 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Any
 
 from ...api.errors import Conflict, PermissionDenied
 from ...api.session import Session
 from ...model.recovery import holder
 from ...planning.drift.export import sections
+from ...planning.drift.found import FoundCluster
 from ...planning.drift.text import file_text
 from ..rights import read_rights, require
 from .debts import KIND
 from .read import read_found, why_unknown
+from .resolve import look
+from .update import Update
+from .wanted import read_wanted
 
 
-def run(session: Session) -> dict[str, Any]:
-    """Return the module's result. :raises MobilityError: the file would be incomplete, or hold a passing state."""
+def run(session: Session, previous: Mapping[str, Any] | None = None) -> dict[str, Any]:
+    """Return the module's result.
+
+    :param previous: the variables of a file. The result has them with the changes of the cluster.
+    :raises MobilityError: the file would be incomplete, or hold a passing state.
+    """
     require(read_rights(session), ["export_info"], "for a complete export")
-    found = read_found(session)
-    for why in filter(None, [*found.hidden.values(), why_unknown(found.state, "ha")]):
-        raise PermissionDenied(f"The export would be incomplete. {why}")
-    if any(map(holder, found.state.replication_jobs)) or any(
-        item.kind == KIND and item.flags for item in found.records
-    ):
-        raise Conflict("Unfinished work keeps replication jobs disabled. Finish it first: see pve.mobility.status.")
+    seen = look(session, read_wanted(previous), lenient=True) if previous is not None else None
+    found = seen.found if seen is not None else read_found(session)
+    _require_settled(found)
     parts = sections(found)
     name = found.state.name or found.state.local or ""
+    variables = {key: value for part in parts for key, value in part.variables.items()}
+    notes = [note for part in parts for note in part.notes]
+    if seen is not None and previous is not None:
+        update = Update(seen, previous, variables)
+        variables, notes = update.run(), update.notes
     return {
         "changed": False,
         "cluster": name,
-        "variables": {key: value for part in parts for key, value in part.variables.items()},
-        "notes": [note for part in parts for note in part.notes],
+        "variables": variables,
+        "notes": notes,
         "text": file_text(name, parts, {guest.vmid: guest.name for guest in found.state.guests}),
     }
+
+
+def _require_settled(found: FoundCluster) -> None:
+    for why in filter(None, [*found.hidden.values(), why_unknown(found.state, "ha")]):
+        raise PermissionDenied(f"The export would be incomplete. {why}")
+    held = any(map(holder, found.state.replication_jobs))
+    paused = any(item.kind == KIND and item.flags for item in found.records)
+    if held or paused:
+        raise Conflict("Unfinished work keeps replication jobs disabled. Finish it first: see pve.mobility.status.")

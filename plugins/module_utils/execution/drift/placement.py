@@ -4,69 +4,101 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from dataclasses import replace
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any
 
+from ...api.errors import Blocked, Conflict
 from ...model.ha import MOVING
 from ...model.move import Mode
-from ...model.quantity import few
+from ...model.quantity import are, few, joined
 from ...model.state import ClusterState
 from ...planning.drift.found import PLACEMENT
 from ...planning.drift.placement import holds
 from ...planning.placement.plan import Plan
-from ...planning.upgrade.planner import plan_repair
+from ...planning.upgrade.planner import plan_repair, plan_return
 from ...work.engine import wait
 from ..drain import drain
 from ..drain.record import default_journal
 from ..drain.request import from_options
 from ..locate import read_resources
 from ..move.policy import WHOLE, for_cluster
+from ..rights import read_rights, require
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
+from .debts import paused_guests
 from .run import MOVES, STOPS, ApplyRun, ApplyStep, impossible
 
 
-def await_moves(run: ApplyRun) -> None:
-    """Wait for the moves of an interrupted run, because a guest that is locked cannot be planned for."""
+def await_moves(run: ApplyRun) -> bool:
+    """Wait for the moves of an interrupted run, whose guests cannot be planned for. Return if there were any."""
     vmids = {vmid for rule in run.seen.placement for vmid in rule.guests}
 
     def calm() -> bool:
         guests = (guest for guest in read_resources(run.session).guests if guest.vmid in vmids)
         return not any((guest.lock == "migrate" and guest.running) or guest.hastate in MOVING for guest in guests)
 
-    if vmids:
-        wait(calm, run.session.clock, run.deadline, 5.0, "guests that are moving")
+    if not vmids or calm():
+        return False
+    wait(calm, run.session.clock, run.deadline, 5.0, "guests that are moving")
+    return True
 
 
-def placement_steps(run: ApplyRun) -> Iterator[ApplyStep]:
+@dataclass(slots=True)
+class PlacementSteps:
+    """:ivar targets: the node of each guest that the first step moves, if that is possible."""
+
+    steps: list[ApplyStep] = field(default_factory=list)
+    targets: dict[int, str] = field(default_factory=dict)
+
+
+def placement_steps(
+    run: ApplyRun, foresee: Callable[[ClusterState], ClusterState], earlier: Mapping[int, Sequence[ApplyStep]]
+) -> PlacementSteps:
+    """:param foresee: returns a cluster after the earlier steps. :param earlier: those that each guest waits for."""
     found = run.seen.found
     broken = [rule for rule in run.seen.placement if not holds(found, rule)]
     if not broken:
-        return
-    goal = f"Move guests so that {few([repr(rule.name) for rule in broken])} holds"
+        return PlacementSteps()
+    goal = f"Move guests so that {few([repr(rule.name) for rule in broken])} {are(broken, 'holds', 'hold')}"
     if found.maintenance:
         why = f"The {found.maintenance[0].title} is not finished. See pve.mobility.status."
-        yield impossible(PLACEMENT, goal, why)
-        return
-    state = collect(run.session, SnapshotParts(EVERYTHING | {"history"}))
-    plan = _plan(run, state, restarts=True)
-    if STOPS in _needs(plan) - run.allow and _repairs(run, state, gentle := _plan(run, state, restarts=False)):
-        plan = gentle
+        return PlacementSteps([impossible(PLACEMENT, goal, why)])
+    state = foresee(_snapshot(run))
+    plan = _plan(run, state, restarts=False)
+    if not _repairs(run, state, plan):
+        plan = _plan(run, state, restarts=True)
+    planned = PlacementSteps()
     if plan.moves:
-        moves = few([f"{move.label} to {move.target}" for move in plan.moves], 20)
-        yield ApplyStep(
-            PLACEMENT,
-            f"Move {moves}",
-            partial(_move, run, plan),
-            needs=_needs(plan),
-            why=plan.refusal if plan.problems else "",
-            bytes=sum(move.bytes for move in plan.moves),
-            seconds=plan.seconds,
-        )
+        step = _step(run, plan).rests_on(other for move in plan.moves for other in earlier.get(move.guest, ()))
+        planned = PlacementSteps([step], {} if step.why else _targets(plan))
     if not _repairs(run, state, plan):
         why = "Its guests cannot go to nodes that would fit. The playbook pve.mobility.audit shows what pins them."
-        yield impossible(PLACEMENT, goal, why)
+        planned.steps.append(impossible(PLACEMENT, goal, why))
+    return planned
+
+
+def _step(run: ApplyRun, plan: Plan) -> ApplyStep:
+    moves = []
+    for move in sorted(plan.moves, key=lambda move: move.guest):
+        stops = " (the container is shut down and started again)" if move.guest in _stopped(plan) else ""
+        moves.append(f"{move.label} to {move.target}{stops}")
+    step = ApplyStep(
+        PLACEMENT,
+        f"Move {joined(moves)}",
+        partial(_move, run, plan),
+        needs=frozenset({MOVES, STOPS} if _stopped(plan) else {MOVES}),
+        why=plan.refusal if plan.problems else "",
+        warnings=[f"Moving {move.label} warns of {joined(move.warnings)}." for move in plan.moves if move.warnings],
+        bytes=sum(move.bytes for move in plan.moves),
+        seconds=plan.seconds,
+    )
+    run.rehearse(step, lambda: require(read_rights(run.session), ["drain"], "to move guests", vmid=_targets(plan)))
+    return step
+
+
+def _snapshot(run: ApplyRun) -> ClusterState:
+    return collect(run.session, SnapshotParts(EVERYTHING | {"history"}))
 
 
 def _plan(run: ApplyRun, state: ClusterState, *, restarts: bool) -> Plan:
@@ -77,16 +109,44 @@ def _plan(run: ApplyRun, state: ClusterState, *, restarts: bool) -> Plan:
     return plan_repair(state, for_cluster(run.policy, state.guests, state.nodes), movable)
 
 
-def _needs(plan: Plan) -> frozenset[str]:
-    return frozenset({MOVES, *(STOPS for move in plan.moves if move.mode is Mode.RESTART)})
+def _targets(plan: Plan) -> dict[int, str]:
+    return {move.guest: move.target for move in plan.moves}
+
+
+def _stopped(plan: Plan) -> set[int]:
+    return {move.guest for move in plan.moves if move.mode is Mode.RESTART}
 
 
 def _repairs(run: ApplyRun, state: ClusterState, plan: Plan) -> bool:
-    where = {guest.vmid: guest.node for guest in state.guests} | {move.guest: move.target for move in plan.moves}
+    where = {guest.vmid: guest.node for guest in state.guests} | _targets(plan)
     return not any(rule.excess(rule.count(where.get)) for rule in run.seen.placement)
 
 
-def _move(run: ApplyRun, plan: Plan) -> dict[str, Any]:
+def _as_reviewed(run: ApplyRun, reviewed: Plan) -> Plan:
+    """Plan the same moves for the cluster as it is now. :raises Conflict: they would do more than was reviewed."""
+    state, targets = _snapshot(run), _targets(reviewed)
+    for move in reviewed.moves:
+        guest = state.guest(move.guest)
+        if guest is None or guest.label != move.label:
+            raise Conflict(f"{move.label} is gone since the plan was made. Run this again.")
+        if move.guest in paused_guests(run.own().record):
+            raise Conflict(f"A migration of {move.label} would delete its replica while the old storage ID exists.")
+    plan = plan_return(state, targets, for_cluster(run.policy, state.guests, state.nodes))
+    if plan.problems:
+        raise Blocked(plan.refusal)
+    where = {guest.vmid: guest.node for guest in state.guests if guest.vmid in targets} | _targets(plan)
+    if where != targets:
+        raise Conflict("The guests can no longer go to the nodes of the plan. Run this again.")
+    if _stopped(plan) - _stopped(reviewed):
+        raise Conflict("A container that has to move was started since the plan was made. Run this again.")
+    # Another target was not reviewed.
+    return replace(plan, moves=tuple(replace(move, others=()) for move in plan.moves))
+
+
+def _move(run: ApplyRun, reviewed: Plan) -> dict[str, Any]:
+    plan = _as_reviewed(run, reviewed)
+    if not plan.moves:
+        return {}
     options = {name: run.options.get(name) for name in (*WHOLE, "accept", "timeout")}
     request = from_options(options | {"step": 1})
     journal = default_journal(run.session, request).with_name("apply-moves.jsonl")

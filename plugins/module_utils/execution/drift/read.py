@@ -7,7 +7,7 @@ Requests: about 20 for the cluster and 3 for each node. Guests are read one by o
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Callable, Mapping
 from typing import Any
 
 from ...api.errors import NoQuorum, PermissionDenied
@@ -26,16 +26,16 @@ _PARTS = frozenset({"nodes", "guests", "cluster", "storages", "replication", "ha
 _NEEDS = {STORAGES: ("storages",), REPLICAS: ("guests", "replication"), PLACEMENT: ("guests",)}
 
 
-def read_found(session: Session, storages: Collection[str] | None = None) -> FoundCluster:
-    """:param storages: the IDs that are wanted, to see which guests use others.
+def read_found(session: Session, empties: Callable[[Mapping[str, Any]], bool] = lambda _row: False) -> FoundCluster:
+    """:param empties: tells by its definition whether a ZFS storage has to be emptied.
 
     :raises NoQuorum: what the API host knows may be out of date.
     """
     # An older node does not show options that it does not know.
     session = newest_host(session).session
     definitions = {str(row["storage"]): row for row in session.get("/storage") or ()}
-    zfs = {name for name, row in definitions.items() if row.get("type") == ZFS}
-    more = {"guest_configs"} if storages is not None and zfs - set(storages) else set()
+    zfs = [row for row in definitions.values() if row.get("type") == ZFS]
+    more = {"guest_configs"} if any(map(empties, zfs)) else set()
     state = collect(session, SnapshotParts(_PARTS | more))
     if state.quorate is False:
         raise NoQuorum(f"{session.host} has no quorum, so what it knows may be out of date. Bring the nodes back.")

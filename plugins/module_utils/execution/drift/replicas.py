@@ -1,88 +1,232 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The steps of ``apply`` that change replication jobs, all with ``replication_policy`` and ``replication_job``."""
+"""Steps that create, change and remove replication jobs, and the HA rules that belong to them."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import replace
-from functools import cache, partial
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import Any
 
-from ...api.errors import MobilityError, TaskFailed
+from ...api.errors import Conflict, MobilityError, TaskFailed
 from ...compat.ha_groups import create_groups
+from ...model.grouped import grouped
 from ...model.quantity import few, joined
 from ...model.replication import ReplicationJob
-from ...planning.drift.found import REPLICAS
-from ...planning.drift.replicas import Replicas, ha_judgement, replicas
+from ...model.state import ClusterState
+from ...planning.drift.foreseen import with_replicas
+from ...planning.drift.found import REPLICAS, FoundCluster
+from ...planning.drift.replicas import Replicas, change_in_words, described, replicas
 from ...planning.placement.estimate import Rates
+from ...planning.replication.ha_rules import HaJudgement, judge
 from ...work.engine import wait
 from ..replication import job as replication_job
 from ..replication import policy
 from ..replication.policy_request import PolicyRequest
+from ..replication.read import check_rights
 from ..replication.request import ReplicationRequest
+from ..rights import read_rights, require
 from ..selector import Selector
 from ..snapshot.collect import SnapshotParts, collect
-from .debts import paused_jobs, record_in
-from .run import REMOVALS, ApplyRun, ApplyStep, impossible
+from .debts import paused_guests, record_in
+from .read import read_found
+from .run import PLANNED, REMOVALS, ApplyRun, ApplyStep, impossible
 
 POLL_S = 10.0
 _JOBS = frozenset({"nodes", "guests", "replication"})
+_CONSENT = frozenset({REMOVALS})
 
 
-def replica_steps(run: ApplyRun) -> Iterator[ApplyStep]:
-    seen = run.seen
-    paused = {job.partition("-")[0] for job, _storage in paused_jobs(record_in(seen.found)).values()}
-    drifted = [item for item in replicas(seen.found, seen.rules, seen.wanted.exact) if item.drifted]
-    drifted = [item for item in drifted if str(item.guest.vmid) not in paused]
-    ruled = [item for item in drifted if item.rule is not None and not _obstacle(run, item)]
-    # The first of these steps does the work of all, so that the copies are made side by side.
-    problems = cache(partial(_enforce, run, [item for item in ruled if REMOVALS in run.allow or _adds(item)]))
-    rate = Rates.of(seen.found.state, run.policy.judge.thresholds).rate
-    for item in drifted:
-        guest, why = item.guest, _obstacle(run, item)
-        verify = partial(_require_none, problems, guest.vmid)
-        if _adds(item) or item.outside:
+@dataclass(slots=True)
+class ReplicaSteps:
+    """One round of steps. The first that is taken does the work of all, so that copies are made side by side.
+
+    :ivar found: the cluster as it will be by then.
+    :ivar additions: the step that creates or changes the jobs of each guest.
+    :ivar removals: the step that removes its other replicas.
+    """
+
+    run: ApplyRun
+    found: FoundCluster
+    items: dict[int, Replicas] = field(default_factory=dict)
+    additions: dict[int, ApplyStep] = field(default_factory=dict)
+    removals: dict[int, ApplyStep] = field(default_factory=dict)
+    _problems: dict[int, str] | None = None
+
+    @property
+    def steps(self) -> list[ApplyStep]:
+        return [steps[vmid] for vmid in self.items for steps in (self.additions, self.removals) if vmid in steps]
+
+    def add(self, item: Replicas, after: Sequence[ApplyStep]) -> None:
+        guest = item.guest
+        self.items[guest.vmid] = item
+        why, take = self._obstacle(item), partial(self._take, guest.vmid)
+        if item.missing or item.changed or item.outside:
             size = guest.maxdisk * len(item.missing)
-            yield ApplyStep(REPLICAS, _addition(item), verify, why=why, bytes=size, seconds=size / rate)
+            seconds = size / Rates.of(self.found.state, self.run.policy.judge.thresholds).rate if size else 0.0
+            step = ApplyStep(REPLICAS, _addition(item), take, why=why, bytes=size, seconds=seconds)
+            step.needs = _CONSENT if _weakens(item) else frozenset()
+            self.additions[guest.vmid] = step.rests_on(after)
         if item.extra:
-            remove = verify if item.rule is not None else partial(_remove_all, run, item)
             what = f"Remove the replica of {guest.label} on {joined(item.extra)}"
-            yield ApplyStep(REPLICAS, what, remove, needs=frozenset({REMOVALS}), why=why)
+            why = why or self._reason_to_keep(item)
+            step = ApplyStep(REPLICAS, what, take, needs=_CONSENT, why=why, replicas=len(item.extra))
+            self.removals[guest.vmid] = step.rests_on(after)
+
+    def _obstacle(self, item: Replicas) -> str:
+        guest, rule = item.guest, item.rule
+        if rule is not None and item.outside:
+            return f"{guest.node} is in none of the sets of '{rule.name}'. Move the guest, or add a set."
+        if guest.vmid in self.found.homes and rule is not None and guest.node not in rule.replicas(guest.node):
+            return "Maintenance has taken it to a node without a replica. Finish that first: see pve.mobility.status."
+        return ""
+
+    def _reason_to_keep(self, item: Replicas) -> str:
+        guest, seen = item.guest, self.run.seen
+        if guest.node in self.found.state.offline:
+            return _last_copy(item)
+        if item.rule is not None:
+            return ""
+        if seen.roster.is_newer(guest):
+            return f"The file is older than {guest.label}. Add it with pve.mobility.export and update=true."
+        for gone in seen.gone:
+            if not gone.word.isdecimal():
+                return f"A rule names {gone.word}, which may be a misspelling of {guest.label}. Correct that first."
+        return ""
+
+    def rehearse(self, storages: Mapping[str, ApplyStep], future: ClusterState) -> None:
+        """Ask what could refuse the jobs, and whether the copies fit.
+
+        :param storages: the last step that changes each storage. :param future: has the definitions after these.
+        """
+        possible = [step for step in self.steps if not step.why]
+        if not possible:
+            return
+        guests = [item.guest for item in self.items.values()]
+        self.run.rehearse(possible[0], partial(check_rights, self.run.session, guests))
+        if possible[0].why:
+            for step in possible:
+                step.why = possible[0].why
+            return
+        creating = [
+            self.items[vmid] for vmid, step in self.additions.items() if self.items[vmid].missing and not step.why
+        ]
+        if creating:
+            request = _request((item, False) for item in creating)
+            self._note(self.run.session.insist(partial(policy.plan_jobs, self.run.session, request)), storages, future)
+        for vmid, step in self.removals.items():
+            if vmid in self.additions and self.items[vmid].missing:
+                step.why = step.why or self.additions[vmid].why
+
+    def _note(self, planned: policy.PolicyPlan, storages: Mapping[str, ApplyStep], future: ClusterState) -> None:
+        for plan in planned.plans:
+            self.additions[plan.guest.vmid].warnings += plan.gaps
+        for finding in planned.cannot:
+            step, definition = self.additions[finding.guest or 0], future.storage(finding.storage or "")
+            if definition is not None and definition.id in storages and definition.on(str(finding.node)):
+                step.rests_on([storages[definition.id]])
+            else:
+                step.why = step.why or f"{finding.message}; {finding.remedy}."
+
+    def foresee(self, state: ClusterState) -> ClusterState:
+        """Return the cluster after the steps that are possible."""
+        added = [self.items[vmid] for vmid, step in self.additions.items() if not step.why]
+        removed = [self.items[vmid] for vmid, step in self.removals.items() if not step.why]
+        return with_replicas(state, added, removed)
+
+    def removals_by_node(self) -> dict[str, list[ApplyStep]]:
+        return grouped((node, step) for vmid, step in self.removals.items() for node in self.items[vmid].extra)
+
+    # ------------------------------------------------------------ taking them
+
+    def _take(self, vmid: int) -> None:
+        if self._problems is None:
+            self._problems = self._take_all()
+        if problem := self._problems.get(vmid):
+            raise TaskFailed(problem)
+
+    def _take_all(self) -> dict[int, str]:
+        """Return why the jobs of guests are not as planned, by VMID."""
+        run = self.run
+        found = run.session.insist(partial(read_found, run.session))
+        now = {item.guest.vmid: item for item in replicas(found, run.seen.rules, run.seen.wanted.exact)}
+        paused = paused_guests(record_in(found))
+        problems, ruled = {}, []
+        for vmid, planned in self.items.items():
+            adds, removes = _is_due(self.additions.get(vmid)), _is_due(self.removals.get(vmid))
+            item = now.get(vmid)
+            if item is None or not (adds or removes):
+                continue
+            if vmid in self.additions and not adds:
+                problems[vmid] = "Its other jobs have to change first."
+            elif vmid in paused:
+                problems[vmid] = "Its replication rests until the old storage ID is gone."
+            elif problem := _not_as_planned(found, planned, item, removes):
+                problems[vmid] = problem
+            elif item.rule is not None:
+                ruled.append((item, removes))
+            else:
+                problems[vmid] = _remove_all(run, item)
+        return problems | (_enforce(run, ruled) if ruled else {})
 
 
-def _adds(item: Replicas) -> bool:
-    return bool(item.missing or item.changed)
+def _is_due(step: ApplyStep | None) -> bool:
+    return step is not None and step.state == PLANNED and step.unmet is None
+
+
+def _weakens(item: Replicas) -> bool:
+    """Whether a job is disabled, or loses its limit."""
+    wanted = item.wanted_jobs
+    for target in item.changed:
+        before, after = item.jobs[target], wanted[target]
+        if (after.disabled and not before.disabled) or (before.rate and not after.rate):
+            return True
+    return False
 
 
 def _addition(item: Replicas) -> str:
-    parts = [f"replicate it to {joined(item.missing)}"] if item.missing else []
-    parts += [f"change its job to {joined(item.changed)}"] if item.changed else []
-    return f"{item.guest.label}: {', '.join(parts) or 'replicate it'}"
+    wanted = item.wanted_jobs
+    parts = [f"replicate it {described([wanted[target]])}" for target in item.missing]
+    for target in item.changed:
+        parts += change_in_words(item.jobs[target], wanted[target])
+    return f"{item.guest.label}: {'; '.join(parts) or 'replicate it'}"
 
 
-def _obstacle(run: ApplyRun, item: Replicas) -> str:
-    guest, rule = item.guest, item.rule
-    if rule is not None and item.outside:
-        return f"{guest.node} is in none of the sets of '{rule.name}'. Move the guest, or add a set."
-    if guest.vmid in run.seen.found.homes and rule is not None and guest.node not in rule.replicas(guest.node):
-        return "Maintenance has taken it to a node without a replica. Finish that first: see pve.mobility.status."
+def _last_copy(item: Replicas) -> str:
+    return (
+        f"{item.guest.node} is offline, so this may be the last copy of {item.guest.label} in reach. Bring the node"
+        " back, or run pve.mobility.recover_node first."
+    )
+
+
+def _not_as_planned(found: FoundCluster, planned: Replicas, now: Replicas, removes: bool) -> str:
+    guest = now.guest
+    if guest.name and planned.guest.name and guest.name != planned.guest.name:
+        return f"{guest.vmid} was {planned.guest.name} in the plan, and is {guest.name} now. Run this again."
+    if removes and guest.node in found.state.offline:
+        return _last_copy(now)
+    more_removed = removes and set(now.extra) - set(planned.extra)
+    more_written = {*now.missing, *now.changed} - {*planned.missing, *planned.changed}
+    if more_removed or more_written:
+        return f"{guest.label} has moved, or its jobs have changed, since the plan was made. Run this again."
     return ""
 
 
-def _require_none(problems: Callable[[], Mapping[int, str]], vmid: int) -> None:
-    if problem := problems().get(vmid):
-        raise TaskFailed(problem)
-
-
-def _enforce(run: ApplyRun, items: Sequence[Replicas]) -> dict[int, str]:
-    """Write the jobs, wait for first copies, and remove the jobs that these replace. Return problems by VMID."""
-    removes = REMOVALS in run.allow
+def _request(items: Iterable[tuple[Replicas, bool]]) -> PolicyRequest:
+    """:param items: each with whether its other replicas are removed."""
     rules = [
-        (Selector(frozenset({item.guest.vmid})), replace(item.rule, removes=removes)) for item in items if item.rule
+        (Selector(frozenset({item.guest.vmid})), replace(item.rule, removes=removes))
+        for item, removes in items
+        if item.rule is not None
     ]
-    request = PolicyRequest(tuple(rules), ha="ignore")
-    vmids = frozenset(item.guest.vmid for item in items)
+    return PolicyRequest(tuple(rules), ha="ignore")
+
+
+def _enforce(run: ApplyRun, items: Sequence[tuple[Replicas, bool]]) -> dict[int, str]:
+    """Write the jobs, wait for first copies, and remove the jobs that these replace. Return problems by VMID."""
+    request = _request(items)
+    vmids = frozenset(item.guest.vmid for item, _removes in items)
     try:
         result = _write(run, request)
         problems = _await_jobs(run, vmids)
@@ -131,26 +275,44 @@ def _problem(job: ReplicationJob) -> str:
     return f"{what} is not complete yet. Proxmox VE goes on with it; replication_audit shows when it is."
 
 
-def _remove_all(run: ApplyRun, item: Replicas) -> Mapping[str, Any]:
+def _remove_all(run: ApplyRun, item: Replicas) -> str:
+    """Remove the replicas of a guest without a rule. Return why that failed, if it did."""
     request = ReplicationRequest(str(item.guest.vmid), tuple(item.extra), present=False, timeout=run.options["timeout"])
-    return replication_job.run(run.session, request, run)
+    try:
+        run.warnings += replication_job.run(run.session, request, run)["warnings"]
+    except MobilityError as error:
+        return error.message
+    return ""
 
 
-def ha_steps(run: ApplyRun) -> Iterator[ApplyStep]:
-    if not run.seen.wanted.ha:
-        return
-    judgement = ha_judgement(run.seen.found, run.seen.rules)
-    if added := [sid for proposal in judgement.proposals for sid in proposal.added]:
-        yield ApplyStep(
-            REPLICAS, f"Let HA rules keep {few(added)} on the nodes with their data", partial(_restrict, run)
-        )
+# ---------------------------------------------------------------- HA
+
+
+def ha_steps(run: ApplyRun, judgement: HaJudgement, earlier: Mapping[int, Sequence[ApplyStep]]) -> list[ApplyStep]:
+    """:param earlier: the steps that give each guest its replicas."""
+    steps = []
+    for proposal in judgement.proposals:
+        holders = dict.fromkeys(proposal.added, tuple(proposal.nodes))
+        what = f"Let the strict HA rule {proposal.rule} keep {joined(proposal.added)} on {joined(proposal.nodes)}"
+        step = ApplyStep(REPLICAS, what, partial(_restrict, run, holders))
+        step.rests_on(other for sid in proposal.added for other in earlier.get(int(sid.partition(":")[2]), ()))
+        run.rehearse(step, lambda: require(read_rights(run.session), policy.HA_USES["create"], "to write HA rules"))
+        steps.append(step)
     for other in judgement.contradictions:
-        yield impossible(REPLICAS, f"Keep {other.resource} on the nodes with its data", f"{other.why}; {other.remedy}.")
+        what = f"Keep {other.resource} on the nodes with its data"
+        steps.append(impossible(REPLICAS, what, f"{other.why}; {other.remedy}."))
+    return steps
 
 
-def _restrict(run: ApplyRun) -> None:
-    _resources, rules, kind = policy.read_ha(run.session)
-    judgement = ha_judgement(run.seen.found, run.seen.rules)
+def _restrict(run: ApplyRun, holders: Mapping[str, tuple[str, ...]]) -> None:
+    """:param holders: the nodes for each resource."""
+    state = collect(run.session, SnapshotParts(_JOBS))
+    for sid, nodes in holders.items():
+        guest = state.guest_of(sid)
+        if guest is None or guest.node not in nodes or not set(nodes) <= {guest.node, *state.replicas_of(guest)}:
+            raise Conflict(f"{sid} has moved, or its jobs have changed, since the plan was made. Run this again.")
+    resources, rules, kind = policy.read_ha(run.session)
+    judgement = judge(holders, resources, rules)
     if kind == "rule":
         policy.create_rules(run.session, judgement)
     else:

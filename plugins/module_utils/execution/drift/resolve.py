@@ -6,48 +6,134 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Any
 
 from ...api.errors import Invalid
 from ...api.session import Session
 from ...inputs.guests import GuestIndex, parse_guests
 from ...inputs.placement import placement_of
-from ...model.cluster import Guest
+from ...model.known_guests import NOBODY, GoneGuest, Roster, Selection
 from ...model.meant import meant, spelled
-from ...model.placement import PlacementRule
+from ...model.placement import PlacementRule, WantedRule
 from ...model.propstring import words
 from ...model.schedule import normal_form
 from ...model.zfs_storage import ZfsDefinition
-from ...planning.drift.found import PLACEMENT, REPLICAS, FoundCluster
+from ...planning.drift.found import DRIFTED, PLACEMENT, REPLICAS, FoundCluster, Item
 from ...planning.drift.replicas import Rules
-from ...planning.drift.storages import completed
+from ...planning.drift.storages import completed, leaving, may_leave
+from ...planning.replication.policy import PolicyRule
 from ..replication.policy_request import PolicyRequest, answered, from_options
 from ..replication.read import check_schedule
+from .identity import require_own_cluster
 from .read import read_found
 from .wanted import Wanted
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Comparison:
-    """What is wanted of this cluster, beside what was found."""
+    """What is wanted of this cluster, beside what was found.
+
+    :ivar leaving: storages that are to go, each with the target for its disks, which may be empty.
+    :ivar rules: the replication rule of each guest.
+    :ivar all_rules: the replication rules in the order of the file.
+    :ivar placement: the placement rules with their guests.
+    :ivar placement_rules: the same as they are written, but without the guests that are gone.
+    :ivar gone: guests that rules name, and that the cluster does not have.
+    :ivar stale: an item for each of them, and for each rule that selects nobody.
+    """
 
     wanted: Wanted
     found: FoundCluster
+    roster: Roster
     storages: tuple[ZfsDefinition, ...]
+    leaving: Mapping[str, str]
     rules: Rules
+    all_rules: tuple[PolicyRule, ...]
     placement: tuple[PlacementRule, ...]
+    placement_rules: tuple[WantedRule, ...]
+    gone: tuple[GoneGuest, ...]
+    stale: tuple[Item, ...]
 
 
-def look(session: Session, wanted: Wanted) -> Comparison:
-    """Read the cluster. :raises Invalid: a rule selects nobody, names a node that is gone, or contradicts another."""
-    found = read_found(session, None if wanted.storages is None else [want.id for want in wanted.storages])
-    nodes = [node.name for node in found.state.nodes]
+def look(session: Session, wanted: Wanted, *, lenient: bool = False) -> Comparison:
+    """Read the cluster.
+
+    :param lenient: a rule that selects nobody is an item, and no error.
+    :raises Invalid: the file is for another cluster, or a rule names a node that is gone or contradicts another.
+    """
+    found = read_found(session, partial(may_leave, wishes=wanted.storages or (), absent=wanted.absent))
+    require_own_cluster(wanted, found.state)
+    guests, nodes = found.state.guests, [node.name for node in found.state.nodes]
     storages = tuple(_storage(found, want, nodes, wanted.exact) for want in wanted.storages or ())
-    rules = _replication(session, found, wanted.rules or [], nodes)
-    lenient = PLACEMENT in found.hidden
-    placement = placement_of(wanted.placement, {}, found.state.guests, nodes, lenient=lenient, with_tags=False)
+    _check_targets(found, wanted)
+    chooser = _Chooser(found, Roster(guests, wanted.guests), lenient)
+    all_rules, rules = _replication(session, chooser, wanted.rules or [], nodes)
+    written = []
+    for rule in wanted.placement:
+        selection = chooser.existing(PLACEMENT, rule.name, rule.guests)
+        if selection is not NOBODY:
+            written.append(replace(rule, guests=selection))
+    placement = placement_of(written, {}, guests, nodes, lenient=PLACEMENT in found.hidden, with_tags=False)
     _refuse_apart_from_data(placement.rules, rules)
-    return Comparison(wanted=wanted, found=found, storages=storages, rules=rules, placement=placement.rules)
+    return Comparison(
+        wanted=wanted,
+        found=found,
+        roster=chooser.roster,
+        storages=storages,
+        leaving=leaving(found, storages, wanted.absent),
+        rules=rules,
+        all_rules=all_rules,
+        placement=placement.rules,
+        placement_rules=tuple(written),
+        gone=tuple(chooser.gone.values()),
+        stale=tuple(chooser.stale),
+    )
+
+
+class _Chooser:
+    """Takes the guests that are gone out of the rules, and remembers them."""
+
+    def __init__(self, found: FoundCluster, roster: Roster, lenient: bool) -> None:
+        self.found, self.roster, self.lenient = found, roster, lenient
+        self.strict_index = GuestIndex(found.state.guests)
+        self.index = GuestIndex(found.state.guests, lenient=True)
+        self.gone: dict[str, GoneGuest] = {}
+        self.stale: list[Item] = []
+
+    def existing(self, area: str, rule: str, selection: Selection) -> Selection:
+        """:raises Invalid: a condition, such as a tag, selects nobody."""
+        if area in self.found.hidden:
+            return selection
+        left, gone = self.roster.sift(selection)
+        for guest in gone:
+            if guest.word not in self.gone:
+                self.gone[guest.word] = guest
+                self.stale.append(Item(area, guest.label, DRIFTED, wanted=f"a guest of '{rule}'", found=guest.why))
+        if left is NOBODY or lacks_names(self.found, left):
+            return left
+        try:
+            self.strict_index.select(left, f"{_about(rule, area)}: guests")
+        except Invalid as nobody:
+            self.without_guests(area, rule, nobody)
+            vmids = [str(guest.vmid) for guest in self.index.select(left)]
+            return {"vmids": vmids} if vmids else NOBODY
+        return left
+
+    def without_guests(self, area: str, rule: str, error: Invalid) -> None:
+        if not self.lenient:
+            raise error
+        self.stale.append(Item(area, f"rule {rule}", DRIFTED, wanted="guests that it selects", found=error.message))
+
+
+def _check_targets(found: FoundCluster, wanted: Wanted) -> None:
+    known = {*found.definitions, *(want.id for want in wanted.storages or ())}
+    for name, target in wanted.absent.items():
+        if name in found.definitions and name not in found.zfs:
+            raise Invalid(f"zfs_storage_standard.{name} is no ZFS storage. Empty it with pve.mobility.drain_storage.")
+        if name in found.zfs and target and target not in known:
+            about = f"zfs_storage_standard.{name}: move_to"
+            raise Invalid(f"{about} names {target}, which is not a storage.{meant(target, known)}")
 
 
 def _storage(found: FoundCluster, want: ZfsDefinition, nodes: Sequence[str], exact: bool) -> ZfsDefinition:
@@ -55,6 +141,10 @@ def _storage(found: FoundCluster, want: ZfsDefinition, nodes: Sequence[str], exa
     # Proxmox VE keeps the names of removed nodes in a definition.
     known = [*nodes, *words((row or {}).get("nodes"))]
     named = _nodes(want.nodes or (), known, f"zfs_storage_standard.{want.id}")
+    if row is None and want.mountpoint is None:
+        # Containers are found below the mount point, which a new ID of their dataset must not change.
+        others = (other.get("mountpoint") for other in found.zfs.values() if other.get("pool") == want.pool)
+        want = replace(want, mountpoint=next(filter(None, others), None))
     return completed(replace(want, nodes=tuple(sorted(named))), row, exact)
 
 
@@ -73,44 +163,51 @@ def lacks_names(found: FoundCluster, selector: Any) -> bool:
     return by_name and not all(guest.name for guest in found.state.guests)
 
 
-def _replication(session: Session, found: FoundCluster, rows: list[dict[str, Any]], nodes: Sequence[str]) -> Rules:
+def _replication(
+    session: Session, chooser: _Chooser, rows: list[dict[str, Any]], nodes: Sequence[str]
+) -> tuple[tuple[PolicyRule, ...], Rules]:
+    """Return all rules, and that of each guest."""
     if not rows:
-        return {}
-    guests = found.state.guests
-    unsure = [row for row in rows if lacks_names(found, {"names": "*"} if "query" in row else row.get("guests"))]
-    lenient = REPLICAS in found.hidden or bool(unsure)
-    if REPLICAS not in found.hidden:
-        _check_guests(guests, [row for row in rows if row not in unsure])
-    request = from_options({"rules": answered(session, [_respelled(row, nodes) for row in rows])})
+        return (), {}
+    found, guests = chooser.found, chooser.found.state.guests
+    unsure = any(lacks_names(found, {"names": "*"} if "query" in row else row.get("guests")) for row in rows)
+    lenient = REPLICAS in found.hidden or unsure
+    typed = [parse_guests(row.get("guests"), f"{_about(row['name'])}: guests") for row in rows]
+    selections = [chooser.existing(REPLICAS, row["name"], own) for row, own in zip(rows, typed, strict=True)]
+    rows = [_respelled(row, nodes) | {"guests": own} for row, own in zip(rows, selections, strict=True)]
+    _refuse_listed_twice(chooser.index, rows)
+    request = from_options({"rules": answered(session, rows)})
     _check_schedules(session, request)
+    all_rules = tuple(rule for _selector, rule in request.rules)
     rules = request.by_guest(guests, lenient=lenient)
     used = set(map(id, rules.values()))
-    for _selector, rule in request.rules:
-        if id(rule) not in used and not lenient:
-            raise Invalid(f"{_about(rule.name)} applies to no guest: none matches, or earlier rules match them all.")
+    for rule, selection in zip(all_rules, selections, strict=True):
+        if id(rule) not in used and selection is not NOBODY and not lenient:
+            error = Invalid(f"{_about(rule.name)} applies to no guest: none matches, or earlier rules match them all.")
+            chooser.without_guests(REPLICAS, rule.name, error)
     if not unsure:
-        return rules
+        return all_rules, rules
     # A misspelt name cannot be told from an unknown one, and must not cost a guest its replicas.
     without_rule = {job.guest for job in found.state.replication_jobs} - rules.keys()
-    return rules | {guest.vmid: None for guest in guests if not guest.name or guest.vmid in without_rule}
+    return all_rules, rules | {guest.vmid: None for guest in guests if not guest.name or guest.vmid in without_rule}
 
 
-def _check_guests(guests: Sequence[Guest], rows: Sequence[Mapping[str, Any]]) -> None:
+def _refuse_listed_twice(index: GuestIndex, rows: Sequence[Mapping[str, Any]]) -> None:
     """Patterns and tags may overlap, since the first rule applies. Naming a guest twice is a mistake."""
-    index = GuestIndex(guests)
     listed: dict[int, str] = {}
     for row in rows:
-        selected = index.select(row.get("guests"), f"{_about(row['name'])}: guests")
-        typed = set(parse_guests(row.get("guests")).get("listed", ()))
-        for guest in (guest for guest in selected if {str(guest.vmid), guest.name} & typed):
+        typed = set(row["guests"].get("listed", ()))
+        for guest in index.select(row["guests"]):
+            if typed.isdisjoint({str(guest.vmid), guest.name}):
+                continue
             if guest.vmid in listed:
                 other = listed[guest.vmid]
                 raise Invalid(f"{_about(row['name'])} lists {guest.label}, and so does '{other}'. Remove it from one.")
             listed[guest.vmid] = row["name"]
 
 
-def _about(name: str) -> str:
-    return f"Replication rule '{name}'"
+def _about(name: str, area: str = REPLICAS) -> str:
+    return f"{'Replication' if area == REPLICAS else 'Placement'} rule '{name}'"
 
 
 def _respelled(row: Mapping[str, Any], nodes: Sequence[str]) -> dict[str, Any]:

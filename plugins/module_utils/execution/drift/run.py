@@ -5,9 +5,9 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, TypeVar
 
 from ...api.errors import Blocked, Invalid, MobilityError, TransientError
 from ...api.session import Session
@@ -19,12 +19,13 @@ from ...work.owner import NotOwner
 from ...work.record import Lease, Records
 from ...work.report import Report, Row
 from ..guest.proofs import Proofs
-from ..status import HostOf
+from ..zfs.encryption import Encryption, HostOf
 from .debts import KIND
 from .resolve import Comparison
 
 MOVES, STOPS, REMOVALS = ALLOWANCES = ("moves", "stops", "removals")
 PLANNED, DONE, FAILED, NOT_ALLOWED, IMPOSSIBLE = "planned", "done", "failed", "not allowed", "impossible"
+_Value = TypeVar("_Value")
 
 
 def allowances(typed: Any) -> frozenset[str]:
@@ -35,11 +36,17 @@ def allowances(typed: Any) -> frozenset[str]:
     return frozenset(found)
 
 
-@dataclass(slots=True)
+@dataclass(slots=True, eq=False)
 class ApplyStep:
-    """A change, as it is listed. :ivar needs: of ``allow``. :ivar why: it failed, or is impossible.
+    """A change, as it is listed. A run takes no other steps than those of its plan.
 
-    :ivar bytes: that it copies, and the ``seconds`` that it takes: both estimates.
+    :ivar what: says all that it does, because the ID of the plan is made of it.
+    :ivar needs: words of ``allow``.
+    :ivar why: it is impossible, or has failed.
+    :ivar after: steps without which it is not taken.
+    :ivar bytes: that it copies, an estimate.
+    :ivar seconds: that it takes, an estimate.
+    :ivar replicas: how many it removes.
     """
 
     area: str
@@ -47,9 +54,26 @@ class ApplyStep:
     action: Callable[[], Any] = field(repr=False)
     needs: frozenset[str] = field(default=frozenset(), kw_only=True)
     why: str = field(default="", kw_only=True)
+    after: list[ApplyStep] = field(default_factory=list, kw_only=True, repr=False)
+    warnings: list[str] = field(default_factory=list, kw_only=True)
     bytes: int = field(default=0, kw_only=True)
     seconds: float = field(default=0.0, kw_only=True)
+    replicas: int = field(default=0, kw_only=True)
     state: str = field(default=PLANNED, kw_only=True)
+
+    def rests_on(self, steps: Iterable[ApplyStep]) -> ApplyStep:
+        """Make it wait for earlier steps. It needs their consent too, and is impossible if one of them is."""
+        for step in steps:
+            self.after.append(step)
+            self.needs |= step.needs
+            if step.why and not self.why:
+                self.why = f"It needs a step that is not possible: {step.what}."
+        return self
+
+    @property
+    def unmet(self) -> ApplyStep | None:
+        """Return an earlier step that it waits for in vain."""
+        return next((step for step in self.after if step.state != DONE), None)
 
     def as_dict(self) -> dict[str, Any]:
         needs = [word for word in ALLOWANCES if word in self.needs]
@@ -68,16 +92,19 @@ def impossible(area: str, what: str, why: str) -> ApplyStep:
 class ApplyRun(Report):
     """As a report, it shows the progress of a step and keeps the lease meanwhile.
 
-    :ivar options: of the module. :ivar seen: the cluster before the current stage.
+    :ivar options: of the module.
+    :ivar accept: findings about guests and about disks.
+    :ivar seen: the cluster when the plan was made.
     """
 
     session: Session
     options: Mapping[str, Any]
-    allow: frozenset[str]
+    accept: frozenset[str]
     policy: Policy
     seen: Comparison
     report: Report
     host_of: HostOf | None
+    encryption: Encryption
     exits: contextlib.ExitStack
     warnings: list[str] = field(default_factory=list)
     lease: Lease | None = None
@@ -101,27 +128,33 @@ class ApplyRun(Report):
         self.session.insist(self.lease.check)
         return self.lease
 
-    def judged(self, steps: Iterable[ApplyStep]) -> list[ApplyStep]:
-        """Return the steps, with those marked that cannot or may not be taken."""
-        found = list(steps)
-        for step in found:
-            step.state = IMPOSSIBLE if step.why else PLANNED if step.needs <= self.allow else NOT_ALLOWED
-        return found
+    def rehearse(self, step: ApplyStep, check: Callable[[], _Value]) -> _Value | None:
+        """Return the result of a check that writes nothing. If it refuses, the step is impossible."""
+        try:
+            return self.session.insist(check)
+        except TransientError:
+            raise
+        except MobilityError as refusal:
+            step.why = step.why or refusal.message
+            return None
 
-    def take(self, steps: Sequence[ApplyStep]) -> None:
-        """Take the steps that are planned. One that fails stops no other."""
-        for step in (step for step in steps if step.state == PLANNED):
-            self.say(step.what)
-            try:
-                result = step.action()
-            except NotOwner:
-                raise
-            except MobilityError as error:
-                step.state, step.why = FAILED, error.message
-                self.say(f"  {error.message}", "red")
-            else:
-                step.state = DONE
-                self.warnings += result.get("warnings", ()) if isinstance(result, Mapping) else ()
+    def take(self, step: ApplyStep) -> None:
+        """Take a planned step. If it fails, that only stops the steps that rest on it."""
+        if step.unmet is not None:
+            step.state, step.why = IMPOSSIBLE, f"It needs a step that was not done: {step.unmet.what}."
+            return
+        self.say(step.what)
+        try:
+            result = step.action()
+        except NotOwner:
+            raise
+        except MobilityError as error:
+            step.state, step.why = FAILED, error.message
+            self.say(f"  {error.message}", "red")
+            return
+        step.state = DONE
+        if isinstance(result, Mapping):
+            self.warnings += result.get("warnings", ())
 
     def say(self, text: str, colour: str | None = None) -> None:
         self.report.say(text, colour)

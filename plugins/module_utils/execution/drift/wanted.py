@@ -12,6 +12,7 @@ from ...api.errors import Invalid
 from ...inputs.placement import parse_placement
 from ...inputs.values import names_in, options_in, yes_or_no
 from ...model.datacenter import PROPERTIES, check_network
+from ...model.known_guests import KnownGuests, parse_known
 from ...model.meant import meant
 from ...model.placement import WantedRule
 from ...model.quantity import kib, megabytes
@@ -19,10 +20,12 @@ from ...model.schedule import DEFAULT
 from ...model.thresholds import Thresholds
 from ...model.zfs_storage import ZfsDefinition
 from ...planning.drift.network import KEYS, NETWORKS, Options
-from ..storage.zfs_standard import standards
+from ..storage.zfs_standard import absent_storages, standards
 
 _NETWORK = "migration_network_"
 VARIABLES = (
+    "pve_cluster",
+    "pve_guests",
     "pve_exact",
     "zfs_storage_standard",
     "zfs_storage_accept",
@@ -37,6 +40,10 @@ WANTED_OPTIONS: dict[str, dict[str, Any]] = {
     "host_facts": {"type": "list", "elements": "dict", "default": []},
 }
 """The action of a module reads ``file``, or else the variables of the host, into ``wanted``."""
+NOTHING_WANTED = (
+    "No variable says how the cluster should be. Write a file with the playbook pve.mobility.export, and add it with"
+    " -e @cluster.yml."
+)
 _JOB = ("schedule", "rate", "comment", "enabled", "skip_freeze")
 _RULE = ("name", "guests", "replicas", "sets", "query", *_JOB, "spread", "per_replica")
 _JOB_DEFAULTS = {"schedule": DEFAULT, "rate": 0, "comment": "", "skip_freeze": False}
@@ -48,10 +55,18 @@ class Wanted:
 
     :ivar exact: what is left out has to be at its default. :ivar rules: as ``replication_policy`` takes them.
     :ivar ha: HA rules have to keep guests on the nodes with their data. :ivar links: their minimum speed and MTU.
+    :ivar cluster: ``name`` and ``ca_fingerprint`` of the cluster that the file is for, as far as it says.
+    :ivar guests: those that existed when the file was written.
+    :ivar absent: storages to remove, each with the target for its disks, which may be empty.
+    :ivar blank: variables that are there, but have no content.
     """
 
+    cluster: Mapping[str, str]
+    guests: KnownGuests | None
+    blank: frozenset[str]
     exact: bool
     storages: tuple[ZfsDefinition, ...] | None
+    absent: Mapping[str, str]
     storage_accept: frozenset[str]
     options: Options
     isolated: bool
@@ -67,11 +82,18 @@ def read_wanted(variables: Any) -> Wanted:
     given = options_in(variables or {}, VARIABLES, "wanted")
     exact = yes_or_no(given.get("pve_exact", False), "pve_exact")
     unsaid: dict[str, Any] = {"zfs_storage_standard": {}, "replication_rules": []} if exact else {}
+    if not _says_something(given):
+        raise Invalid(NOTHING_WANTED)
     given = unsaid | given
+    storages = _storages(given.get("zfs_storage_standard"))
     links = {name: _number(given.get(_NETWORK + name, 0), float, _NETWORK + name) for name in ("min_speed", "min_mtu")}
     wanted = Wanted(
+        cluster=_cluster(given.get("pve_cluster") or {}),
+        guests=parse_known(given.get("pve_guests")),
+        blank=frozenset(str(name) for name, value in variables.items() if not value),
         exact=exact,
-        storages=_storages(given.get("zfs_storage_standard")),
+        storages=storages,
+        absent=absent_storages(given.get("zfs_storage_standard") or {}, "zfs_storage_standard"),
         storage_accept=frozenset(names_in(given.get("zfs_storage_accept", ()), "zfs_storage_accept")),
         options=_options(given, exact),
         isolated=yes_or_no(given.get(f"{_NETWORK}isolated", False), f"{_NETWORK}isolated"),
@@ -83,11 +105,19 @@ def read_wanted(variables: Any) -> Wanted:
         placement=parse_placement(given.get("pve_placement")),
     )
     if wanted.storages is None and not (wanted.options or wanted.rules or wanted.placement):
-        raise Invalid(
-            "No variable says how the cluster should be. Write a file with the playbook pve.mobility.export, and add it"
-            " with -e @cluster.yml."
-        )
+        raise Invalid(NOTHING_WANTED)
     return wanted
+
+
+def _says_something(given: Mapping[str, Any]) -> bool:
+    """``pve_exact`` alone is what remains of a file that was cut short, unless it is the export of a bare cluster."""
+    said = {name for name, value in given.items() if value} - {"pve_exact"}
+    return bool(said - {"pve_cluster"}) or ("pve_cluster" in said and "pve_guests" in given)
+
+
+def _cluster(value: Any) -> dict[str, str]:
+    given = options_in(value, ("name", "ca_fingerprint"), "pve_cluster")
+    return {key: str(text) for key, text in given.items() if text}
 
 
 def _storages(value: Any) -> tuple[ZfsDefinition, ...] | None:

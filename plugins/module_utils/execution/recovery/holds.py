@@ -38,6 +38,11 @@ def jobs_of(run: Recovery, guest: Guest) -> list[ReplicationJob]:
 def holds_for(run: Recovery, rescue: Rescue) -> list[Hold]:
     """The job to the node that gets the guest is reversed by the move, and then leads to the dead node."""
     jobs = jobs_of(run, rescue.guest)
+    if rescue.state == "planned":
+        # Reversed, a job that is marked for removal would delete the old disks, even if it is disabled.
+        every = effective(run.state.jobs_of(rescue.guest.vmid), rescue.guest.node)
+        needed = (rescue.target, *rescue.newer_on)
+        jobs += [replace(job, source=rescue.guest.node) for job in every if job.removing and job.target in needed]
     if rescue.state == "ha":
         # With several replicas, it is not known yet which job that will be.
         return [(job, run.node) for job in jobs if len(jobs) == 1]
@@ -66,8 +71,8 @@ def hold(run: Recovery, holds: Collection[Hold]) -> None:
         unsaved={*unsaved_copies(run.record), *(RecordedGuest(job.guest, node) for job, node in holds)},
     )
     for job, _node in holds:
-        if not (job.disabled and holder(job)):
-            change_job(run, job, replace(with_holder(job, run.node), disabled=True))
+        if job.removing or not (job.disabled and holder(job)):
+            change_job(run, job, replace(with_holder(job, run.node), disabled=True, removing=None))
 
 
 def change_job(run: Recovery, before: ReplicationJob | None, after: ReplicationJob | None) -> None:

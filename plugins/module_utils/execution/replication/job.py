@@ -157,6 +157,7 @@ def _decide(session: Session, request: ReplicationRequest) -> GuestPlan:
     if (request.sync_now or request.wait_for_sync) and (held := [job for job in todo.held if job in todo.kept]):
         raise Conflict(f"Job {held[0].id} cannot run while a recovery holds it. See pve.mobility.status.")
     _refuse_unreachable(todo, request)
+    _refuse_last_copy(todo, request)
     return todo
 
 
@@ -234,6 +235,22 @@ def _refuse_unreachable(todo: GuestPlan, request: ReplicationRequest) -> None:
             f"{what}, because {', '.join(offline)} is offline. Bring it back, or {fix}.",
             node=offline[0],
             guest=todo.guest.vmid,
+        )
+
+
+def _refuse_last_copy(todo: GuestPlan, request: ReplicationRequest) -> None:
+    """:raises NodeUnreachable: the guest's own disks are out of reach, and no other job would keep a copy in reach."""
+    guest = todo.guest
+    if not guest.node or todo.online(guest.node) or request.cleanup == "keep":
+        return
+    lost = [job.target for job in todo.removed if todo.online(job.target)]
+    staying = [job for id, job in todo.before.items() if id in todo.after and todo.online(job.target)]
+    if lost and not staying:
+        raise NodeUnreachable(
+            f"{guest.node} is offline, so the replica of {guest.label} on {', '.join(lost)} is its last copy in reach."
+            " Bring the node back, or run pve.mobility.recover_node first. cleanup: keep leaves the copy there.",
+            node=guest.node,
+            guest=guest.vmid,
         )
 
 

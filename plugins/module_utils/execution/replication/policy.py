@@ -66,9 +66,9 @@ def run(session: Session, request: PolicyRequest, check: bool = False) -> dict[s
     """
     rights = read_rights(session)
     require(rights, HA_USES[request.ha], "to restrict HA to nodes with a copy (not with ha: ignore)")
-    first = todo = _plan(session, request)
+    first = todo = plan_jobs(session, request)
     if any(item.changes for item in first.plans) and (newer := newest_first(session)) is not session:
-        session, first = newer, _plan(newer, request)
+        session, first = newer, plan_jobs(newer, request)
         todo = first
     unseen = _unseen(rights, request, first.resources)
     _check(session, first)
@@ -79,7 +79,7 @@ def run(session: Session, request: PolicyRequest, check: bool = False) -> dict[s
         failed.clear()
         if _write(session, todo.ready, done, failed):
             break
-        todo = _plan(session, request)
+        todo = plan_jobs(session, request)
     holders = {item.guest.sid: _holders(item) for item in todo.plans if item.replicas and item.after}
     ha = judge(holders, resources, rules)
     made = []
@@ -99,7 +99,7 @@ def run(session: Session, request: PolicyRequest, check: bool = False) -> dict[s
     return result | {"requests": session.sent, "warnings": notes, "diff": diff(first.ready)}
 
 
-def _plan(session: Session, request: PolicyRequest) -> PolicyPlan:
+def plan_jobs(session: Session, request: PolicyRequest) -> PolicyPlan:
     """Read the cluster and compare it with the policy. Only guests whose jobs would change are looked at closely."""
     resources = read_resources(session)
     for name in request.nodes:

@@ -48,7 +48,7 @@ def run(
     report.findings(result["findings"])
     work = decision.work
     if work is not None:
-        _check_rights(session, work)
+        check_rights(session, work)
     if work is None or check:
         return result
     work.afterwards = afterwards
@@ -67,7 +67,7 @@ def run(
         raise disk_outcome.lost(work, silence) from None
 
 
-def _check_rights(session: Session, work: DiskWork) -> None:
+def check_rights(session: Session, work: DiskWork) -> None:
     """:raises PermissionDenied: a move would be refused, perhaps after the guest was shut down for it."""
     uses = ["move_disk"] if any(step.task is None for step in work.steps) else []
     uses += ["move_disk.stop"] if work.restart else []

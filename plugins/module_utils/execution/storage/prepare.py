@@ -9,7 +9,7 @@ needed the state of the guest, its snapshots and its replication jobs.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -57,7 +57,10 @@ from .work import DiskStep, DiskWork
 
 @dataclass(slots=True)
 class DiskDecision:
-    """:ivar there: disks that need no move. :ivar work: what has to be done, None if nothing."""
+    """:ivar there: disks that need no move. :ivar work: what has to be done, None if nothing.
+
+    :ivar moves: the facts by which the disks were judged.
+    """
 
     guest: Guest
     config: GuestConfig
@@ -67,6 +70,7 @@ class DiskDecision:
     findings: list[Finding] = field(default_factory=list)
     orphans: Orphans = field(default_factory=Orphans)
     warnings: list[str] = field(default_factory=list)
+    moves: Sequence[DiskMove] = ()
 
 
 def decide_disks(
@@ -101,7 +105,7 @@ def _decide(session: Session, request: DiskRequest, guest: Guest, reading: Stora
     config = read.config(session, guest)
     disks = wanted_disks(guest, config, request)
     there = tuple(disk for disk in disks if request.is_met_by(disk))
-    to_move = [*(disk for disk in disks if disk not in there), *_half_renamed(session, config, there)]
+    to_move = [*(disk for disk in disks if disk not in there), *_half_renamed(session, request, config, there)]
     decision = DiskDecision(guest, config=config, request=request, there=there)
     if not to_move:
         decision.warnings = _unknown_source(session, guest, request) if not disks else []
@@ -113,7 +117,9 @@ def _decide(session: Session, request: DiskRequest, guest: Guest, reading: Stora
     if upid is None and config.lock is not None:
         how = remedy(guest, config.lock)
         raise Locked(f"{guest.label} on {guest.node} is locked ({config.lock}): {how}.", lock=config.lock)
-    moves = _facts(session, decision, to_move, reading)
+    decision.moves = moves = _facts(session, decision, to_move, reading)
+    if request.only_new_id and not all(move.renamed for move in moves):
+        raise Conflict(f"{request.storage} is not another ID of the storage of these disks of {guest.label}.")
     decision.work = work = DiskWork(
         guest,
         request,
@@ -129,7 +135,8 @@ def _decide(session: Session, request: DiskRequest, guest: Guest, reading: Stora
         decision.findings = list(judge_disks([move for move in moves if move.disk.key not in started]))
         what = f"Disks of {guest.label} cannot move to {request.storage}"
         refuse_blocking(what, decision.findings, request.accept, request.preflight)
-    _same_volumes(session, work)
+    if request.planned is None:
+        _same_volumes(session, work)
     _power(session, work, rows)
     if work.phase == "stop" and is_controller(config.name, config.nics):
         decision.findings.append(replace(stops_controller(guest.label), guest=guest.vmid))
@@ -147,7 +154,7 @@ def _unknown_source(session: Session, guest: Guest, request: DiskRequest) -> lis
     return [f"No disk of {guest.label} is on {source}: {why}.{hint}"]
 
 
-def _half_renamed(session: Session, config: GuestConfig, there: Sequence[Disk]) -> list[Disk]:
+def _half_renamed(session: Session, request: DiskRequest, config: GuestConfig, there: Sequence[Disk]) -> list[Disk]:
     """Return disks whose change of the storage ID was interrupted: an unused disk still names them by the old ID."""
     pairs = [
         (disk, other)
@@ -157,8 +164,8 @@ def _half_renamed(session: Session, config: GuestConfig, there: Sequence[Disk]) 
         and other.storage != disk.storage
         and other.volid.partition(":")[2] == disk.volid.partition(":")[2]
     ]
-    rows = session.get("/storage", fresh=60.0) if pairs else ()
-    known = places(rows, rows)
+    rows = session.get("/storage") if pairs else ()
+    known = _places(request, rows, rows)
     return [
         replace(disk, volid=other.volid, storage=other.storage)
         for disk, other in pairs
@@ -230,9 +237,14 @@ def _facts(
     session: Session, decision: DiskDecision, disks: Sequence[Disk], reading: StorageReading | None
 ) -> list[DiskMove]:
     guest, config, request = decision.guest, decision.config, decision.request
-    rows = session.get("/storage", fresh=60.0) or ()
+    # The target of a single move may have been defined a moment ago.
+    rows = session.get("/storage", fresh=60.0 if reading is not None else 0.0) or ()
+    status = session.get(f"/nodes/{guest.node}/storage", {"format": True})
+    if request.planned is not None:
+        status = [*status, _planned_status(session, guest.node, request.planned)]
+        rows = [*(row for row in rows if row["storage"] != request.storage), request.planned]
     defined = [storage(row) for row in rows]
-    known = places(session.get(f"/nodes/{guest.node}/storage", {"format": True}), rows)
+    known = _places(request, status, rows)
     sources = {str(disk.storage) for disk in disks}
     if request.storage in known and known[request.storage].zfs is not None:
         concerned = {name: place for name, place in known.items() if name in (*sources, request.storage)}
@@ -285,6 +297,29 @@ def _facts(
     return [with_encryption(request.encryption, move) for move in moves]
 
 
+def _places(
+    request: DiskRequest, status: Iterable[Mapping[str, Any]], definitions: Iterable[Mapping[str, Any]]
+) -> dict[str, StoragePlace]:
+    known = places(status, definitions)
+    if request.only_new_id:
+        return {name: replace(place, layout={}) for name, place in known.items()}
+    return known
+
+
+def _planned_status(session: Session, node: str, definition: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the row that the node will report for a ZFS storage once it has this definition."""
+    datasets = session.get(f"/nodes/{node}/scan/zfs", fresh=60.0) or ()
+    dataset: Mapping[str, Any] = next((row for row in datasets if row["pool"] == definition["pool"]), {})
+    return {
+        **definition,
+        "enabled": storage(definition).on(node),
+        "active": bool(dataset),
+        "total": dataset.get("size", 0),
+        "avail": dataset.get("free", 0),
+        "formats": {"supported": ["raw", "subvol"], "default": "raw"},
+    }
+
+
 def read_balancing(session: Session) -> ClusterOptions | None:
     """Return the options that say when HA moves guests by itself; None if the user may not read them."""
     try:
@@ -300,9 +335,9 @@ def with_encryption(encryption: Encryption | None, move: DiskMove) -> DiskMove:
     if encryption is None:
         return replace(move, encrypted=None)
     node, target = move.guest.node, move.target.pool
-    move = replace(move, encrypted=encryption.of_volume(node, move.source.pool, move.disk.volid))
+    move = replace(move, encrypted=encryption.of(node, move.source.pool, move.disk.volid))
     if move.encrypted and target is not None:
-        return replace(move, target_encrypted=encryption.of_new_volume(node, target))
+        return replace(move, target_encrypted=encryption.of(node, target, None))
     return move
 
 

@@ -28,6 +28,8 @@ class DiskRequest:
 
     :ivar disks: keys; empty for all that are part of the guest. ``timeout`` in seconds, 0 for none.
     :ivar encryption: tells which datasets are encrypted; None if nobody can be asked.
+    :ivar only_new_id: nothing may be copied, even if the two IDs would store new volumes differently.
+    :ivar planned: for a check: the definition of the ZFS target as it will be, in the form of ``GET /storage``.
     """
 
     guest: str
@@ -44,6 +46,8 @@ class DiskRequest:
     timeout: float = 3600.0
     on_timeout: str = "leave"
     encryption: Encryption | None = field(default=None, compare=False)
+    only_new_id: bool = False
+    planned: Mapping[str, Any] | None = field(default=None, compare=False)
 
     def format_of(self, disk: Disk) -> str | None:
         """Return the wanted format. The emulated TPM only works with raw, so its state keeps that."""

@@ -35,7 +35,7 @@ from ..snapshot.history import HistoryReading
 from ..snapshot.reader import Reader
 from .zfs_nodes import NodeZfs, on_nodes, read_configs, read_nodes, read_volumes, refuse_unknown
 
-_KEYS = ("pool", "content", "nodes", "sparse", "blocksize", "mountpoint", "bwlimit", "disable")
+_KEYS = ("pool", "content", "nodes", "sparse", "blocksize", "mountpoint", "bwlimit", "disable", "state", "move_to")
 _DEFAULTS = {"nodes": [], "disable": False}
 """By default, a standard storage is enabled on every node."""
 _RENAMED = re.compile(r"^volume '([^:']+):[^']*' is '([^:']+):[^']*' on the target")
@@ -48,7 +48,31 @@ def standards(options: Mapping[str, Any], option: str = "storages") -> tuple[Zfs
     """
     if not options:
         raise Invalid(f"{option}: name at least one storage with its dataset, such as {{tank: {{pool: tank/vm}}}}.")
-    return tuple(_standard(name, options[name], f"{option}.{name}") for name in sorted(options, key=str))
+    absent = absent_storages(options, option)
+    names = [name for name in sorted(options, key=str) if str(name) not in absent]
+    return tuple(_standard(name, options[name], f"{option}.{name}") for name in names)
+
+
+def absent_storages(options: Mapping[str, Any], option: str) -> dict[str, str]:
+    """Return the IDs with ``state: absent``, each with its ``move_to``, which may be empty. ``apply`` removes them.
+
+    :raises Invalid: it makes no sense.
+    """
+    found = {}
+    for name, typed in options.items():
+        where = f"{option}.{name}"
+        given = options_in(typed, _KEYS, where) if isinstance(typed, Mapping) else {}
+        state = str(given.get("state", "present")).lower()
+        if state not in ("present", "absent"):
+            raise Invalid(f"{where}: state must be present or absent, not {state}.")
+        if state == "absent":
+            found[str(name)] = str(given.get("move_to", "")).strip()
+        elif "move_to" in given:
+            raise Invalid(f"{where}: move_to empties the storage, so it needs state: absent.")
+    for name, target in found.items():
+        if target in found:
+            raise Invalid(f"{option}.{name}: move_to names {target}, which is to be absent too. Name one that stays.")
+    return found
 
 
 def _standard(name: Any, typed: Any, where: str) -> ZfsDefinition:

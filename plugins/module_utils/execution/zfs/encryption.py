@@ -22,14 +22,12 @@ class Encryption:
         self._listed: dict[tuple[str, str], dict[str, bool]] = {}
         self._without_shell: set[str] = set()
 
-    def of_new_volume(self, node: str, dataset: str) -> bool | None:
-        """:param dataset: of the storage, from which a new volume inherits its key."""
-        return self._below(node, dataset).get(dataset)
-
-    def of_volume(self, node: str, dataset: str, volid: str) -> bool | None:
+    def of(self, node: str, dataset: str, volid: str | None) -> bool | None:
+        """:param dataset: of the storage. :param volid: None for a new volume, which inherits from the dataset."""
+        listed = self._below(node, dataset)
         # The ID of a linked clone begins with that of its base.
-        name = volid.partition(":")[2].rpartition("/")[2]
-        return self._below(node, dataset).get(f"{dataset}/{name}", self.of_new_volume(node, dataset))
+        name = (volid or "").partition(":")[2].rpartition("/")[2]
+        return listed.get(f"{dataset}/{name}", listed.get(dataset))
 
     def _below(self, node: str, dataset: str) -> dict[str, bool]:
         if (node, dataset) not in self._listed:

@@ -6,13 +6,15 @@ from __future__ import annotations
 
 import ipaddress
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
 from ...checks.migration_network import COROSYNC, prove
+from ...model.cluster import Guest
 from ...model.grouped import grouped
 from ...model.ha_config import HaRule
+from ...model.known_guests import known_text
 from ...model.placement import APART, TOGETHER, PlacementRule
 from ...model.propstring import natural, words
 from ...model.quantity import few, joined
@@ -39,9 +41,38 @@ class Section:
 
 
 def sections(found: FoundCluster) -> list[Section]:
-    exact = Section("What this file leaves out must be at its default. Remove this to check only what it names.")
+    """``pve_exact`` comes last: a file that is cut short then says nothing about the rest."""
+    state = found.state
+    cluster = Section("Remove this to use the file for other clusters too.")
+    identity = {"name": state.name, "ca_fingerprint": state.ca_fingerprint}
+    cluster.variables["pve_cluster"] = {key: value for key, value in identity.items() if value}
+    guests = Section("The guests that this file knows, so that a new one is not taken for one that was deleted")
+    guests.variables["pve_guests"] = known_text(state.guests)
+    exact = Section("Everything else must be at its default. Remove this to check only what the file names.")
     exact.variables["pve_exact"] = True
-    return [exact, _storages(found), _network(found), _replication(found), _placement(found)]
+    replication, placement = _replication(found), _placement(found)
+    for section in (replication, placement):
+        for rules in section.variables.values():
+            section.notes.extend(selector_notes(state.guests, rules if isinstance(rules, list) else []))
+    return [cluster, _storages(found), _network(found), replication, placement, guests, exact]
+
+
+def selector_notes(guests: Sequence[Guest], rules: Iterable[Mapping[str, Any]]) -> Iterator[str]:
+    """Offer a tag or a pool that selects exactly the guests that a rule lists."""
+    selectors: dict[frozenset[int], str] = {}
+    pools = grouped((guest.pool, guest.vmid) for guest in guests if guest.pool)
+    tags = grouped((tag, guest.vmid) for guest in guests for tag in guest.tags)
+    for key, members in (("pools", pools), ("tags", tags)):
+        selectors |= {frozenset(vmids): f"{{{key}: [{word}]}}" for word, vmids in sorted(members.items(), reverse=True)}
+    for rule in rules:
+        listed = rule.get("guests")
+        if not isinstance(listed, list) or not all(isinstance(vmid, int) for vmid in listed):
+            continue
+        if selector := selectors.get(frozenset(listed)):
+            yield (
+                f"guests: {selector} selects exactly the guests of '{rule.get('name', listed[0])}'. With it, the rule"
+                " follows as guests come and go."
+            )
 
 
 # ---------------------------------------------------------------- storages
@@ -173,7 +204,7 @@ def _rule(
     nodes: Sequence[str], usual: _JobSettings, others: Sequence[tuple[str, _JobSettings]], vmids: list[int]
 ) -> dict[str, Any]:
     rule: dict[str, Any] = {
-        "name": f"{joined(nodes)} at {dict(usual)['schedule']}",
+        "name": rule_name(nodes, dict(usual)["schedule"]),
         "guests": vmids,
         "replicas": list(nodes),
     }
@@ -185,6 +216,10 @@ def _rule(
             {"node": node, **dict(item for item in own if item not in usual)} for node, own in others
         ]
     return rule
+
+
+def rule_name(nodes: Sequence[str], schedule: str) -> str:
+    return f"{joined(nodes)} at {schedule}"
 
 
 def _with_unique_names(rules: Sequence[dict[str, Any]]) -> Iterator[dict[str, Any]]:

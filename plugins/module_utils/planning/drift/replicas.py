@@ -4,13 +4,16 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 
 from ...model.cluster import Guest
 from ...model.propstring import natural
+from ...model.quantity import joined
 from ...model.recovery import holder
 from ...model.replication import ReplicationJob
+from ...model.state import ClusterState
 from ..replication.ha_rules import HaJudgement, judge
 from ..replication.policy import PolicyRule
 from ..replication.replica_set import Settings
@@ -18,6 +21,7 @@ from .found import DRIFTED, MAINTENANCE, NO_NAMES, OK, REPLICAS, UNKNOWN, FoundC
 
 Rules = Mapping[int, "PolicyRule | None"]
 """By VMID; None if its rule depends on names that are unknown."""
+_VOLUME = re.compile(r" ([\w.-]+):(?:vm|subvol|base|basevol)-\d+-")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -49,6 +53,16 @@ class Replicas:
         return [target for target, job in self.jobs.items() if target not in self.wanted and not holder(job)]
 
     @property
+    def wanted_jobs(self) -> dict[str, ReplicationJob]:
+        """Return the jobs as they should be, by target."""
+        guest, differing, jobs = self.guest, {*self.missing, *self.changed}, {}
+        for target, settings in self.wanted.items():
+            new = ReplicationJob(f"{guest.vmid}-{target}", guest=guest.vmid, source=guest.node, target=target)
+            job = self.jobs.get(target, new)
+            jobs[target] = settings.applied(job) if target in differing else job
+        return jobs
+
+    @property
     def outside(self) -> bool:
         return self.rule is not None and not self.wanted
 
@@ -78,23 +92,45 @@ def _node(found: FoundCluster, guest: Guest, rule: PolicyRule) -> str:
 
 def replica_items(found: FoundCluster, rules: Rules, exact: bool) -> Iterator[Item]:
     for item in replicas(found, rules, exact):
-        yield _item(item)
+        yield _item(found.state, item)
     for guest in (guest for guest in found.state.guests if guest.vmid in rules and rules[guest.vmid] is None):
         yield Item(REPLICAS, guest.label, UNKNOWN, wanted="as its rule says", found=NO_NAMES)
 
 
-def _item(item: Replicas) -> Item:
+def _item(state: ClusterState, item: Replicas) -> Item:
     guest, rule = item.guest, item.rule
     if rule is not None and item.outside:
         wanted = f"on a node of the sets of '{rule.name}'"
         return Item(REPLICAS, guest.label, DRIFTED, wanted=wanted, found=f"on {guest.node}")
-    wanted_jobs = []
-    for target, settings in item.wanted.items():
-        job = item.jobs.get(target) or ReplicationJob("", guest=guest.vmid, source=guest.node, target=target)
-        wanted_jobs.append(settings.applied(job) if target in (*item.missing, *item.changed) else job)
-    return compared(
-        REPLICAS, guest.label, wanted=described(wanted_jobs), found=described(item.jobs.values()), same=not item.drifted
-    )
+    found = described(item.jobs.values())
+    if cut_off := [job.target for job in item.jobs.values() if _lacks_storage(state, job)]:
+        found += f"; a storage of its disks is not available on {joined(cut_off)}"
+    same = not item.drifted and not cut_off
+    return compared(REPLICAS, guest.label, wanted=described(item.wanted_jobs.values()), found=found, same=same)
+
+
+def _lacks_storage(state: ClusterState, job: ReplicationJob) -> bool:
+    """Its error names the volumes, which saves reading the configurations of all guests."""
+    storages = map(state.storage, _VOLUME.findall(job.error or "") if job.fail_count else ())
+    return any(storage is not None and not storage.on(job.target) for storage in storages)
+
+
+def change_in_words(before: ReplicationJob, after: ReplicationJob) -> list[str]:
+    """Return what changes in a job, such as ``change the schedule of its job to pve2 from */15 to */5``."""
+    job, parts = f"its job to {before.target}", []
+    if before.schedule != after.schedule:
+        parts.append(f"change the schedule of {job} from {before.schedule} to {after.schedule}")
+    if before.rate != after.rate:
+        parts.append(f"limit {job} to {after.rate:g} MB/s" if after.rate else f"remove the rate limit of {job}")
+    if before.comment != after.comment:
+        parts.append(
+            f"set the comment of {job} to '{after.comment}'" if after.comment else f"clear the comment of {job}"
+        )
+    if before.skip_freeze != after.skip_freeze:
+        parts.append(f"let {job} {'skip' if after.skip_freeze else 'do'} the freeze of file systems")
+    if before.disabled != after.disabled:
+        parts.append(f"{'disable' if after.disabled else 'enable'} {job}")
+    return parts
 
 
 def described(jobs: Iterable[ReplicationJob]) -> str:

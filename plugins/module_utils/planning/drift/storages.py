@@ -10,13 +10,12 @@ from typing import Any
 
 from ...model.cluster import Guest
 from ...model.disk import Disk, DiskKind
-from ...model.disk_move import places
 from ...model.guest_config import GuestConfig
 from ...model.propstring import words
 from ...model.quantity import count, few
-from ...model.storage import DISK_CONTENT, DISKS, limits, takes_disks
+from ...model.storage import DISKS, limits, takes_disks
 from ...model.storage_types import ZFS
-from ...model.zfs_storage import CONTENT, Fixed, ZfsDefinition, distance, plan, values_of
+from ...model.zfs_storage import CONTENT, Fixed, StorageChange, ZfsDefinition, plan, values_of
 from .found import DRIFTED, MAINTENANCE, NOT_SET, OK, STORAGES, UNKNOWN, FoundCluster, Item, compared
 
 
@@ -24,7 +23,7 @@ from .found import DRIFTED, MAINTENANCE, NOT_SET, OK, STORAGES, UNKNOWN, FoundCl
 class GuestOnStorage:
     """A guest that has to leave a storage.
 
-    :ivar target: empty if no wanted storage can take its disks. :ivar renamed: only the storage ID changes.
+    :ivar target: empty if the file names none. :ivar renamed: only the storage ID changes.
     :ivar keys: the disks for ``move_disk``. :ivar rest: what the API cannot move, such as the disks of snapshots.
     """
 
@@ -38,28 +37,78 @@ class GuestOnStorage:
 
 
 def completed(want: ZfsDefinition, row: Mapping[str, Any] | None, exact: bool) -> ZfsDefinition:
-    """Return the definition with what goes without saying. :param exact: what it leaves out has its default."""
+    """Return the definition with what goes without saying.
+
+    :param exact: what it leaves out has its default.
+
+    The mount point has none: it is where ZFS has put the dataset.
+    """
     there = values_of(row or {})
     if want.content is None and (exact or takes_disks(words(there.get("content"))) != DISKS):
         want = replace(want, content=CONTENT)
     if not exact:
         return want
-    usual = f"/{want.pool}"
     return replace(
         want,
         sparse=bool(want.sparse),
         blocksize=want.blocksize or "",
-        mountpoint=want.mountpoint or (None if there.get("mountpoint", usual) == usual else usual),
         bwlimit={**dict.fromkeys(limits(there.get("bwlimit"))), **want.bwlimit},
     )
 
 
-def unwanted(found: FoundCluster, wishes: Sequence[ZfsDefinition]) -> list[str]:
-    return sorted(found.zfs.keys() - {want.id for want in wishes})
+def may_leave(row: Mapping[str, Any], wishes: Sequence[ZfsDefinition], absent: Mapping[str, str]) -> bool:
+    """Whether the file may want a storage gone. Leaving it out only counts if it has another ID of the dataset."""
+    name = str(row["storage"])
+    if any(want.id == name for want in wishes):
+        return False
+    return name in absent or any(want.pool == row.get("pool") for want in wishes)
 
 
-def storage_items(found: FoundCluster, wishes: Sequence[ZfsDefinition]) -> Iterator[Item]:
-    """:param wishes: see :func:`completed`."""
+def leaving(found: FoundCluster, wishes: Sequence[ZfsDefinition], absent: Mapping[str, str]) -> dict[str, str]:
+    """Return the storages that are to go, each with the target for its disks; empty if the file names none."""
+    targets = {}
+    for name, row in found.zfs.items():
+        if not may_leave(row, wishes, absent):
+            continue
+        target = absent.get(name) or _other_id(found, row, wishes)
+        if target or name in absent:
+            targets[name] = target
+    return targets
+
+
+def _other_id(found: FoundCluster, row: Mapping[str, Any], wishes: Sequence[ZfsDefinition]) -> str:
+    """Return the wanted ID of the same dataset: that for the most of its nodes, then a new one, then the most alike."""
+    everywhere = [node.name for node in found.state.nodes]
+    own = set(words(row.get("nodes")) or everywhere)
+    ranked = []
+    for want in wishes:
+        common = own.intersection(want.nodes or everywhere)
+        if want.pool == row.get("pool") and common and (not want.disable or row.get("disable")):
+            unlike = (want.blocksize or None) != row.get("blocksize")
+            ranked.append((-len(common), want.id in found.definitions, unlike, want.id))
+    return min(ranked)[-1] if ranked else ""
+
+
+def unnamed(found: FoundCluster, wishes: Sequence[ZfsDefinition], going: Mapping[str, str]) -> list[str]:
+    """Return the storages about which the file says nothing. :param going: see :func:`leaving`."""
+    return sorted(found.zfs.keys() - {want.id for want in wishes} - going.keys())
+
+
+def future_row(found: FoundCluster, wishes: Sequence[ZfsDefinition], name: str) -> Mapping[str, Any]:
+    """Return the definition of a storage as it will be, in the form of ``GET /storage``."""
+    row = found.definitions.get(name)
+    want = next((want for want in wishes if want.id == name), None)
+    try:
+        values = plan(row, want).after if want is not None else None
+    except Fixed:
+        values = None
+    return {"storage": name, "type": ZFS, **values} if values else row or {}
+
+
+def storage_items(
+    found: FoundCluster, wishes: Sequence[ZfsDefinition], going: Mapping[str, str], exact: bool
+) -> Iterator[Item]:
+    """:param wishes: see :func:`completed`. :param going: see :func:`leaving`."""
     for want in wishes:
         row = found.definitions.get(want.id)
         if row is None and STORAGES in found.hidden:
@@ -67,10 +116,22 @@ def storage_items(found: FoundCluster, wishes: Sequence[ZfsDefinition]) -> Itera
         yield definition_item(want, row)
         if row is not None and not want.disable:
             yield from _on_nodes(found, want.id)
-    for name in unwanted(found, wishes):
+    for name in going:
         users = count(len(list(_users(found, name))), "guest")
         text = f"on {found.zfs[name].get('pool')}, used by {users}"
         yield Item(STORAGES, name, DRIFTED, wanted="not defined", found=text)
+    if not exact:
+        return
+    for name in unnamed(found, wishes, going):
+        yield Item(STORAGES, name, DRIFTED, wanted="in the file", found=f"on {found.zfs[name].get('pool')}")
+
+
+def change_in_words(change: StorageChange) -> str:
+    """Return what happens to an existing definition, such as ``set sparse to 1, unset blocksize (was 16k)``."""
+    before = change.before or {}
+    parts = [f"set {key} to {value}" for key, value in sorted(change.put.items())]
+    parts += [f"unset {key} (was {before[key]})" for key in change.delete]
+    return ", ".join(parts)
 
 
 def definition_item(want: ZfsDefinition, row: Mapping[str, Any] | None) -> Item:
@@ -125,27 +186,23 @@ def unread_guests(found: FoundCluster, storage: str) -> list[Guest]:
     ]
 
 
-def departures(found: FoundCluster, wishes: Sequence[ZfsDefinition], source: str) -> list[GuestOnStorage]:
-    """Return the guests that use a storage, those with replicas last."""
-    rows = [_departure(found, wishes, source, guest, config) for guest, config in _users(found, source)]
+def departures(found: FoundCluster, source: str, target: Mapping[str, Any]) -> list[GuestOnStorage]:
+    """Return the guests that use a storage, those with replicas last.
+
+    :param target: its definition; empty if there is none. Within one dataset, nothing is ever copied.
+    """
+    renamed = target.get("type") == ZFS and target.get("pool") == found.zfs[source].get("pool")
+    rows = [
+        _departure(guest, config, source, str(target.get("storage", "")), renamed)
+        for guest, config in _users(found, source)
+    ]
     return sorted(rows, key=lambda item: (bool(found.state.jobs_of(item.guest.vmid)), item.guest.vmid))
 
 
-def _departure(
-    found: FoundCluster, wishes: Sequence[ZfsDefinition], source: str, guest: Guest, config: GuestConfig
-) -> GuestOnStorage:
-    fit = (
-        want
-        for want in wishes
-        if not want.disable
-        and guest.node in (want.nodes or [guest.node])
-        and DISK_CONTENT[guest.type] in takes_disks(want.content or CONTENT)
-    )
-    target = min(fit, key=lambda want: distance(want, str(found.zfs[source].get("pool"))), default=None)
-    renamed = target is not None and is_other_id(found, source, target)
+def _departure(guest: Guest, config: GuestConfig, source: str, target: str, renamed: bool) -> GuestOnStorage:
     keys, rest = [], []
     for disk in (disk for disk in config.disks if disk.storage == source):
-        if twin := _twin(config, disk, target.id if target is not None and renamed else ""):
+        if twin := _twin(config, disk, target if renamed else ""):
             keys.append(twin)
         elif disk.attached or (disk.kind is DiskKind.UNUSED and guest.type == "qemu"):
             keys.append(disk.key)
@@ -157,7 +214,7 @@ def _departure(
     return GuestOnStorage(
         guest=guest,
         source=source,
-        target=target.id if target is not None else "",
+        target=target,
         renamed=renamed,
         keys=tuple(dict.fromkeys(keys)),
         rest=tuple(rest),
@@ -169,14 +226,3 @@ def _twin(config: GuestConfig, disk: Disk, target: str) -> str:
     """Return the disk that an unused one names by its old ID, after an interrupted change of the ID."""
     volid = f"{target}:{disk.volid.partition(':')[2]}"
     return next((other.key for other in config.disks if other.volid == volid and disk.kind is DiskKind.UNUSED), "")
-
-
-def is_other_id(found: FoundCluster, source: str, want: ZfsDefinition) -> bool:
-    """Return whether ``move_disk`` would only change the ID, once the wanted storage is defined."""
-    try:
-        values = plan(found.definitions.get(want.id), want).after or {}
-    except Fixed:
-        return False
-    rows = [found.zfs[source], {"storage": want.id, "type": ZFS, **values}]
-    known = places(rows, rows)
-    return known[source].same_as(known[want.id])

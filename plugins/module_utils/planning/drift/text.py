@@ -13,10 +13,10 @@ from ...model.record import printable
 from .export import Section
 
 WIDTH = 120
-_GUESTS_PER_LINE = 5
+GUESTS_IN_A_LINE = 5
 _PLAIN = re.compile(r"[A-Za-z][\w./-]*(?: [\w./-]+)*|\d+(?:\.\d+){3}/\d+|\d+[kKM]|/[\w./-]+", re.ASCII)
 _KEYWORDS = frozenset({"y", "n", "yes", "no", "on", "off", "true", "false", "null"})
-_TEMPLATE = re.compile(r"\{[{%#]|^#jinja2:")
+TEMPLATE = re.compile(r"\{[{%#]|^#jinja2:")
 
 
 def file_text(cluster: str, sections: Sequence[Section], names: Mapping[int, str]) -> str:
@@ -27,7 +27,7 @@ def file_text(cluster: str, sections: Sequence[Section], names: Mapping[int, str
         for note in section.notes:
             lines += _comment(f"Note: {note}")
         for name, value in section.variables.items():
-            lines += _variable(name, value, names)
+            lines += variable_lines(name, value, names)
     return "\n".join(lines) + "\n"
 
 
@@ -36,8 +36,11 @@ def _comment(text: str) -> list[str]:
     return textwrap.wrap(text, WIDTH, initial_indent="# ", subsequent_indent="# ", break_on_hyphens=False)
 
 
-def _variable(name: str, value: Any, names: Mapping[int, str]) -> Iterator[str]:
-    if isinstance(value, dict) and all(isinstance(item, dict) for item in value.values()):
+def variable_lines(name: str, value: Any, names: Mapping[int, str]) -> Iterator[str]:
+    if name == "pve_guests" and value:
+        yield f"{name}: |"
+        yield from (f"  {line}" for line in value.splitlines())
+    elif isinstance(value, dict) and value and all(isinstance(item, dict) for item in value.values()):
         yield f"{name}:"
         yield from (f"  {_flow(key)}: {_flow(item)}" for key, item in value.items())
     elif isinstance(value, list) and isinstance(value[0], dict):
@@ -62,17 +65,18 @@ def _rule(rule: Mapping[str, Any], names: Mapping[int, str]) -> Iterator[str]:
 
 
 def _guests(vmids: Sequence[int], names: Mapping[int, str]) -> Iterator[str]:
-    def named(some: Sequence[int]) -> str:
-        return "  # " + ", ".join(printable(names.get(vmid) or "?") for vmid in some)
-
-    if len(vmids) <= _GUESTS_PER_LINE:
-        yield f"guests: {_flow(list(vmids))}{named(vmids)}"
+    """A long list has a line for each guest, so that one that comes or goes changes one line."""
+    if len(vmids) <= GUESTS_IN_A_LINE:
+        yield f"guests: {_flow(list(vmids))}  # {named(vmids, names)}"
         return
-    yield "guests: ["
-    for start in range(0, len(vmids), _GUESTS_PER_LINE):
-        some = vmids[start : start + _GUESTS_PER_LINE]
-        yield f"  {', '.join(map(str, some))},{named(some)}"
-    yield "]"
+    yield "guests:"
+    for vmid in vmids:
+        yield f"  - {vmid}  # {named([vmid], names)}"
+
+
+def named(vmids: Sequence[int], names: Mapping[int, str]) -> str:
+    """Return the comment beside IDs."""
+    return ", ".join(printable(names.get(vmid) or "?") for vmid in vmids)
 
 
 def _flow(value: Any) -> str:
@@ -83,10 +87,15 @@ def _flow(value: Any) -> str:
     return _text(value) if isinstance(value, str) else str(value).lower()
 
 
+def is_plain(value: str) -> bool:
+    """Whether YAML reads it as text without quotes."""
+    return bool(_PLAIN.fullmatch(value)) and value.lower() not in _KEYWORDS
+
+
 def _text(value: str) -> str:
     """Return text so that YAML reads it as text, and Ansible does not take it for a template."""
-    if _PLAIN.fullmatch(value) and value.lower() not in _KEYWORDS:
+    if is_plain(value):
         return value
     escaped = value.replace("\\", "\\\\").replace('"', '\\"')
     quoted = '"' + "".join(char if char.isprintable() else f"\\U{ord(char):08x}" for char in escaped) + '"'
-    return f"!unsafe {quoted}" if _TEMPLATE.search(value) else quoted
+    return f"!unsafe {quoted}" if TEMPLATE.search(value) else quoted

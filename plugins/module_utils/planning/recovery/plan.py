@@ -217,7 +217,8 @@ class RescuePlanner:
         if item.elsewhere and "moved-away" not in self.policy.accept:
             problem = "it is locked (migrate), and may run in another cluster (only if it does not: accept=moved-away)"
             return Rescue(item=item, state="blocked", problem=problem)
-        jobs = [job for job in self.state.jobs_of(guest.vmid) if job.removing is None]
+        # Only the guest's own node carries out a removal, so the copy of a job that is marked for it is still there.
+        jobs = self.state.jobs_of(guest.vmid)
         holders = {name for job in jobs for name in (job.source, job.target)} - {"", guest.node}
         offers, reasons, times = [], [], {}
         for node in self.state.nodes:

@@ -11,6 +11,7 @@ from ...checks.finding import Finding, Severity, block, finding, warn
 from ...model.cluster import Guest
 from ...model.disk_move import StoredVolume
 from ...model.propstring import by_name, natural
+from ...model.quantity import count
 from ...model.storage import Storage, takes_disks
 from ...model.storage_types import ZFS
 from ...model.zfs_storage import StorageChange
@@ -140,8 +141,8 @@ def _in_use(
     for node, volids in sorted(elsewhere.items(), key=by_name):
         yield warn(
             "storage-holds-copies",
-            f"{change.id} on {node} holds {len(volids)} volumes of guests that are not there, such as {min(volids)}:"
-            " replicas, or leftovers",
+            f"{change.id} on {node} holds {count(len(volids), 'volume')} of guests on other nodes, such as"
+            f" {min(volids)}: replicas, or leftovers",
             "remove replication jobs to that node first if they are replicas",
             node=node,
             volumes=sorted(volids),

@@ -1,0 +1,69 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What has to be agreed before the first step."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+
+from ...api.errors import Blocked, Invalid
+from .resolve import Comparison
+from .run import IMPOSSIBLE, NOT_ALLOWED, PLANNED, REMOVALS, STOPS, ApplyStep
+
+MANY_REPLICAS = 5
+"""A run may remove this many, or a third of all, without the ID of its plan."""
+
+
+def judge_steps(steps: Sequence[ApplyStep], allow: Collection[str]) -> None:
+    """Mark the steps that cannot or may not be taken."""
+    for step in steps:
+        if step.why:
+            step.state = IMPOSSIBLE
+        elif not step.needs.issubset(allow):
+            step.state = NOT_ALLOWED
+
+
+def refuse_empty_rules(seen: Comparison) -> None:
+    """:raises Invalid: the rules were probably lost in an edit or a merge, and all replicas would go."""
+    wanted = seen.wanted
+    if wanted.exact and "replication_rules" in wanted.blank and _replicas(seen):
+        raise Invalid(
+            "replication_rules is empty, so with pve_exact every replica would be removed. Restore the rules, or remove"
+            " the replicas with the module replication_job."
+        )
+
+
+def _replicas(seen: Comparison) -> int:
+    return sum(job.removing is None for job in seen.found.state.replication_jobs)
+
+
+def why_id_is_needed(seen: Comparison, steps: Sequence[ApplyStep]) -> str:
+    """Return what the steps do that somebody must have seen; empty if there is nothing."""
+    removed, existing = sum(step.replicas for step in steps), _replicas(seen)
+    if removed and not seen.wanted.rules:
+        return "The file has no replication_rules, so this removes every replica"
+    if removed > MANY_REPLICAS and 3 * removed > existing:
+        return f"This removes {removed} of {existing} replicas"
+    return ""
+
+
+def require_reviewed(seen: Comparison, steps: Sequence[ApplyStep], plan: str, reviewed: str) -> None:
+    """:param plan: the ID of the steps. :param reviewed: the ID that the user has given, if any.
+
+    :raises Blocked: the steps are not those that were reviewed, or have to be reviewed.
+    """
+    planned = [step for step in steps if step.state == PLANNED]
+    if not planned or reviewed == plan:
+        return
+    if reviewed:
+        raise Blocked(
+            f"The plan is {plan} now, not {reviewed}: the cluster or the file has changed. Review it with --check, and"
+            " run this with its ID."
+        )
+    if why := why_id_is_needed(seen, planned):
+        raise Blocked(f"{why}. Review the steps with --check, and run this with plan={plan}.")
+
+
+def destroys(steps: Sequence[ApplyStep]) -> bool:
+    """Whether a planned step shuts a guest down or removes something."""
+    return any(step.state == PLANNED and step.needs & {STOPS, REMOVALS} for step in steps)

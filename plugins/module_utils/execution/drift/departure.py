@@ -1,0 +1,223 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""One guest leaves a storage: its disks are copied, or get another ID of their dataset."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import Any
+
+from ...api import read
+from ...api.errors import Blocked, Conflict, MobilityError, NotFound, TimedOut
+from ...model.cluster import Guest
+from ...model.move import Mode
+from ...model.quantity import few
+from ...model.record import RecordedGuest, RecordFlag
+from ...planning.drift.storages import GuestOnStorage
+from ...planning.replication.replica_set import JobChange, Settings
+from ...work.engine import wait
+from ...work.owner import NotOwner
+from ..drain.stop import start_stopped
+from ..locate import find_guest, read_resources
+from ..move.migrate import require_budgets
+from ..node.host import Host
+from ..replication import job as replication_job
+from ..replication.read import check_rights
+from ..replication.request import ReplicationRequest
+from ..replication.writes import write
+from ..storage import move_disk
+from ..storage.prepare import DiskDecision, decide_disks
+from ..storage.request import DiskRequest
+from .debts import pause_flag
+from .resuming import resume_jobs
+from .run import ApplyRun
+
+_FILES = {
+    "qemu": ("/var/lock/qemu-server/lock-{}.conf", "/etc/pve/nodes/{}/qemu-server/{}.conf"),
+    "lxc": ("/run/lock/lxc/pve-config-{}.lock", "/etc/pve/nodes/{}/lxc/{}.conf"),
+}
+"""The lock that Proxmox VE holds while it writes the configuration of a guest, and that configuration."""
+
+
+@dataclass(slots=True)
+class DiskDeparture:
+    """:ivar stops: the guest is shut down for it. Otherwise it is not, even if it was started since the plan."""
+
+    run: ApplyRun
+    item: GuestOnStorage
+    stops: bool
+
+    @property
+    def is_replicated(self) -> bool:
+        return bool(self.run.seen.found.state.jobs_of(self.item.guest.vmid))
+
+    @property
+    def has_to_rest(self) -> bool:
+        """Whether its jobs are disabled until the old ID is gone; see :mod:`debts`."""
+        return self.item.renamed and self.is_replicated
+
+    def rehearse(self, planned: Mapping[str, Any] | None) -> DiskDecision | None:
+        """Ask all that could refuse, and find out whether the guest stops.
+
+        :param planned: the definition of the target, if it has yet to be written.
+        :raises MobilityError: the guest could not leave.
+        """
+        decision = None
+        if self.item.keys:
+            decision = decide_disks(self.run.session, replace(self._request(), allow_stop=True, planned=planned))
+        work = decision.work if decision is not None else None
+        self.stops = work is not None and work.restart and work.phase in ("stop", "foreign")
+        if work is not None:
+            move_disk.check_rights(self.run.session, replace(work, restart=self.stops))
+        if self.is_replicated:
+            check_rights(self.run.session, [self.item.guest])
+        self._require_may_stop()
+        self._shell()
+        return decision
+
+    def leave(self) -> None:
+        """:raises MobilityError: the guest has not left. If only its ID was to change, it is as it was."""
+        self._require_as_planned()
+        self._require_may_stop()
+        host = self._shell()
+        flags = self._disable_jobs() if self.has_to_rest else []
+        try:
+            self._await_quiet_jobs()
+            self._move(host)
+        except NotOwner:
+            raise
+        except MobilityError:
+            if flags and self._has_old_id():
+                resume_jobs(self.run, flags)
+            self._start_again()
+            raise
+        self._start_again()
+        if self.is_replicated and not self.item.renamed:
+            _copy_again(self.run, self.item.guest)
+
+    def _request(self) -> DiskRequest:
+        run, item = self.run, self.item
+        return DiskRequest(
+            str(item.guest.vmid),
+            item.target,
+            item.keys,
+            delete=not item.renamed,
+            bwlimit=run.options.get("bwlimit") and int(run.options["bwlimit"]),
+            allow_stop=self.stops,
+            accept=run.accept,
+            timeout=run.options["timeout"],
+            encryption=run.encryption,
+            only_new_id=item.renamed,
+        )
+
+    def _require_as_planned(self) -> None:
+        """Others work on the cluster too, and the earlier steps may have taken hours."""
+        item, planned = self.item, self.item.guest
+        guest = find_guest(read_resources(self.run.session), str(planned.vmid))
+        if guest.name and planned.name and guest.name != planned.name:
+            raise Conflict(f"{planned.vmid} was {planned.name} in the plan, and is {guest.name} now. Run this again.")
+        if guest.node != planned.node:
+            raise Conflict(f"{guest.label} has moved to {guest.node} since the plan was made. Run this again.")
+        for disk in read.config(self.run.session, guest).disks:
+            if disk.key in item.keys and disk.storage not in (item.source, item.target):
+                raise Conflict(f"{disk.key} of {guest.label} is on {disk.storage} now. Run this again.")
+
+    def _require_may_stop(self) -> None:
+        if self.stops:
+            require_budgets(read_resources(self.run.session), self.run.policy, self.item.guest, Mode.RESTART)
+            self.run.proofs.require_possible([self.item.guest])
+
+    def _shell(self) -> Host | None:
+        """Return the shell of its node, if it has volumes that the API cannot reach."""
+        run, item, guest = self.run, self.item, self.item.guest
+        if not item.rest:
+            return None
+        try:
+            if run.host_of is None:
+                raise NotFound("the task does not run on the controller")
+            return run.host_of(run.session, guest.node)
+        except MobilityError as problem:
+            raise Blocked(
+                f"Only root on {guest.node} can change the storage ID in {few(item.rest)} of {guest.label}:"
+                f" {problem.message.rstrip('.')}. Add the node to the inventory, with SSH as root."
+            ) from None
+
+    def _disable_jobs(self) -> list[RecordFlag]:
+        session, item, lease = self.run.session, self.item, self.run.own()
+        jobs = [job for job in read.replication_jobs(session) if job.guest == item.guest.vmid and not job.disabled]
+        flags = [pause_flag(job, item.source) for job in jobs]
+        every = tuple(dict.fromkeys([*lease.record.flags, *flags]))
+        lease.save(step=f"changing {item.source} to {item.target}", flags=every)
+        for job in jobs:
+            write(session, JobChange(job, replace(job, disabled=True)))
+        return flags
+
+    def _await_quiet_jobs(self) -> None:
+        session, guest, lease = self.run.session, self.item.guest, self.run.own()
+
+        def quiet() -> bool:
+            lease.keep_alive()
+            return not any(job.running for job in read.replication_jobs(session, guest))
+
+        if not self.has_to_rest:
+            return
+        if not wait(quiet, session.clock, self.run.deadline, 5.0, f"the replication of {guest.label} to end"):
+            raise TimedOut(f"The replication of {guest.label} is still running. Run this again.")
+
+    def _move(self, host: Host | None) -> None:
+        run, item, guest, lease = self.run, self.item, self.item.guest, self.run.own()
+        if self.stops:
+            debt = RecordedGuest(guest.vmid, guest.node)
+            lease.save(step=f"moving disks of {guest.vmid}", stopped=tuple({*lease.record.stopped, debt}))
+        rewrite = None
+        if host is not None:
+            rewrite = partial(host.shell, run.session, guest.node, rewrite_line(guest, item.source, item.target))
+        if item.keys:
+            run.warnings += move_disk.run(run.session, self._request(), run, afterwards=rewrite)["warnings"]
+        elif rewrite is not None:
+            rewrite()
+
+    def _has_old_id(self) -> bool:
+        """Whether no disk has the new ID, so that its jobs can do no harm."""
+        disks = read.config(self.run.session, self.item.guest).disks
+        return bool(self.item.keys) and all(disk.storage != self.item.target for disk in disks)
+
+    def _start_again(self) -> None:
+        lease = self.run.own()
+        others = [other.vmid for other in lease.record.stopped if other.vmid != self.item.guest.vmid]
+        start_stopped(self.run.session, lease, but=others, proofs=self.run.proofs)
+
+
+def rewrite_line(guest: Guest, old: str, new: str) -> str:
+    """Return the command that changes the storage ID of volumes that are not in use: the API cannot reach them."""
+    lock, config = _FILES[guest.type]
+    pattern = old.replace(".", r"\.")
+    edit = [
+        "sed",
+        "-i",
+        "-E",
+        "-e",
+        rf"s/^([a-z]+[0-9]*): {pattern}:/\1: {new}:/",
+        "-e",
+        rf"s/^vmstatestorage: {pattern}$/vmstatestorage: {new}/",
+        config.format(guest.node, guest.vmid),
+    ]
+    return shlex.join(["flock", "-w", "10", lock.format(guest.vmid), *edit])
+
+
+def _copy_again(run: ApplyRun, guest: Guest) -> None:
+    """Copied disks have no replica yet. The run also deletes the old replicas, which it only finds by the old ID."""
+    for job in read.replication_jobs(run.session, guest):
+        if not job.disabled and job.removing is None:
+            request = ReplicationRequest(
+                str(guest.vmid),
+                (job.target,),
+                single=True,
+                settings=Settings(enabled=None),
+                sync_now=True,
+                timeout=run.options["timeout"],
+            )
+            replication_job.run(run.session, request, run)

@@ -1,0 +1,117 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Settings that name the ID of a storage. They follow the disks, or keep the ID from being removed."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Iterator, Mapping
+from functools import partial
+from typing import Any
+
+from ...api.errors import Blocked, MaybeSent, TaskFailed
+from ...api.session import Session
+from ...model.cluster import Guest
+from ...model.propstring import properties
+from ...model.quantity import few
+from ...planning.drift.found import STORAGES
+from ..locate import find_guest, read_resources
+from ..rights import read_rights, require
+from .run import ApplyRun, ApplyStep
+
+PERMISSIONS = "storage-has-permissions"
+"""In ``zfs_storage_accept``: the permissions on an ID may go with it."""
+_BACKUPS = "/cluster/backup"
+
+
+def reference_steps(run: ApplyRun, source: str, target: str) -> Iterator[ApplyStep]:
+    """:param target: empty if there is none."""
+    for job in _fleecing_jobs(run.session, source):
+        what = f"Let the backup job {job['id']} use {target or 'another storage'} for fleecing instead of {source}"
+        step = ApplyStep(STORAGES, what, partial(_change_job, run.session, job["id"], source, target))
+        _check(run, step, target, {"remote.backup": job.get("storage", "local"), "move_disk": target})
+        yield step
+    state = run.seen.found.state
+    for config in state.guest_configs:
+        guest = state.guest(config.vmid)
+        if guest is not None and config.vmstatestorage == source:
+            what = f"Change vmstatestorage of {guest.label} from {source} to {target or 'another storage'}"
+            step = ApplyStep(STORAGES, what, partial(_change_guest, run.session, guest, source, target))
+            _check(run, step, target, {"move_disk": target}, guest.vmid)
+            yield step
+
+
+def _check(run: ApplyRun, step: ApplyStep, target: str, uses: Mapping[str, str], *vmids: int) -> None:
+    """:param uses: of the table of privileges, each with the storage that it is needed for."""
+    if not target:
+        step.why = "The file names no storage to use instead. Add move_to, or change the setting yourself."
+        return
+    rights = read_rights(run.session)
+    for use, storage in uses.items():
+        run.rehearse(step, partial(require, rights, [use], "to change that setting", storage=[storage], vmid=vmids))
+
+
+def _fleecing(job: Mapping[str, Any]) -> dict[str, Any]:
+    value = job.get("fleecing") or {}
+    return dict(value) if isinstance(value, Mapping) else properties(str(value), "enabled")
+
+
+def _fleecing_jobs(session: Session, storage: str) -> list[Mapping[str, Any]]:
+    return [job for job in session.get(_BACKUPS) or () if _fleecing(job).get("storage") == storage]
+
+
+def _change_job(session: Session, name: str, source: str, target: str) -> None:
+    for job in _fleecing_jobs(session, source):
+        if job["id"] == name:
+            values = _fleecing(job) | {"storage": target}
+            with contextlib.suppress(MaybeSent):
+                session.put(f"{_BACKUPS}/{name}", {"fleecing": ",".join(f"{key}={values[key]}" for key in values)})
+    if any(job["id"] == name for job in _fleecing_jobs(session, source)):
+        raise TaskFailed(f"The backup job {name} still uses {source} for fleecing. Run this again.")
+
+
+def _change_guest(session: Session, guest: Guest, source: str, target: str) -> None:
+    path = f"{find_guest(read_resources(session), str(guest.vmid)).path}/config"
+    row = session.get(path)
+    if row.get("vmstatestorage") == source:
+        with contextlib.suppress(MaybeSent):
+            session.put(path, {"vmstatestorage": target, "digest": row.get("digest")})
+    if session.get(path).get("vmstatestorage") == source:
+        raise TaskFailed(f"vmstatestorage of {guest.label} is still {source}. Run this again.")
+
+
+def require_permissions_kept(run: ApplyRun, source: str, target: str) -> None:
+    """Proxmox VE deletes the permissions on an ID with it. Granting any is left to the administrator.
+
+    :raises Blocked: somebody has a role on the old ID, or by a pool, and not on the new one.
+    """
+    if not target or PERMISSIONS in run.seen.wanted.storage_accept:
+        return
+    way_out = f"or add {PERMISSIONS} to zfs_storage_accept to let that go"
+    entries = run.session.get("/access/acl") or ()
+    kept = {(row["ugid"], row["roleid"]) for row in entries if row["path"] == f"/storage/{target}"}
+    lost = [row for row in entries if row["path"] == f"/storage/{source}" and (row["ugid"], row["roleid"]) not in kept]
+    if lost:
+        commands = [
+            f"pveum acl modify /storage/{target} --{row['type']}s '{row['ugid']}' --roles {row['roleid']}"
+            for row in lost
+        ]
+        raise Blocked(
+            f"The permissions of {few(sorted({row['ugid'] for row in lost}))} on {source} would be lost. Grant them on"
+            f" {target} first ({'; '.join(commands[:5])}), {way_out}."
+        )
+    for pool in run.session.get("/pools") or ():
+        rows = run.session.get("/pools", {"poolid": pool["poolid"], "type": "storage"}) or ()
+        members = {member.get("storage") for row in rows for member in row.get("members", ())}
+        if source in members and target not in members:
+            raise Blocked(
+                f"{source} is in the pool {pool['poolid']}, whose users would lose their permissions on it. Define"
+                f" {target} and add it to the pool first, {way_out}."
+            )
+
+
+def require_unreferenced(run: ApplyRun, source: str, target: str) -> None:
+    """Look again just before the ID is removed. :raises Blocked: a setting has named it since the plan was made."""
+    for job in _fleecing_jobs(run.session, source):
+        raise Blocked(f"The backup job {job['id']} uses {source} for fleecing. Run this again.")
+    require_permissions_kept(run, source, target)

@@ -1,0 +1,86 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Steps that settle what a change of a storage ID owes: see :mod:`debts`."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from dataclasses import replace
+from functools import partial
+
+from ...api import read
+from ...api.errors import Blocked
+from ...model.cluster import Guest
+from ...model.grouped import grouped
+from ...model.quantity import joined
+from ...model.record import RecordFlag
+from ...planning.drift.found import REPLICAS, STORAGES
+from ...planning.replication.replica_set import JobChange
+from ..drain.stop import start_stopped
+from ..replication.writes import write
+from .debts import guest_of, paused_jobs, record_in
+from .run import ApplyRun, ApplyStep
+
+
+def record_steps(run: ApplyRun) -> Iterator[ApplyStep]:
+    """Finish what an interrupted run has left. That needs no ``allow``."""
+    found = run.seen.found
+    record = record_in(found)
+    if record.problem:
+        yield ApplyStep(STORAGES, "Discard the record of an earlier apply, which cannot be read", run.own)
+    if record.stopped:
+        guests = [found.state.guest(item.vmid) or Guest(item.vmid, "", item.node) for item in record.stopped]
+        yield ApplyStep(STORAGES, f"Start again: {joined([guest.label for guest in guests])}", partial(_start, run))
+
+
+def _start(run: ApplyRun) -> None:
+    start_stopped(run.session, run.own(), proofs=run.proofs)
+
+
+def resume_steps(
+    run: ApplyRun, planned: Iterable[RecordFlag], removals: Mapping[str, ApplyStep]
+) -> dict[ApplyStep, list[str]]:
+    """Return the steps that enable jobs again, each with its jobs.
+
+    :param planned: the jobs that this run will disable. :param removals: the step that removes each storage ID.
+    """
+    found = run.seen.found
+    record = record_in(found)
+    paused = paused_jobs(replace(record, flags=(*record.flags, *planned)))
+    steps = {}
+    for storage, flags in sorted(grouped((storage, flag) for flag, (_job, storage) in paused.items()).items()):
+        jobs = sorted(paused[flag][0] for flag in flags)
+        step = ApplyStep(REPLICAS, f"Enable replication again: {joined(jobs)}", partial(resume_jobs, run, flags))
+        dataset = found.zfs.get(storage, {}).get("pool")
+        # With an older file, it is the new ID that goes.
+        step.rests_on(removal for name, removal in removals.items() if found.zfs[name].get("pool") == dataset)
+        if dataset is not None and not step.after:
+            run.rehearse(step, partial(_require_one_id, run, storage, jobs))
+        steps[step] = jobs
+    return steps
+
+
+def _require_one_id(run: ApplyRun, storage: str, jobs: Iterable[str]) -> None:
+    """:raises Blocked: the file keeps the old ID, and a guest has the new one."""
+    found = run.seen.found
+    dataset = found.zfs[storage].get("pool")
+    others = {name for name, row in found.zfs.items() if row.get("pool") == dataset and name != storage}
+    for job in jobs:
+        guest = found.state.guest(guest_of(job))
+        if guest is not None and others & read.config(run.session, guest).storages:
+            raise Blocked(
+                f"{guest.label} has a new ID of {dataset}, and {job} would delete its replica while {storage} exists."
+                " Keep only one ID of that dataset in the file."
+            )
+
+
+def resume_jobs(run: ApplyRun, flags: Collection[RecordFlag]) -> None:
+    """Enable the jobs, unless they also wait for another storage ID to go, and take them out of the record."""
+    lease = run.own()
+    paused = paused_jobs(lease.record)
+    due = {job for flag, (job, _storage) in paused.items() if flag in flags}
+    due -= {job for flag, (job, _storage) in paused.items() if flag not in flags}
+    for job in read.replication_jobs(run.session):
+        if job.id in due and job.disabled:
+            write(run.session, JobChange(job, replace(job, disabled=False)))
+    lease.save(flags=tuple(flag for flag in lease.record.flags if flag not in flags))

@@ -1,0 +1,250 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The variables of a file, changed as little as possible so that they describe the cluster again."""
+
+from __future__ import annotations
+
+import copy
+from collections.abc import Collection, Mapping
+from dataclasses import replace
+from typing import Any
+
+from ...inputs.guests import parse_guests
+from ...model.cluster import Guest
+from ...model.grouped import grouped
+from ...model.known_guests import known_text
+from ...model.quantity import few
+from ...model.zfs_storage import Fixed, plan
+from ...planning.drift.export import rule_name, selector_notes
+from ...planning.drift.network import differing
+from ...planning.drift.placement import holds
+from ...planning.drift.replicas import Replicas, replicas
+from ...planning.drift.storages import unnamed
+from .resolve import Comparison
+
+Rule = dict[str, Any]
+_NETWORK = {
+    "migration.network": "migration_network_network",
+    "migration.type": "migration_network_type",
+    "replication": "migration_network_replication",
+    "bwlimit": "migration_network_bwlimit",
+}
+"""The variable for an option of the cluster, or for all of a kind."""
+_JOB_DEFAULTS = {"rate": 0, "comment": "", "enabled": True, "skip_freeze": False}
+_NAMING = ("listed", "vmids", "names")
+
+
+class Update:
+    """Only what differs is touched, so the user's own spelling and rules stay.
+
+    :ivar notes: what the user should know of the change.
+    """
+
+    def __init__(self, seen: Comparison, previous: Mapping[str, Any], exported: Mapping[str, Any]) -> None:
+        self.seen, self.exported = seen, exported
+        self.variables: dict[str, Any] = copy.deepcopy(dict(previous))
+        self.notes: list[str] = []
+        self._gone = {guest.word for guest in seen.gone}
+
+    def run(self) -> dict[str, Any]:
+        self._identity()
+        self._storages()
+        self._network()
+        self._replication()
+        self._placement()
+        self.notes += [f"{guest.label} was taken out of its rules: {guest.why}." for guest in self.seen.gone]
+        for name in ("replication_rules", "pve_placement"):
+            self.notes += selector_notes(self.seen.found.state.guests, self.variables.get(name) or ())
+        return self.variables
+
+    def _set(self, name: str, value: Any) -> None:
+        """A variable that has become empty goes; one that was empty stays as it was."""
+        if value:
+            self.variables[name] = value
+        elif self.variables.get(name):
+            del self.variables[name]
+
+    def _identity(self) -> None:
+        wanted = self.seen.wanted
+        if wanted.exact and not wanted.cluster:
+            self.variables["pve_cluster"] = self.exported["pve_cluster"]
+        if wanted.exact or wanted.guests is not None:
+            self.variables["pve_guests"] = known_text(self.seen.found.state.guests, wanted.guests)
+
+    def _storages(self) -> None:
+        seen = self.seen
+        own, now = dict(self.variables.get("zfs_storage_standard") or {}), self.exported.get("zfs_storage_standard", {})
+        for want in seen.storages:
+            if want.id not in now:
+                del own[want.id]
+                continue
+            try:
+                change = plan(seen.found.zfs[want.id], want)
+            except Fixed:
+                own[want.id] = now[want.id]
+                continue
+            own[want.id] = _with_values(own[want.id], now[want.id], [*change.put, *change.delete])
+        new = [name for name in seen.leaving if name not in seen.wanted.absent]
+        if seen.wanted.exact:
+            new += unnamed(seen.found, seen.storages, seen.leaving)
+        self._set("zfs_storage_standard", own | {name: now[name] for name in sorted(new)})
+
+    def _network(self) -> None:
+        changes = differing(self.seen.found, self.seen.wanted.options)
+        names = [_NETWORK.get(key) or _NETWORK[key.partition(".")[0]] for key in changes]
+        if names and "migration_network_accept" in self.exported.keys() - self.variables.keys():
+            names.append("migration_network_accept")
+        self.variables = _with_values(self.variables, self.exported, names)
+
+    # ------------------------------------------------------------ replication
+
+    def _replication(self) -> None:
+        seen = self.seen
+        rules: list[Rule] = [dict(rule) for rule in self.variables.get("replication_rules") or ()]
+        position = {id(rule): number for number, rule in enumerate(seen.all_rules)}
+        members = grouped((position[id(rule)], vmid) for vmid, rule in seen.rules.items() if rule is not None)
+        shapes = {vmid: rule for rule in self.exported.get("replication_rules", ()) for vmid in rule["guests"]}
+        drifted = [item for item in replicas(seen.found, seen.rules, seen.wanted.exact) if item.drifted]
+        by_rule = grouped((position.get(id(item.rule), len(rules)), item) for item in drifted)
+        edited = set()
+        for number, rule in enumerate(rules):
+            self._take_out(rule, self._gone)
+            items = by_rule.get(number, [])
+            shape = shapes.get(items[0].guest.vmid) if items else None
+            if shape is not None and all(shapes.get(vmid) is shape for vmid in members[number]) and "sets" not in rule:
+                _reshape(rule, shape, seen.wanted.exact)
+                edited.add(number)
+                del by_rule[number]
+        new: dict[tuple[int, str], Rule] = {}
+        for number, items in by_rule.items():
+            for item in items:
+                shape, guest = shapes.get(item.guest.vmid), item.guest
+                left = number == len(rules) or self._take_out(rules[number], {str(guest.vmid), guest.name})
+                if shape is None and not left:
+                    name = seen.all_rules[number].name
+                    self.notes.append(f"{guest.label} has no replica, but the rule '{name}' selects it. Change one.")
+                elif shape is not None:
+                    # The first rule that matches applies, so a guest that a tag still selects needs an earlier one.
+                    before = len(rules) if left and not self._is_selected_later(rules, number) else number
+                    fitting = self._fitting(rules[:before], item, edited)
+                    rule = fitting or new.setdefault((before, shape["name"]), shape | {"guests": []})
+                    _add_guest(rule, guest)
+        names = {rule.get("name") for rule in rules}
+        for (before, name), rule in sorted(new.items(), key=lambda item: item[0], reverse=True):
+            rule["name"] = f"{name} ({rule['guests'][0]})" if name in names else name
+            names.add(rule["name"])
+            rules.insert(before, rule)
+        self._set("replication_rules", [rule for rule in rules if rule.get("guests") != []])
+
+    @staticmethod
+    def _is_selected_later(rules: list[Rule], number: int) -> bool:
+        return not all(map(_only_lists, rules[number + 1 :]))
+
+    def _fitting(self, rules: list[Rule], item: Replicas, edited: Collection[int]) -> Rule | None:
+        """Return a rule with a list of guests that the guest's jobs meet."""
+        for number, rule in enumerate(rules):
+            if number in edited or not _only_lists(rule):
+                continue
+            candidate = self.seen.all_rules[number]
+            if item.guest.node not in candidate.replicas(item.guest.node):
+                continue
+            wanted = candidate.by_target(item.guest.node, item.jobs.values())
+            if not replace(item, rule=candidate, wanted=wanted).drifted:
+                return rule
+        return None
+
+    @staticmethod
+    def _take_out(rule: Rule, words: Collection[str]) -> bool:
+        """Take IDs and names out of a rule. Return whether it had one. Its guests are ``[]`` if none is left."""
+        selection = parse_guests(rule.get("guests"))
+        named = [key for key in _NAMING if any(word in words for word in selection.get(key, ()))]
+        for key in named:
+            selection[key] = [word for word in selection[key] if word not in words]
+        if not named:
+            return False
+        if not all(selection.values()):
+            rule["guests"] = []
+        elif selection.keys() == {"listed"}:
+            rule["guests"] = _typed(selection["listed"])
+        else:
+            rule["guests"] = {key: _typed(values) for key, values in selection.items()}
+        return True
+
+    # ------------------------------------------------------------ placement
+
+    def _placement(self) -> None:
+        """Rules that were made from HA rules follow these. The user's own ones say what should be, and stay."""
+        rules: list[Rule] = [dict(rule) for rule in self.variables.get("pve_placement") or ()]
+        of_ha = {rule["name"]: rule for rule in self.exported.get("pve_placement", ())}
+        followed = set()
+        for number, rule in enumerate(rules):
+            self._take_out(rule, self._gone)
+            now = of_ha.pop(rule.get("name"), None)
+            if now is None:
+                continue
+            followed.add(now["name"])
+            keys = ["keep", "nodes", "strict", *(["guests"] if _only_ids(rule) else [])]
+            changed = [key for key in keys if _unordered(rule.get(key)) != _unordered(now.get(key))]
+            rules[number] = _with_values(rule, now, changed)
+        if self.seen.wanted.exact:
+            rules += of_ha.values()
+        self._set("pve_placement", [rule for rule in rules if rule.get("guests") != []])
+        own = [rule for rule in self.seen.placement if rule.name not in followed]
+        if broken := [repr(rule.name) for rule in own if not holds(self.seen.found, rule)]:
+            self.notes.append(f"Kept, although not met: {few(broken)}. pve.mobility.apply moves the guests.")
+
+
+def _with_values(own: Mapping[str, Any], now: Mapping[str, Any], keys: Collection[str]) -> dict[str, Any]:
+    """Return ``own`` with these keys as they are in ``now``, which leaves out defaults."""
+    kept = {key: value for key, value in own.items() if key not in keys or key in now}
+    return kept | {key: now[key] for key in keys if key in now}
+
+
+def _reshape(rule: Rule, shape: Rule, exact: bool) -> None:
+    """Give a rule the replicas and settings that all its guests have now. A name that the export made follows."""
+    if isinstance(rule.get("replicas"), list) and rule.get("name") == rule_name(
+        rule["replicas"], rule.get("schedule", "")
+    ):
+        rule["name"] = rule_name(shape["replicas"], shape["schedule"])
+    if _unordered(rule.get("replicas")) != _unordered(shape["replicas"]):
+        rule["replicas"] = shape["replicas"]
+    if "schedule" in rule or (exact and shape["schedule"] != "*/15"):
+        rule["schedule"] = shape["schedule"]
+    for key, default in _JOB_DEFAULTS.items():
+        if key in rule or (key in shape and (exact or key == "enabled")):
+            rule[key] = shape.get(key, default)
+    if "per_replica" in shape:
+        rule["per_replica"] = shape["per_replica"]
+    else:
+        rule.pop("per_replica", None)
+
+
+def _add_guest(rule: Rule, guest: Guest) -> None:
+    """A list of IDs stays in order."""
+    listed = list(rule["guests"])
+    if all(isinstance(word, int) for word in listed):
+        later = [number for number, vmid in enumerate(listed) if vmid > guest.vmid]
+        listed.insert(later[0] if later else len(listed), guest.vmid)
+    else:
+        listed.append(guest.vmid)
+    rule["guests"] = listed
+
+
+def _only_lists(rule: Rule) -> bool:
+    """Whether a rule has a list of single guests, and no condition."""
+    listed = rule.get("guests")
+    if "query" in rule or not isinstance(listed, list):
+        return False
+    return all(word != "all" and set(str(word)).isdisjoint("*?[=") for word in listed)
+
+
+def _only_ids(rule: Rule) -> bool:
+    return isinstance(rule.get("guests"), list) and all(isinstance(word, int) for word in rule["guests"])
+
+
+def _typed(words: list[str]) -> list[int | str]:
+    return [int(word) if word.isdecimal() else word for word in words]
+
+
+def _unordered(value: Any) -> Any:
+    return sorted(map(str, value)) if isinstance(value, list) else value or None

@@ -1,0 +1,70 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The cluster as it will be after some steps, so that the later ones can be planned before any is taken."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import replace
+from typing import Any
+
+from ...model.ha_config import ha_rule
+from ...model.replication import ReplicationJob
+from ...model.state import ClusterState
+from ...model.storage import StorageStatus, storage
+from ..replication.ha_rules import HaJudgement
+from ..replication.replica_set import effective
+from .replicas import Replicas
+
+
+def with_storages(state: ClusterState, rows: Mapping[str, Mapping[str, Any]]) -> ClusterState:
+    """:param rows: the definition that each ID will have, or that the disks on it will be on."""
+    changed = {name: replace(storage(row), id=name) for name, row in rows.items()}
+    statuses = {(status.storage, status.node): status for status in state.storage_status}
+    for name, definition in changed.items():
+        # The size of a pool is only known where it is in use.
+        known = [status for status in state.storage_status if status.storage == name and status.active]
+        for node in state.nodes:
+            status = state.storage_on(name, node.name)
+            if known and definition.on(node.name) and (status is None or not status.enabled):
+                size = min(item.total for item in known)
+                statuses[name, node.name] = StorageStatus(name, node.name, active=True, total=size, avail=size)
+    others = (item for item in state.storages if item.id not in changed)
+    return replace(state, storages=(*others, *changed.values()), storage_status=tuple(statuses.values()))
+
+
+def with_enabled_jobs(state: ClusterState, ids: Collection[str]) -> ClusterState:
+    jobs = (replace(job, disabled=False) if job.id in ids else job for job in state.replication_jobs)
+    return replace(state, replication_jobs=tuple(jobs))
+
+
+def with_replicas(state: ClusterState, added: Iterable[Replicas], removed: Iterable[Replicas]) -> ClusterState:
+    """:param added: guests that get their jobs. :param removed: those that lose the ones that they should not have."""
+    jobs: dict[tuple[int, str], ReplicationJob] = {}
+    for guest in state.guests:
+        jobs |= {(job.guest, job.target): job for job in effective(state.jobs_of(guest.vmid), guest.node)}
+    for item in added:
+        for target, job in item.wanted_jobs.items():
+            copied = job.last_sync if target in item.jobs or job.disabled else state.collected_at or 1
+            jobs[job.guest, target] = replace(job, last_sync=copied)
+    for item in removed:
+        for target in item.extra:
+            del jobs[item.guest.vmid, target]
+    return replace(state, replication_jobs=tuple(jobs.values()))
+
+
+def with_ha_rules(state: ClusterState, judgement: HaJudgement) -> ClusterState:
+    rules = {rule.id: rule for rule in state.ha_rules}
+    for name, sids in judgement.rest.items():
+        rules[name] = replace(rules[name], sids=tuple(sids))
+    for proposal in judgement.proposals:
+        row = {"resources": ",".join(proposal.resources), "nodes": ",".join(proposal.nodes), "strict": 1}
+        rules[proposal.rule] = ha_rule({"rule": proposal.rule, "type": "node-affinity", **row})
+    return replace(state, ha_rules=tuple(rule for rule in rules.values() if rule.sids))
+
+
+def with_moves(state: ClusterState, targets: Mapping[int, str]) -> ClusterState:
+    """:param targets: the node of each guest that moves."""
+    guests = (replace(guest, node=targets.get(guest.vmid, guest.node)) for guest in state.guests)
+    jobs = (job.moved(targets[job.guest]) if job.guest in targets else job for job in state.replication_jobs)
+    return replace(state, guests=tuple(guests), replication_jobs=tuple(jobs))

@@ -1,0 +1,109 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The action of ``export``: saves the variables of a cluster in a file on the controller."""
+
+from __future__ import annotations
+
+import codecs
+import json
+import shutil
+from pathlib import Path
+from typing import Any
+
+from ..module_utils.inputs.files import absolute
+from ..module_utils.model.errors import Invalid
+from ..module_utils.model.known_guests import parse_known
+from . import yaml_edit
+from .wanted import WantedAction, for_host, read_cluster_file
+
+_MARKS = {codecs.BOM_UTF8: "utf-8-sig", codecs.BOM_UTF16_LE: "utf-16", codecs.BOM_UTF16_BE: "utf-16"}
+
+
+class ExportAction(WantedAction):
+    """A file that differs may have been edited, so it is only changed on request."""
+
+    def act(self) -> dict[str, Any]:
+        options = self.options()
+        if not options["dest"]:
+            return self._read()
+        if options.get("update") and options["overwrite"]:
+            raise Invalid("Give either update, which keeps your own rules and comments, or overwrite, not both.")
+        path = absolute(options["dest"])
+        if path.is_dir():
+            path /= f"{self._vars['inventory_hostname']}.yml"
+        path = for_host(path, self._vars)
+        try:
+            if options.get("update") and path.exists():
+                return self._update(path)
+            return self._export(path, options["overwrite"])
+        except OSError as problem:
+            raise Invalid(
+                f"{path} cannot be written: {problem.strerror}. Create the folder, or choose another path."
+            ) from None
+
+    def _read(self, **more: Any) -> dict[str, Any]:
+        """Return the result of the module that reads the cluster."""
+        own = {name: value for name, value in self._task.args.items() if name not in ("dest", "overwrite", "update")}
+        return self.module("export_info", own | more)
+
+    def _export(self, path: Path, overwrite: bool) -> dict[str, Any]:
+        result = self._read()
+        if result.get("failed"):
+            return result
+        before = path.read_text("utf-8-sig", "replace") if path.exists() else None
+        if before not in (None, result["text"]) and not overwrite and not self._task.check_mode:
+            raise Invalid(
+                f"{path} exists and differs from the cluster, and was left as it is. Take the changes into it with"
+                " update=true, or replace it with overwrite=true. --check --diff shows what either does."
+            )
+        return result | self._save(path, before, result["text"], result["text"].encode())
+
+    def _update(self, path: Path) -> dict[str, Any]:
+        yaml_edit.require_library()
+        before = read_cluster_file(path)
+        old = self._plain(before, path)
+        result = self._read(base=old)
+        if result.get("failed"):
+            return result
+        new = _plain(result["variables"])
+        names = parse_known(new.get("pve_guests")) or {}
+        try:
+            text = yaml_edit.edited(before.replace("\r\n", "\n"), old, new, names)
+            if self._plain(text, path) != new:
+                raise Invalid("an anchor or a template ties the place of a change to another one")
+        except Invalid as problem:
+            raise Invalid(
+                f"{path} cannot be updated, and was left as it is: {problem.message.rstrip('.')}. Export to another"
+                " file, and take the changes from there."
+            ) from None
+        if "\r\n" in before and old != new:
+            text = text.replace("\n", "\r\n")
+        after = text if old != new else before
+        start = path.read_bytes()[:3]
+        encoding = next((name for mark, name in _MARKS.items() if start.startswith(mark)), "utf-8")
+        return result | {"text": after} | self._save(path, before, after, after.encode(encoding))
+
+    def _plain(self, text: str, path: Path) -> dict[str, Any]:
+        return _plain(self.variables_in(text, path, warn=False))
+
+    def _save(self, path: Path, before: str | None, after: str, content: bytes) -> dict[str, Any]:
+        if before != after and not self._task.check_mode:
+            _replace(path.resolve(), content)
+        return {"changed": before != after, "dest": str(path), "diff": {"before": before or "", "after": after}}
+
+
+def _plain(variables: Any) -> dict[str, Any]:
+    """Return them without the types of Ansible."""
+    return dict(json.loads(json.dumps(variables, default=str)))
+
+
+def _replace(path: Path, content: bytes) -> None:
+    """A full disk must not leave half a file."""
+    draft = path.with_name(f".{path.name}.new")
+    try:
+        draft.write_bytes(content)
+        if path.exists():
+            shutil.copymode(path, draft)
+        draft.replace(path)
+    finally:
+        draft.unlink(missing_ok=True)
