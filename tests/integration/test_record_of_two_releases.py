@@ -11,8 +11,10 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.session import Se
 from ansible_collections.pve.mobility.plugins.module_utils.execution.remote.belongings import _join_pool
 from ansible_collections.pve.mobility.plugins.module_utils.execution.remote.side import Side
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
+from ansible_collections.pve.mobility.plugins.module_utils.work.record import Records
 from ansible_collections.pve.mobility.plugins.module_utils.work.stores import PoolStore
 from tests.integration import test_upgrade_steps as steps
+from tests.integration.as_user import call
 from tests.integration.harness import running_lab
 from tests.integration.upgrade_job import Job, records
 
@@ -79,3 +81,85 @@ def test_it_is_continued_if_no_role_has_a_privilege_of_9(start):
     steps.killed(lab, "start_installation", nodes=["pve2"], order=[])
     assert "Add pve3 to api_host" in ThroughPve1(lab, take_over=True).succeed().text
     assert records(lab) == {}
+
+
+MONITORING = {"Agent": ["VM.Audit", "VM.Monitor"], "Reader": ["VM.Audit"]}
+MAJOR = {"major": True, "accept_checks": ["pve8to9:VM.Monitor"], "homing": "never"}
+
+
+class ThroughPve3(Job):
+    def session(self):
+        return Session(Connection(("pve3:8006",), "root@pam", token_name="lab", token_secret="-"))
+
+
+def stored(lab):
+    return [line for line in lab.cluster.fs.read("user.cfg").splitlines() if line.startswith("role:")]
+
+
+def all_of_eight(start):
+    defaults = {"release": "8.4", "memory": "32G", "boot": "20s"}
+    guests = {100: steps.VM}
+    return start(nodes=["pve1", "pve2", "pve3"], node_defaults=defaults, ceph=None, guests=guests, roles=MONITORING)
+
+
+def test_the_upgrade_to_9_names_the_roles_with_vm_monitor_and_changes_none(start, tmp_path):
+    lab = all_of_eight(start)
+    before = stored(lab)
+    assert "VM.Monitor is in the role Agent." in Job(lab, check=True, **MAJOR).succeed().text
+    assert "VM.Monitor" not in Job(lab, check=True).succeed().text, "no node of 9 is in sight"
+    first = Job(lab, max_nodes=1, folder=tmp_path, **MAJOR).succeed()
+    assert "only recorded on this machine" in first.text and "which removes VM.Monitor" in first.text
+    assert Job(lab, folder=tmp_path, **MAJOR).succeed().result["finished"]
+    assert stored(lab) == before
+
+
+def test_a_record_in_the_cluster_is_written_through_8_while_nodes_need_vm_monitor(start):
+    lab = all_of_eight(start)
+    before = stored(lab)
+    Job(lab, max_nodes=1, order=["pve3"], record="cluster", **MAJOR).succeed()
+    refused = ThroughPve3(lab, **MAJOR).run().error
+    assert "would remove VM.Monitor from the role Agent" in refused and "Add pve1 to api_host." in refused
+    Job(lab, max_nodes=1, **MAJOR).succeed()
+    assert stored(lab) == before
+    assert Job(lab, **MAJOR).succeed().result["finished"]
+
+
+@pytest.mark.parametrize(
+    ("job", "roles", "warning"),
+    [
+        (Job, MONITORING, ""),
+        (ThroughPve3, MONITORING, "add pve1 to api_host, because a write through Proxmox VE 9 removes VM.Monitor"),
+        (Job, MONITORING | CLUSTER["roles"], "remove VM.Monitor from the role Agent"),
+    ],
+)
+def test_other_work_changes_no_role_either(start, job, roles, warning):
+    lab = half_upgraded(start, roles=roles)
+    before = stored(lab)
+    lease = Records(job(lab).session()).acquire("drain", "pve1")
+    lease.save(cordoned=("pve1",))
+    assert (warning in "".join(lease.warnings), bool(records(lab))) == (True, not warning)
+    lease.close()
+    assert (stored(lab), records(lab)) == (before, {})
+
+
+def test_a_guest_from_another_cluster_joins_its_pool_through_8_for_vm_monitor(start):
+    lab = half_upgraded(start, roles=MONITORING)
+    before = stored(lab)
+    _join_pool(Side(Job(lab).session()), Guest(100, "qemu", "pve1"), "shop")
+    assert (stored(lab), list(records(lab))) == (before, ["shop"])
+
+
+def test_the_record_is_read_back_through_the_node_that_has_written_it(start):
+    lab = half_upgraded(start)
+    usual, stale = lab.request, lab.request("GET", "/pools")
+
+    def lagging(method, path, *arguments, **options):
+        """pve1 has not applied any write of pve3 yet."""
+        if (method, options.get("node")) == ("GET", "pve1") and path.endswith("/pools"):
+            return stale
+        return usual(method, path, *arguments, **options)
+
+    lab.request = lagging
+    Records(Job(lab).session()).acquire("drain", "pve1").save(cordoned=("pve1",))
+    lab.request = usual
+    assert [row["cordoned"] for row in call(lab, "status", {}).result["work"]] == [["pve1"]]

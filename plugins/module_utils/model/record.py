@@ -96,6 +96,7 @@ class WorkRecord:
     :ivar step: for people, such as ``installing on pve2``. :ivar cordoned: nodes that take no guests.
     :ivar away: guests to bring home. :ivar stopped: guests to start again.
     :ivar safeguards: the names of those that a run needs to resume the work, such as ``proof``.
+    :ivar through_eight: it is written through Proxmox VE 8, because 9 would change a role.
     :ivar data: plain values of the feature, which has to validate them.
     :ivar problem: why the record cannot be read; then only ``kind``, ``subject`` and ``format`` are known.
     """
@@ -112,6 +113,7 @@ class WorkRecord:
     stopped: tuple[RecordedGuest, ...] = ()
     flags: tuple[RecordFlag, ...] = ()
     safeguards: tuple[str, ...] = ()
+    through_eight: bool = False
     data: Mapping[str, object] = field(default_factory=dict)
     format: int = FORMAT
     problem: str = ""

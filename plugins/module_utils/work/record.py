@@ -45,19 +45,22 @@ RECORD_OPTIONS: dict[str, dict[str, Any]] = {
     "record": {"type": "str", "choices": ["cluster", "file"]},
     "take_over": {"type": "bool", "default": False},
 }
+_SET_PLACE = "set record to cluster"
 _GRANT = f"grant Pool.Allocate and Pool.Audit on /pool/{PARENT_POOL}, for example by running api_access again"
-_OLD_HOST = "a write through Proxmox VE 8 removes privileges of 9, such as VM.Replicate, from your own roles"
 
 
 class Records:
     """The records of a cluster. Those in pools and those in files are always both read.
 
     :param place: of new records, ``cluster`` or ``file``. :param folder: for files, instead of the state folder.
+    :ivar is_chosen: the user has named the place.
     """
 
     def __init__(self, session: Session, *, place: str | None = None, folder: Path | None = None) -> None:
         self.session = session
-        self.place = place or os.environ.get(PLACE_VARIABLE) or "cluster"
+        chosen = place or os.environ.get(PLACE_VARIABLE)
+        self.place, self.is_chosen = chosen or "cluster", bool(chosen)
+        self._remedy = _SET_PLACE
         if self.place not in ("cluster", "file"):
             raise Invalid(f"record ({PLACE_VARIABLE}) must be cluster or file, not {self.place!r}.")
         self.pools = PoolStore(session)
@@ -189,26 +192,34 @@ class Records:
                 )
             elif previous is not None and store is self.pools:
                 lease.warnings = self._resuming_in_cluster(record)
-            if lease.write(record, lease_s):
+            if lease.write(replace(record, through_eight=self.pools.through_eight), lease_s):
                 return lease
         raise Conflict(f"Another run keeps changing the record of the {record.title}. Wait until it has finished.")
+
+    def use_files(self, remedy: str = _SET_PLACE) -> None:
+        """Keep new records out of the cluster. :param remedy: completes "To record it in the cluster,"."""
+        self.place, self._remedy = "file", remedy
 
     def remedy_for_file(self) -> str:
         """Return what has to be done before new work is recorded in the cluster; empty if nothing."""
         if self.place != "cluster":
-            return "set record to cluster"
+            return self._remedy
         if not self.session.insist(self.pools.writable):
             return _GRANT
-        if node := self.session.insist(self.pools.missing_host):
-            return f"add {node} to api_host, because {_OLD_HOST}"
-        return ""
+        return self._choose_way()
+
+    def _choose_way(self) -> str:
+        """Choose the release through which to write. Return what has to be done if either may change a role."""
+        way = self.session.insist(self.pools.hosts.safe_way)
+        self.pools.through_eight = way.through_eight
+        return way.remedy
 
     def _resuming_in_cluster(self, record: WorkRecord) -> tuple[str, ...]:
         """Return warnings. :raises PermissionDenied: the user cannot write the record."""
         if not self.session.insist(self.pools.writable):
             raise PermissionDenied(f"The {record.title} is recorded in the cluster. To resume it, {_GRANT}.")
-        if node := self.session.insist(self.pools.missing_host):
-            return (f"Add {node} to api_host. The {record.title} is recorded in the cluster, and {_OLD_HOST}.",)
+        if remedy := self._choose_way():
+            return (f"The {record.title} is recorded in the cluster. {remedy[0].upper()}{remedy[1:]}.",)
         return ()
 
     def attach(self, kind: str, subject: str = "", *, owner: RecordOwner, lease_s: int = LEASE_S) -> Lease:
@@ -365,6 +376,7 @@ class Lease:
             return
         elif record.owner is not None and record.owner.run == self.owner.run:
             self.head, self.record = found[-1], record
+            self.records.pools.through_eight = record.through_eight
             return
         elif record.problem:
             cause = f"has a record that cannot be read ({record.problem})"

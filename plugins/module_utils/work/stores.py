@@ -5,14 +5,14 @@
 from __future__ import annotations
 
 import contextlib
-import math
 import os
 import re
 import tempfile
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
+from typing import Any
 
 from ..api.errors import (
     ApiError,
@@ -26,23 +26,23 @@ from ..api.errors import (
 )
 from ..api.session import Session
 from ..model.record import PARENT_COMMENT, PARENT_POOL
-from .user_cfg import node_of_nine, own_roles, runs_nine
-
-_ASK_AGAIN_S = 60.0
-"""After this, a host that was old or silent may have been upgraded."""
+from .user_cfg import ApiHosts, node_of_nine, own_roles, runs_nine
 
 
 def state_folder() -> Path:
     return Path(os.environ.get("XDG_STATE_HOME") or os.path.expanduser("~/.local/state")) / "pve.mobility"
 
 
-@dataclass(frozen=True)
 class PoolStore:
-    """Comments of empty pools. The parent is never deleted, because that would delete the permissions on it."""
+    """Comments of empty pools. The parent is never deleted, because that would delete the permissions on it.
 
-    session: Session
-    _of_nine: set[str] = field(default_factory=set, compare=False)
-    _asked_at: dict[str, float] = field(default_factory=dict, compare=False)
+    :ivar through_eight: see :class:`SafeWay`.
+    """
+
+    def __init__(self, session: Session) -> None:
+        self.session, self.hosts = session, ApiHosts(session)
+        self.through_eight = False
+        self._wrote_through: Session | None = None
 
     def writable(self) -> bool:
         path = f"/pool/{PARENT_POOL}/record"
@@ -51,12 +51,23 @@ class PoolStore:
 
     def missing_host(self) -> str | None:
         """Return a node that ``api_host`` lacks, if a write may otherwise remove privileges of 9 from a role."""
-        if self._runs_nine(self._writer()) or not own_roles(self.session):
+        if runs_nine(self.hosts.writer()) or not own_roles(self.session):
             return None
         return node_of_nine(self.session)
 
     def read(self, fresh: float = 0.0) -> dict[str, str]:
-        return {row["poolid"]: str(row.get("comment", "")) for row in self.session.get("/pools", fresh=fresh) or ()}
+        return {row["poolid"]: str(row.get("comment", "")) for row in self._pools(fresh) or ()}
+
+    def _pools(self, fresh: float) -> Any:
+        """Ask the node that has written last. The others apply a write a moment later, and it would look lost."""
+        if self._wrote_through is not None:
+            try:
+                return self._wrote_through.get("/pools", fresh=fresh)
+            except TransientError:
+                # By the time that a request has failed, the others have the write.
+                self.hosts.avoid(self._wrote_through.host)
+                self._wrote_through = None
+        return self.session.get("/pools", fresh=fresh)
 
     def create(self, pool: str, text: str) -> None:
         """Create the pool unless it exists. Only reading shows whose it is."""
@@ -78,7 +89,8 @@ class PoolStore:
         """Unlike other writes, these can be repeated after a lost answer."""
 
         def attempt() -> None:
-            writer = self._writer()
+            writer = self.hosts.writer(through_eight=self.through_eight)
+            self._wrote_through = None if writer is self.session else writer
             try:
                 method_of(writer)("/pools", params)
             except (MaybeSent, Locked) as error:
@@ -86,7 +98,7 @@ class PoolStore:
             except ApiError as error:
                 if writer is not self.session and isinstance(error, TransientError):
                     # It may be restarting, and the record matters more.
-                    self._asked_at[writer.host] = self.session.clock.monotonic()
+                    self.hosts.avoid(writer.host)
                     raise TransientError(error.message) from None
                 if "already exists" in error.reason:
                     return
@@ -100,29 +112,6 @@ class PoolStore:
                 raise
 
         self.session.insist(attempt)
-
-    def _writer(self) -> Session:
-        """Return a session with an API host of Proxmox VE 9 if there is one: see ``user_cfg.py``."""
-        session = self.session
-        if len(session.connection.hosts) < 2 or self._runs_nine(session):
-            return session
-        for host in session.connection.hosts:
-            other = session.to(replace(session.connection, hosts=(host,)))
-            if host != session.host and self._is_due(host):
-                with contextlib.suppress(NodeUnreachable):
-                    if self._runs_nine(other):
-                        return other
-                self._asked_at[host] = session.clock.monotonic()
-        return session
-
-    def _runs_nine(self, session: Session) -> bool:
-        """A host that has once said so is not asked again: nodes are not downgraded."""
-        if session.host not in self._of_nine and runs_nine(session):
-            self._of_nine.add(session.host)
-        return session.host in self._of_nine
-
-    def _is_due(self, host: str) -> bool:
-        return self.session.clock.monotonic() - self._asked_at.get(host, -math.inf) > _ASK_AGAIN_S
 
 
 @dataclass(frozen=True)

@@ -11,6 +11,7 @@ from typing import Any
 
 from ...api import read
 from ...api.errors import ApiError, Modified, NotFound, TimedOut
+from ...api.session import Session
 from ...model.backup import BackupJob
 from ...model.cluster import Guest
 from ...model.ha_config import HaRule, ha_rule
@@ -20,6 +21,7 @@ from ...model.replication import ReplicationJob
 from ...planning.remote.rebuild import TOGETHER_OR_APART
 from ...planning.replication.replica_set import JobChange
 from ...work.steps import Steps
+from ...work.user_cfg import ApiHosts
 from ..datacenter.newest_node import newest_first
 from ..replication.policy import RESOURCES, RULES
 from ..replication.writes import Raced, write
@@ -183,14 +185,22 @@ def _join_rule(side: Side, guest: Guest, rule: HaRule, comment: str | None) -> b
     return False
 
 
+def _pool_writer(side: Side) -> Session:
+    """Return a session whose host knows the privileges of all roles: see ``work/user_cfg.py``."""
+    hosts = ApiHosts(side.session)
+    if len(side.session.connection.hosts) > 1 and hosts.safe_way().through_eight:
+        return hosts.writer(through_eight=True)
+    return newest_first(side.session)
+
+
 def _join_pool(side: Side, guest: Guest, pool: str) -> bool:
     """Return whether it is left in another pool, which somebody has chosen meanwhile."""
     with _unless("already a pool member"):
         try:
-            side.write(newest_first(side.session).put, "/pools", {"poolid": pool, "vms": guest.vmid})
+            side.write(_pool_writer(side).put, "/pools", {"poolid": pool, "vms": guest.vmid})
         except NotFound:
             _create_pool(side, pool)
-            side.write(newest_first(side.session).put, "/pools", {"poolid": pool, "vms": guest.vmid})
+            side.write(_pool_writer(side).put, "/pools", {"poolid": pool, "vms": guest.vmid})
         except ApiError as error:
             if "belongs already to pool" not in error.reason:
                 raise
@@ -201,12 +211,12 @@ def _join_pool(side: Side, guest: Guest, pool: str) -> bool:
 def _create_pool(side: Side, pool: str) -> None:
     with _unless("already exists"):
         try:
-            side.write(newest_first(side.session).post, "/pools", {"poolid": pool})
+            side.write(_pool_writer(side).post, "/pools", {"poolid": pool})
         except NotFound:
             _create_pool(side, pool.rpartition("/")[0])
-            side.write(newest_first(side.session).post, "/pools", {"poolid": pool})
+            side.write(_pool_writer(side).post, "/pools", {"poolid": pool})
 
 
 def _leave_pool(side: Side, guest: Guest, pool: str) -> None:
     with _unless("not a pool member"):
-        side.write(newest_first(side.session).put, "/pools", {"poolid": pool, "vms": guest.vmid, "delete": True})
+        side.write(_pool_writer(side).put, "/pools", {"poolid": pool, "vms": guest.vmid, "delete": True})

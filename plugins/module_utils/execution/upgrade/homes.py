@@ -13,6 +13,7 @@ from ...model.codec import Malformed, built, plain
 from ...model.grouped import grouped
 from ...model.propstring import natural
 from ...model.record import REMINDER
+from ...work.stores import FileStore
 from .run import KIND, UpgradeRun, UpgradeTask
 
 VALID_S = 7 * 86400
@@ -51,6 +52,9 @@ def remember(run: UpgradeRun) -> None:
     task, where = run.task, {guest.vmid: guest.node for guest in run.task.resources().guests}
     by_home = grouped((home, vmid) for vmid, home in away(run, where).items())
     homes = {home: grouped((where[vmid], vmid) for vmid in vmids) for home, vmids in by_home.items()}
+    if isinstance(run.lease.store, FileStore):
+        # What has kept the record out of the cluster applies to the note too.
+        task.records.use_files()
     try:
         if homes or task.records.find(REMINDER, KIND):
             with task.records.acquire(REMINDER, KIND, take_over=True, discard=True) as lease:

@@ -10,9 +10,10 @@ from __future__ import annotations
 import json
 
 from ...api.errors import Conflict, MobilityError
-from ...work.user_cfg import node_of_nine
+from ...work.user_cfg import node_of_eight, node_of_nine
 from ..node.host import Output
 from ..rights import read_rights
+from .roles import monitoring_roles
 from .run import UpgradeRun, UpgradeTask
 
 USUAL_NAME = "pve-mobility-upgrade"
@@ -62,7 +63,8 @@ def unlock(task: UpgradeTask) -> None:
 
 
 def _write(task: UpgradeTask, *command: str) -> Output:
-    """Run the command on a node of Proxmox VE 9 if there is one: see ``work/user_cfg.py``."""
+    """Run the command on a node that knows the privileges of all roles, if there is one: see ``work/user_cfg.py``."""
     session, here = task.session, task.host.prove(task.session, None)
-    node = session.insist(lambda: node_of_nine(session, preferred=here)) or here
+    find = node_of_eight if monitoring_roles(task) else node_of_nine
+    node = session.insist(lambda: find(session, preferred=here)) or here
     return task.host.run_on(session, node, command)[0]

@@ -19,7 +19,7 @@ from ...model.record import RecordedGuest, union
 from ...model.state import ClusterState
 from ...planning.placement.plan import How, Plan
 from ...planning.upgrade.batches import Batch, as_one_step
-from ...planning.upgrade.planner import plan_renewal, plan_repair, plan_return
+from ...planning.upgrade.planner import plan_homing, plan_renewal, plan_repair, plan_return
 from ...planning.upgrade.policy import Homing, NodeNeeds, UpgradePolicy
 from ...planning.upgrade.progress import NodeStep, Reboot
 from ...work.report import Report, Row, label_of
@@ -98,7 +98,7 @@ def _plan_homing(run: UpgradeRun) -> list[Batch]:
         return []
     state, policy = _when_calm(run, homes)
     return [
-        Batch(plan=plan_return(state, homes, policy), row=_row(run, 1), heading="Moving guests back to their nodes")
+        Batch(plan=plan_homing(state, homes, policy), row=_row(run, 1), heading="Moving guests back to their nodes")
     ]
 
 
@@ -159,22 +159,24 @@ def _row(run: UpgradeRun, offset: int) -> str:
 
 
 def name_what_is_not_restored(run: UpgradeRun) -> None:
-    """Warn of what the moves of :func:`plan_protection` and :func:`plan_placement` have not achieved."""
+    """Warn of guests that the upgrade has moved, and that lack their protection or break a placement rule."""
     rows, protection, placement = run.journal["nodes"], _row(run, 2), _row(run, 3)
-    if protection not in rows and placement not in rows:
+    seen = run.task.resources()
+    rules = for_cluster(run.request.policy(run.progress.choices, {}), seen.guests, seen.nodes).judge.placement
+    moved = {move["vmid"] for row in rows.values() for move in row["moves"]}
+    moved |= {guest.vmid for guest in run.lease.record.away}
+    broken = [rule for rule in rules.broken(seen.guests) if not rule.guests.isdisjoint(moved)]
+    if protection not in rows and not broken:
         return
     state = collect(run.session, SnapshotParts(EVERYTHING))
     if protection in rows:
         homes = _better_at_home(run)
         still = [item for item in unprotected(state, homes) if item.guest in homes]
         _warn(run, protection, [f"{item.message}; {item.remedy}." for item in still])
-    if placement in rows:
-        rules = for_cluster(run.request.policy(run.progress.choices, {}), state.guests, state.nodes).judge.placement
-        moved = {move["vmid"] for row in rows.values() for move in row["moves"]}
-        moved |= {guest.vmid for guest in run.lease.record.away}
-        broken = [rule for rule in rules.broken(state.guests) if not rule.guests.isdisjoint(moved)]
+    if broken:
         texts = [f"The placement rule '{rule.name}' does not hold: {violation(rule, state)}." for rule in broken]
-        _warn(run, placement, texts)
+        # The report only shows the rows of steps that took place.
+        _warn(run, placement if placement in rows else list(rows)[-1], texts)
 
 
 def _warn(run: UpgradeRun, name: str, notes: list[str]) -> None:
@@ -197,9 +199,9 @@ def carry_out(run: UpgradeRun, batch: Batch) -> None:
         run.save(away=union(run.lease.record.away, leaving))
     _move(run, batch)
     if not batch.renews:
-        # Whoever moves one of them later means it.
-        back = {move.guest for move in batch.plan.moves}
-        run.save(away=tuple(guest for guest in run.lease.record.away if guest.vmid not in back))
+        # A move for a placement rule or a new QEMU may lead elsewhere than home.
+        targets = {move.guest: move.target for move in batch.plan.moves}
+        run.save(away=tuple(guest for guest in run.lease.record.away if targets.get(guest.vmid) != guest.node))
 
 
 def _move(run: UpgradeRun, batch: Batch) -> None:

@@ -1,26 +1,74 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Keeps an upgrade from 8 to 9 from undoing what the operator has added to roles between its runs."""
+"""Keeps an upgrade from changing the user's roles while the cluster has nodes of 8 and 9: see ``work/user_cfg.py``."""
 
 from __future__ import annotations
 
 from ...api.errors import Blocked
 from ...model.quantity import few
 from ...model.record import current_records
-from ...work.user_cfg import unknown_privileges
+from ...work.user_cfg import (
+    MONITOR,
+    monitoring,
+    node_of_eight,
+    node_of_nine,
+    own_roles,
+    stored_roles,
+    the_roles,
+    unknown_privileges,
+)
 from .run import KIND, UpgradeTask
+
+
+def _user_cfg(task: UpgradeTask) -> str:
+    task.host.prove(task.session, None)
+    return task.host.read("cat", "/etc/pve/user.cfg")
+
+
+def monitoring_roles(task: UpgradeTask) -> list[str]:
+    """Return the roles with VM.Monitor. The API of Proxmox VE 9 does not show it, so this reads the file."""
+    if not task.session.insist(lambda: own_roles(task.session)):
+        return []
+    return monitoring(stored_roles(_user_cfg(task)))
+
+
+def at_risk(task: UpgradeTask, *, major: bool) -> list[str]:
+    """Return the roles that a present or future node of 9 would change, while nodes of 8 depend on them."""
+    session, roles = task.session, monitoring_roles(task)
+    if not roles or not session.insist(lambda: node_of_eight(session)):
+        return []
+    if not major and not session.insist(lambda: node_of_nine(session)):
+        return []
+    return roles
+
+
+def report(task: UpgradeTask, *, major: bool) -> None:
+    """Name them before pve8to9 runs, which only counts them."""
+    roles = at_risk(task, major=major)
+    if not roles:
+        return
+    task.report.say(
+        f"{MONITOR} is in {the_roles(roles)}. The nodes of 8 need it for the guest agent. A node of 9 removes it as"
+        " soon as anybody changes a user, permission or pool there. After the last node, replace it with the"
+        " privileges VM.GuestAgent.*.",
+        "yellow",
+    )
 
 
 def refuse_to_drop_privileges(task: UpgradeTask) -> None:
     """:raises Blocked: its record is in the cluster, and would be written by a node that does not know a privilege."""
-    session = task.session
-    newer = session.insist(task.records.pools.missing_host)
-    if newer is None or all(record.kind != KIND for record in current_records(task.records.pools.read())):
+    session, pools = task.session, task.records.pools
+    if all(record.kind != KIND for record in current_records(session.insist(pools.read))):
         return
-    task.host.prove(session, None)
-    if lost := unknown_privileges(session, task.host.read("cat", "/etc/pve/user.cfg")):
+    remedy = session.insist(pools.hosts.safe_way).remedy
+    if not remedy:
+        return
+    writer = pools.hosts.writer()
+    lost = unknown_privileges(writer, _user_cfg(task))
+    if lost:
         listed = few([f"{privilege} from the role {role}" for role in lost for privilege in lost[role]])
+        advice = remedy.partition(", because")[0]
         raise Blocked(
-            f"The API host {session.host} runs Proxmox VE 8, and would remove {listed} when it writes the record of"
-            f" the upgrade. Add {newer} to api_host."
+            f"The API host {writer.host} would remove {listed} when it writes the record of the upgrade, because its"
+            f" release does not know that privilege. {advice[0].upper()}{advice[1:]}."
         )

@@ -27,13 +27,14 @@ from ...planning.upgrade.policy import UpgradePolicy
 from ...planning.upgrade.progress import NodeProgress, NodeStep, Reboot, UpgradeProgress
 from ...planning.upgrade.window import WindowForecast
 from ...work.stores import FileStore
+from ...work.user_cfg import MONITOR
 from ..controller import controller_warnings
 from ..locate import find_node
 from ..node.ready import NODE_CHECKS
 from ..packages import major
 from ..packages.apt import Apt
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
-from . import drain_hooks, effect, homes, lock_pool, versions
+from . import drain_hooks, effect, homes, lock_pool, roles, versions
 from .baseline import refuse_late_failures
 from .policy import NEEDS, refuse_blind
 from .readiness import ALL_BUT_CEPH, backing_up, refuse_other_work, require_ready, wait_for_moves, window_of
@@ -112,6 +113,7 @@ def check(task: UpgradeTask) -> dict[str, Any]:
     refuse_other_work(task)
     require_ready(task, ALL_BUT_CEPH)
     progress = (_find_with_versions(task) or _new_upgrade(task)).progress
+    roles.report(task, major=progress.choices.major)
     return {"versions": {node.name: progress.versions_for(node.name) for node in task.resources().nodes}}
 
 
@@ -220,6 +222,9 @@ def _make_plan(
     )
     if made.nodes or made.moves or made.problems or earlier is None:
         operator.show_plan(made, state, policy, forecast(made))
+    returns = {step.number for step in made.steps if step.kind is StepKind.HOME and not step.renews}
+    if staying := [f"{stay.label}: {stay.why}" for stay in made.stays if stay.step in returns]:
+        task.report.say(f"Not moved back: {several(staying, 10)}.", "yellow")
     if any(row.get("refreshed") is False for row in needs.values()):
         task.report.say(
             "Check mode has not asked the repositories: the real run may find more updates, or one that fails to"
@@ -325,6 +330,10 @@ def _record(
         # What has failed between two runs is not the fault of the upgrade.
         progress.proven = ()
     progress.renew = tuple(step.renews for step in made.steps if step.renews)
+    # In the end, only nodes of 9 could write the record, or remove the pool that marks the upgrade.
+    spares_roles = new and bool(roles.at_risk(task, major=progress.choices.major))
+    if spares_roles and not task.records.is_chosen:
+        task.records.use_files(f"set record to cluster, which removes {MONITOR} from roles when the last node runs 9")
     if new and lock_pool.refuse_foreign_lock(task):
         lock_pool.unlock(task)
     if new:
@@ -338,7 +347,7 @@ def _record(
         run.journal["nodes"].get(item.node, {}).pop("state", None)
     for name in made.nodes:
         run.note(name, notes=needs.get(name, {}).get("notes") or [])
-    hidden = isinstance(run.lease.store, FileStore)
+    hidden = isinstance(run.lease.store, FileStore) and not spares_roles
     progress.marked |= new and bool(request.mark) and (hidden or request.mark != lock_pool.USUAL_NAME)
     run.save()
     if new and progress.marked:

@@ -79,6 +79,13 @@ def plan_return(state: ClusterState, homes: Mapping[int, str], policy: Policy) -
     return _plan(state, simulation.policy, simulation, (), frozenset(), releases_only=True)
 
 
+def plan_homing(state: ClusterState, homes: Mapping[int, str], policy: Policy) -> Plan:
+    """Like :func:`plan_return`, but guests that would break a placement rule at home stay where they are."""
+    simulation = _between_rounds(state, UpgradePolicy.of(policy))
+    simulation.go_home_within_rules(homes)
+    return _plan(state, simulation.policy, simulation, (), frozenset(), releases_only=True)
+
+
 def plan_renewal(state: ClusterState, policy: UpgradePolicy, returning: Mapping[int, str]) -> Plan:
     """Plan only the moves of the VMs that ``policy.needs`` lists as running an older QEMU.
 

@@ -11,6 +11,7 @@ from functools import cache
 
 from ...model.grouped import grouped
 from ...model.move import Mode
+from ...model.placement import PlacementRule
 from ...model.propstring import natural
 from ...model.protection import better_at_home
 from ...model.quantity import and_more
@@ -30,6 +31,7 @@ from ..placement.repair import Repair
 from ..placement.schedule import Gate, Job
 from ..placement.steps import Timed, timed
 from ..placement.targets import Placed, Placing
+from .homing import kept_away
 from .policy import AUTO, Homing, UpgradePolicy
 from .renewal import RenewalPlacing, renewal_policy, with_older_qemu
 from .rounds import NO_ROOM, RoundRules
@@ -76,7 +78,7 @@ class UpgradeSimulation:
             self._work_on(placing, why)
         renewed = self.renew()
         if self.policy.homing is Homing.END or (self.policy.homing is Homing.EACH and (renewed or not order)):
-            self.go_home(self.homes)
+            self.go_home_within_rules(self.homes)
         if needed := better_at_home(self.state, self.homes):
             self.go_home(needed)
         self._restore_placement()
@@ -280,7 +282,7 @@ class UpgradeSimulation:
         if self.policy.homing is Homing.EACH:
             wanted = {vmid for vmid in moved if self.homes[vmid] in self.safe}
             wanted |= {vmid for vmid, home in self.homes.items() if home in nodes}
-            self.go_home({vmid: self.homes[vmid] for vmid in wanted})
+            self.go_home_within_rules({vmid: self.homes[vmid] for vmid in wanted})
 
     def _leave(self, node: str, first: Stay, count: int) -> None:
         """Skip a node that a guest cannot leave. The node is not changed, and can host other guests."""
@@ -349,20 +351,30 @@ class UpgradeSimulation:
             bytes=step.bytes + sum(move.bytes for move in found.moves),
         )
 
-    def go_home(self, wanted: Mapping[int, str]) -> None:
-        """Add a step that brings guests back. :param wanted: vmid → the node where it was."""
+    def go_home_within_rules(self, wanted: Mapping[int, str]) -> None:
+        """Add a step that brings guests back, except those that would break a placement rule there."""
+        self.go_home(wanted, kept_away(self.policy.judge.placement, self.state.guests, wanted))
+
+    def go_home(self, wanted: Mapping[int, str], kept: Mapping[int, PlacementRule] | None = None) -> None:
+        """Add a step that brings guests back. :param wanted: vmid → the node where it was.
+
+        :param kept: guests that stay away, each for a rule.
+        """
         number = len(self.steps) + 1
         away = {
             vmid: (guest, node)
             for vmid, name in sorted(wanted.items())
             if (guest := self.state.guest(vmid)) and (node := self.state.node(name)) and guest.node != name
         }
+        stays: list[Stay] = []
+        for vmid, rule in (kept or {}).items():
+            guest, node = away.pop(vmid)
+            stays.append(Stay.of(guest, number, f"on {node.name}, it would break the placement rule '{rule.name}'"))
         arriving = grouped((node.name, vmid) for vmid, (_guest, node) in away.items())
         leaving = grouped((guest.node, vmid) for vmid, (guest, _node) in away.items())
         movers = Movers(self.state, self.policy.judge)
         online = [node.name for node in self.state.nodes if node.online]
         placed: list[Placed] = []
-        stays: list[Stay] = []
         for vmid, (guest, node) in away.items():
             name, unit = node.name, self.affinity.unit(vmid)
             others, gone = frozenset(arriving[name]) - {vmid}, frozenset(leaving.get(name, ()))

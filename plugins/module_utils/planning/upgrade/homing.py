@@ -1,0 +1,43 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Which guests may go home. Their places there may have been taken by guests that stay where they are."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+
+from ...model.cluster import Guest
+from ...model.placement import Placement, PlacementRule
+
+
+def kept_away(placement: Placement, guests: Iterable[Guest], homes: Mapping[int, str]) -> dict[int, PlacementRule]:
+    """Return the guests whose return would break a rule, each with that rule.
+
+    Guests that broke a rule among themselves before they left do return: then all is as it was.
+    """
+    now = {guest.vmid: guest.node for guest in guests}
+    returning = {vmid: home for vmid, home in homes.items() if now.get(vmid, home) != home}
+    kept: dict[int, PlacementRule] = {}
+    while found := _first_to_stay(placement, now, returning):
+        vmid, rule = found
+        kept[vmid] = rule
+        del returning[vmid]
+    return kept
+
+
+def _first_to_stay(
+    placement: Placement, now: Mapping[int, str], returning: Mapping[int, str]
+) -> tuple[int, PlacementRule] | None:
+    after = {**now, **returning}
+    for rule in placement.rules:
+        tolerated = max(_excess(rule, now), _excess(rule, returning))
+        if _excess(rule, after) > tolerated:
+            if_it_stays = {
+                vmid: _excess(rule, after | {vmid: now[vmid]}) for vmid in sorted(rule.guests & returning.keys())
+            }
+            return min(if_it_stays, key=if_it_stays.__getitem__), rule
+    return None
+
+
+def _excess(rule: PlacementRule, where: Mapping[int, str]) -> int:
+    return rule.excess(rule.count(where.get))
