@@ -3,7 +3,7 @@
 """Export, drift and apply on random clusters: ``python -m tests.chaos.drift --runs 500 --seed 0``.
 
 The lab's own files say what has changed, and whether all is as before. Some runs also give a storage another ID. In
-every second one, requests and moves fail, and apply is killed.
+every second one, requests and moves fail, and apply is killed. Each seed is also one of :mod:`drift_operator`.
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ import random
 import sys
 import traceback
 
+from tests.chaos import drift_operator
 from tests.chaos import drift_world as world
 from tests.chaos.judge import contents, running
 from tests.chaos.wire import scratch
@@ -59,15 +60,18 @@ def one(seed):
         wanted["zfs_storage_standard"]["vmdata"] = wanted["zfs_storage_standard"].pop("tank")
         before["vmdata"] = before.pop("tank")
     data = {vmid: contents(lab.cluster, vmid) for vmid in lab.cluster.fs.vmlist}
-    runs, deleted = running(lab.cluster), _note_deletions(lab)
+    runs, deleted = running(lab.cluster), world.note_deletions(lab)
     writes = lab.gateway.log.writes
-    assert run(lab, "apply", wanted=wanted, allow=EVERYTHING, check=True)["changed"] == bool(changed or renamed)
+    checked = run(lab, "apply", wanted=wanted, allow=EVERYTHING, check=True)
+    assert checked["changed"] == bool(changed or renamed)
     assert lab.gateway.log.writes == writes, "--check has written"
 
     if seed % 2:
         _apply_in_trouble(lab, dice, wanted)
-    result = run(lab, "apply", wanted=wanted, allow=EVERYTHING, take_over=True)
+        checked = run(lab, "apply", wanted=wanted, allow=EVERYTHING, take_over=True, check=True)
+    result = run(lab, "apply", wanted=wanted, allow=EVERYTHING, take_over=True, plan=checked["plan_id"])
     assert result.get("done"), result.get("exception") or result["msg"]
+    assert [step["what"] for step in result["steps"]] == [step["what"] for step in checked["steps"]]
     writes = lab.gateway.log.writes
     assert not run(lab, "apply", wanted=wanted, allow=EVERYTHING)["changed"]
     assert lab.gateway.log.writes == writes, "a second run has written"
@@ -95,18 +99,6 @@ def _break_placement(lab, dice, wanted):
     return first, second
 
 
-def _note_deletions(lab):
-    """Return a list that gets the VMID and the node of each volume that is deleted from now on."""
-    deleted, free = [], lab.cluster.storages.free
-
-    def noting(volid, node, *more, **options):
-        deleted.append((int(volid.split("-")[1]), node))
-        return free(volid, node, *more, **options)
-
-    lab.cluster.storages.free = noting
-    return deleted
-
-
 def _apply_in_trouble(lab, dice, wanted):
     for fault in dice.sample(FAULTS, 2):
         lab.cluster.faults.add(fault | {"nth": dice.randint(1, 6)})
@@ -127,14 +119,17 @@ def _apply_in_trouble(lab, dice, wanted):
 
 def main():
     parser = argparse.ArgumentParser(prog="python -m tests.chaos.drift", description=__doc__)
-    parser.add_argument("--runs", type=int, default=500)
+    parser.add_argument("--runs", type=int, default=1000)
     parser.add_argument("--seed", type=int, default=0, help="the first seed")
+    parser.add_argument("--operator", action="store_true", help="only the runs with bad files")
     options = parser.parse_args()
     wrong = 0
     for seed in range(options.seed, options.seed + options.runs):
         try:
             with scratch():
-                one(seed)
+                drift_operator.one(random.Random(seed))
+                if not options.operator:
+                    one(seed)
         except AssertionError:
             wrong += 1
             print(f"seed {seed}: {traceback.format_exc(limit=-1)}", flush=True)

@@ -15,7 +15,7 @@ NETWORKS = ("10.1.0.0/24", "10.2.0.0/24")
 _JOB_KEYS = ("schedule", "rate", "comment", "disable", "skip-freeze-fs")
 
 
-def grown(dice):
+def grown(dice, name="grown"):
     release = dice.choice((9.0, 9.1, 9.2, 9.3))
     nodes = [f"pve{number}" for number in range(1, dice.randint(3, 5) + 1)]
     ports = {f"vmbr{n}": {"address": f"10.{n}.0.<n>/24", "ports": f"eno{n}", "speed": "10Gbit"} for n in range(3)}
@@ -24,6 +24,8 @@ def grown(dice):
         "tank": _zfs(dice, "tank/vm"),
         "ceph": {"type": "rbd", "pool": "vms", "content": "images,rootdir", "size": "10T"},
     }
+    # Only its dataset stays, for a storage that is defined later.
+    storages["late"] = {"type": "zfspool", "pool": "late/vm", "size": "1T", "encrypted": True}
     if dice.random() < 0.5:
         storages["fast"] = _zfs(dice, "nvme/vm") | {"nodes": nodes[:2]}
     if dice.random() < 0.3:
@@ -37,6 +39,7 @@ def grown(dice):
         rule["resources"] = [f"{guests[vmid].get('type', 'vm')}:{vmid}" for vmid in rule["resources"]]
     lab = Lab.from_dict(
         {
+            "name": name,
             "node_defaults": {"release": release, "memory": "256G", "address": "10.0.0.<n>", "network": ports},
             "nodes": nodes,
             "datacenter": _datacenter(dice),
@@ -45,6 +48,7 @@ def grown(dice):
             "ha": {"settled": True, "rules": rules},
         }
     )
+    lab.delete("/storage/late")
     lab.advance(15)
     return lab
 
@@ -101,6 +105,43 @@ def node_of(lab, vmid):
     return lab.cluster.fs.vmlist[vmid].node
 
 
+def names(lab):
+    configs = {vmid: lab.cluster.config(entry).current for vmid, entry in lab.cluster.fs.vmlist.items()}
+    return {vmid: config.get("name") or config["hostname"] for vmid, config in configs.items()}
+
+
+def pools(lab):
+    """Return the dataset of each ZFS storage."""
+    return {name: values["pool"] for kind, name, values in _sections(lab, "storage.cfg") if kind == "zfspool"}
+
+
+def datasets(lab, vmid):
+    """Return the datasets that a guest has volumes on."""
+    text = lab.cluster.fs.read(lab.cluster.fs.vmlist[vmid].path)
+    return {pool for name, pool in pools(lab).items() if f" {name}:" in text}
+
+
+def replica_sets(lab):
+    """Return the nodes that have the data of each replicated guest."""
+    found = {}
+    for name, values in jobs(lab).items():
+        vmid = int(name.partition("-")[0])
+        found.setdefault(vmid, {node_of(lab, vmid)}).update({values["target"], values.get("source", values["target"])})
+    return found
+
+
+def note_deletions(lab):
+    """Return a list that gets the VMID and the node of each volume that is deleted from now on."""
+    deleted, free = [], lab.cluster.storages.free
+
+    def noting(volid, node, *more, **options):
+        deleted.append((int(volid.split("-")[1]), node))
+        return free(volid, node, *more, **options)
+
+    lab.cluster.storages.free = noting
+    return deleted
+
+
 def settings(lab):
     """Return what a move does not change, and what is no more than a spelling left out."""
     found = {}
@@ -142,8 +183,8 @@ def move(lab, vmid, target):
     raise AssertionError(f"the lab did not move {vmid} to {target}: {answer.reason}")
 
 
-def create_guest(lab, vmid, name, node, *replicas, tags=None):
-    values = {"vmid": vmid, "name": name, "memory": 512, "scsi0": "tank:1"} | ({"tags": tags} if tags else {})
+def create_guest(lab, vmid, name, node, *replicas, storage="tank"):
+    values = {"vmid": vmid, "name": name, "memory": 512, "scsi0": f"{storage}:1"}
     lab.wait_task(lab.post(f"/nodes/{node}/qemu", values))
     for number, target in enumerate(replicas):
         lab.post("/cluster/replication", {"id": f"{vmid}-{number}", "type": "local", "target": target})
@@ -155,6 +196,9 @@ def delete_guest(lab, vmid):
     path = f"/nodes/{entry.node}/{entry.type}/{vmid}"
     for name in [name for name in jobs(lab) if name.startswith(f"{vmid}-")]:
         lab.delete(f"/cluster/replication/{name}")
+    if lab.cluster.ha.managed(entry):
+        lab.delete(f"/cluster/ha/resources/{vmid}")
+        lab.advance(30)
     if lab.cluster.is_running(entry):
         lab.wait_task(lab.post(f"{path}/status/stop"))
     lab.advance(130)

@@ -4,8 +4,11 @@
 
 from __future__ import annotations
 
+import random
+
 import pytest
 
+from tests.chaos import drift_operator, drift_year
 from tests.chaos.drift import one
 from tests.chaos.wire import scratch
 
@@ -14,3 +17,14 @@ from tests.chaos.wire import scratch
 def test_drift_is_found_and_repaired(seed):
     with scratch():
         assert one(seed) is None
+
+
+@pytest.mark.parametrize("seed", range(15))
+def test_a_bad_file_destroys_nothing(seed):
+    with scratch():
+        assert drift_operator.one(random.Random(seed)) is None
+
+
+def test_a_month_of_nightly_checks_reports_each_change_and_nothing_else():
+    with scratch():
+        assert drift_year.live(28, seed=0) > 28

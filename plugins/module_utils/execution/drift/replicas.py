@@ -20,6 +20,7 @@ from ...planning.drift.found import REPLICAS, FoundCluster
 from ...planning.drift.replicas import Replicas, change_in_words, described, replicas
 from ...planning.placement.estimate import Rates
 from ...planning.replication.ha_rules import HaJudgement, judge
+from ...planning.replication.replica_set import marked
 from ...work.engine import wait
 from ..replication import job as replication_job
 from ..replication import policy
@@ -66,6 +67,8 @@ class ReplicaSteps:
             size = guest.maxdisk * len(item.missing)
             seconds = size / Rates.of(self.found.state, self.run.policy.judge.thresholds).rate if size else 0.0
             step = ApplyStep(REPLICAS, _addition(item), take, why=why, bytes=size, seconds=seconds)
+            if offline := [node for node in (guest.node, *item.missing) if node in self.found.state.offline]:
+                step.why = step.why or f"{offline[0]} is offline. Run this again when it is back."
             step.needs = _CONSENT if _weakens(item) else frozenset()
             self.additions[guest.vmid] = step.rests_on(after)
         if item.extra:
@@ -116,7 +119,7 @@ class ReplicaSteps:
             request = _request((item, False) for item in creating)
             self._note(self.run.session.insist(partial(policy.plan_jobs, self.run.session, request)), storages, future)
         for vmid, step in self.removals.items():
-            if vmid in self.additions and self.items[vmid].missing:
+            if vmid in self.additions:
                 step.why = step.why or self.additions[vmid].why
 
     def _note(self, planned: policy.PolicyPlan, storages: Mapping[str, ApplyStep], future: ClusterState) -> None:
@@ -262,6 +265,10 @@ def _await_jobs(run: ApplyRun, vmids: frozenset[int]) -> dict[int, str]:
         state = collect(run.session, SnapshotParts(_JOBS, Selector(vmids)))
         online = {node.name for node in state.nodes if node.online}
         unfinished[:] = [job for job in state.replication_jobs if job.removing or not (job.last_sync or job.disabled)]
+        for job in list(unfinished):
+            if job.removing and job.target not in online:
+                unfinished.remove(job)
+                run.warnings.append(marked(job, job.target))
         return not any(job.running or (not job.fail_count and {job.source, job.target} <= online) for job in unfinished)
 
     wait(over, run.session.clock, run.deadline, POLL_S, lambda: f"replication: {few([job.id for job in unfinished])}")

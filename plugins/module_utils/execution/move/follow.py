@@ -53,7 +53,7 @@ class Follower(MoveObserver):
             raise outcome.refused_by_ha(self, self.refusal.upid.text, self.refusal.lines, self.exitstatus)
         if verdict.state is MoveState.FAILED:
             raise outcome.failed(self, verdict)
-        if self._limits_pause and (self.progress.allowed_pause_ms or 0) > self.moving.max_pause_ms:
+        if self._limits_pause and self._exceeds_pause:
             self._cancel_for_pause()
         if verdict.state is MoveState.DONE and self.moving.proof:
             proofs = Proofs(self.moving.proof, timeout=self.moving.proof_s, inside=self.inside)
@@ -67,6 +67,10 @@ class Follower(MoveObserver):
         sending = self.progress.phase is Phase.MEMORY and not self.landed
         tried = moving.cancelled_at_ms or self.notes
         return self.cancels and bool(moving.max_pause_ms) and sending and not tried
+
+    @property
+    def _exceeds_pause(self) -> bool:
+        return (self.progress.allowed_pause_ms or 0) > self.moving.max_pause_ms
 
     def _cancel_for_pause(self) -> None:
         """Ask the task to end. The next polls show whether that was in time."""
