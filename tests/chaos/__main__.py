@@ -11,6 +11,7 @@ from collections import Counter
 from dataclasses import replace
 
 from tests.chaos.draw import draw
+from tests.chaos.others import with_others
 from tests.chaos.run import KINDS, run
 from tests.chaos.safeguards import with_safeguards
 
@@ -22,10 +23,13 @@ def main() -> int:
     parser.add_argument("--show", action="store_true", help="print what happened in each run")
     parser.add_argument("--calm", action="store_true", help="without any fault")
     parser.add_argument("--safeguards", action="store_true", help="with strict placement rules and backup jobs")
+    parser.add_argument("--others", action="store_true", help="with HA that balances, and people who shut nodes down")
     options = parser.parse_args()
     began, found = time.process_time(), Counter[str]()
     for seed in range(options.seed, options.seed + options.runs):
         case = with_safeguards(draw(seed)) if options.safeguards else draw(seed)
+        if options.others:
+            case = with_others(case)
         if options.calm:
             case = replace(case, events=(), kills=(), rival=None)
         outcome = run(case)

@@ -31,6 +31,16 @@ def running(cluster: Cluster) -> set[int]:
     return {vmid for vmid, entry in cluster.fs.vmlist.items() if cluster.is_running(entry)}
 
 
+def paused(cluster: Cluster) -> set[int]:
+    """No guest is paused at first, and nobody pauses one. During a move, it is still locked."""
+    found = set()
+    for vmid, entry in cluster.fs.vmlist.items():
+        process = cluster.nodes[entry.node].running.get(vmid)
+        if process is not None and process.qmpstatus == "paused" and not cluster.config(entry).current.get("lock"):
+            found.add(vmid)
+    return found
+
+
 def run_twice(cluster: Cluster) -> Iterator[str]:
     """Guests of which two processes work at this moment."""
     seen: dict[int, str] = {}
@@ -71,6 +81,8 @@ class Judge:
                     yield f"{key} of {vmid} had {used} bytes and has {now.get(key)} now."
         for vmid in sorted(self.running - running(self.cluster)):
             yield f"{vmid} does not run any more."
+        for vmid in sorted(paused(self.cluster)):
+            yield f"{vmid} is still paused."
         for entry in self.cluster.fs.vmlist.values():
             if lock := self.cluster.config(entry).current.get("lock"):
                 yield f"{entry.vmid} is still locked ({lock})."
@@ -141,6 +153,8 @@ class Judge:
                     yield f"{vmid} is said to have moved to {row['target']}, and is on {node.name}."
                 elif vmid in ran - self._managed() and vmid not in node.running and node.powered:
                     yield f"{vmid} is said to have moved to {node.name}, and does not run any more."
+                elif vmid in paused(self.cluster):
+                    yield f"{vmid} is said to have moved to {node.name}, and is paused."
         if facts.get("empty") and name == "drain" and "state" not in options:
             there = [vmid for vmid in running(self.cluster) if self.cluster.fs.vmlist[vmid].node == options["node"]]
             yield from (f"{options['node']} is said to be empty, and {vmid} runs there." for vmid in there)

@@ -16,7 +16,7 @@ from pve_lab.control import Control
 from pve_lab.pve.storage import Backing
 from pve_lab.sim.engine import Sim
 from tests.chaos.draw import Case, Event, Task
-from tests.chaos.judge import Judge, run_twice, running
+from tests.chaos.judge import Judge, paused, run_twice, running
 from tests.chaos.safeguards import MOVING, Safeguards
 from tests.chaos.wire import ACCESS, connected, scratch
 from tests.conformance.client import Lab
@@ -264,6 +264,8 @@ class Run:
             if config.get("lock") and str(vmid) not in busy:
                 self.say(f"unlock {vmid}")
                 self.cluster.set_lock(entry, None)
+        if receiver := re.search(r"wait on (\w+)\. End it there: (.*\$')", str((failure or {}).get("msg"))):
+            self.say(self.order("/lab/shell", {"node": receiver[1], "argv": ["sh", "-c", receiver[2]]}))
         for volume in facts.get("leftovers") or ():
             volid, _on, node = volume.partition(" on ")
             self.say(f"delete {volume}")
@@ -290,12 +292,27 @@ class Run:
                     self.say(f"{order} {vmid}")
                     self.lab.request("POST", f"/nodes/{node.name}/qemu/{vmid}/status/{order}")
                     self.lab.advance(60.0)
+        self.resume_paused()
         stopped = self.judge.running - running(self.cluster) - self._stopped_by_tasks()
         for vmid in sorted(stopped):
             entry = self.cluster.fs.vmlist[vmid]
             self.say(f"start {vmid}")
             self.lab.request("POST", f"/nodes/{entry.node}/{entry.type}/{vmid}/status/start")
         self.lab.advance(60.0)
+
+    def resume_paused(self) -> None:
+        """The administrator only learns of a paused VM from ``status``."""
+        if not paused(self.cluster):
+            return
+        self.lab.advance(30.0)
+        self.deadline = self.lab.now + GRACE
+        status = run_task("status", {**ACCESS, "api_host": list(self.cluster.nodes)})
+        told = {row["guest"] for row in status["left_behind"] if row["id"] == "guest-left-paused"}
+        for vmid in sorted(paused(self.cluster)):
+            if vmid not in told:
+                self.outcome.untrue.append(f"{vmid} is paused, and status does not say so.")
+            self.say(f"resume {vmid}")
+            self.lab.request("POST", f"/nodes/{self.cluster.fs.vmlist[vmid].node}/qemu/{vmid}/status/resume")
 
     def _stopped_by_tasks(self) -> set[int]:
         """Guests that the collection has shut down, and so must start again itself if it is run soon."""

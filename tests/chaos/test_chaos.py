@@ -18,6 +18,7 @@ from tests.chaos.bad_variables import tried as tried_variables
 from tests.chaos.controllers import Controllers
 from tests.chaos.draw import draw
 from tests.chaos.judge import Judge, run_twice
+from tests.chaos.others import with_others
 from tests.chaos.run import run
 from tests.chaos.safeguards import with_safeguards
 from tests.conformance.client import Lab
@@ -46,12 +47,18 @@ FOUND = {
     1007565: "the same after a second attempt",
     3008004: "the same after a third one",
     2006888: "the same while it was being started",
+    7700480: "containers that an aborted move had shut down were moved offline, and were said to have moved",
+    7700910: "no remedy was named for a receiver that still waited on the target",
 }
 """Seeds that have shown a defect. They are only good as long as draw.py draws the same."""
 
 
 def test_nothing_is_lost_and_the_work_is_finished_in_the_end() -> None:
     assert {seed: bad for seed in (*range(RUNS), *FOUND) if (bad := run(draw(seed)).bad)} == {}
+
+
+def test_results_stay_true_while_others_act_too() -> None:
+    assert {seed: bad for seed in range(30) if (bad := run(with_others(draw(seed))).bad)} == {}
 
 
 def test_strict_rules_hold_and_lost_backups_are_reported() -> None:

@@ -21,6 +21,7 @@ from tools.area import BUILD
 
 _VARIABLES = {
     "inventory_hostname": "localhost",
+    "groups": {"all": []},
     "ansible_python_interpreter": sys.executable,
     "ansible_facts": {},
     "hostvars": {},

@@ -30,7 +30,8 @@ def cluster(*faults):
 
 @pytest.mark.parametrize("guests", [{"guest": 114}, {"guests": [114]}], ids=str)
 def test_a_move_that_fails_after_the_switch_has_changed_something(guests):
-    lab = cluster({"task": "qmigrate", "phase": "switchover", "effect": {"fail": "VM 114 not running"}})
+    refusal = {"match": {"path": "/resume$"}, "effect": {"status": 500, "reason": "no"}}
+    lab = cluster({"task": "qmigrate", "phase": "switchover", "effect": {"fail": "VM 114 not running"}}, refusal)
     result = call(lab, "migrate", {"target": "pve2", **guests})
     assert lab.cluster.fs.vmlist[114].node == "pve2"
     assert (result["failed"], result["changed"], UNCHANGED in result["msg"]) == (True, True, False)

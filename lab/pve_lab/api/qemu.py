@@ -219,6 +219,12 @@ def vm_resume(call: Call) -> str:
     return _command(call, "resume")
 
 
+@route("POST", "/nodes/{node}/qemu/{vmid}/status/suspend", NODE, VMID, opt("skiplock", "boolean"), permission=POWER,
+       protected=True)  # fmt: skip
+def vm_pause(call: Call) -> str:
+    return _command(call, "pause")
+
+
 @route("POST", "/nodes/{node}/qemu/{vmid}/status/reset", NODE, VMID, opt("skiplock", "boolean"),
        permission=POWER, protected=True)  # fmt: skip
 def vm_reset(call: Call) -> str:

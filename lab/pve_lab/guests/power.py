@@ -115,13 +115,15 @@ def stop_vm(
 
 
 def command_vm(cluster: Cluster, node: Node, vmid: int, task: Task, command: str) -> Sim:
-    """Worker of ``qmresume`` and ``qmreset``. Neither wakes a VM that waits for a migration (fail-inmigrate-resume)."""
+    """Worker of ``qmpause``, ``qmresume``, ``qmreset``. None wakes a waiting VM (fail-inmigrate-resume)."""
 
     def work() -> Sim:
         yield cluster.engine.sleep(0.1)
         process = node.running.get(vmid)
         if process is not None and command == "resume" and process.qmpstatus in {"paused", "postmigrate"}:
             process.qmpstatus = "running"
+        if process is not None and command == "pause" and process.qmpstatus == "running":
+            process.qmpstatus = "paused"
 
     yield from locked(cluster, node.name, config_lock("qemu", vmid), task, work(), task=task)
 

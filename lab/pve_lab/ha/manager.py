@@ -7,6 +7,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from pve_lab.ha import groups, transitions
+from pve_lab.ha.balance import balance
 from pve_lab.ha.commands import take_commands
 from pve_lab.ha.config import GROUPS, RESOURCES, Group, Resource, resources
 from pve_lab.ha.config import groups as groups_of
@@ -43,6 +44,7 @@ class Manager:
         self._order: list[str] = []
         self._config_seen: dict[str, Resource] | None = None
         self.rebalance_on_start = False
+        self.unbalanced_rounds = 0
         self._grouped: tuple[dict[str, Resource], dict[str, Group], dict[str, Resource]] | None = None
         self._world: tuple[object, ...] = ()
         stack.status.master_node = node.name
@@ -79,6 +81,8 @@ class Manager:
                 del self.services[sid]
                 self._order.remove(sid)
             return
+        if self.status.disarm is None:
+            balance(self, crs, config)
         self._run_states(config, deferred)
         self._world = self._seen_world(config)
         self._flush()

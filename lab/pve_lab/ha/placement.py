@@ -60,6 +60,20 @@ class Usage:
             return {node: float(self._counts[node]) for node in self.online}
         return self._topsis(self._needs(sid))
 
+    def loads(self, moving: Iterable[str] = (), source: str = "", target: str = "") -> list[float]:
+        """Return for each node the mean of its shares of CPU and memory in use, as after a move of some services."""
+        if self._load is None:
+            self._begin()
+        assert self._load is not None
+        needs = [self._needs(sid) for sid in moving]
+        found = []
+        for name, (cpu, memory) in self._load.items():
+            sign, node = (name == target) - (name == source), self._cluster.nodes[name]
+            busy = (cpu + sign * sum(need[0] for need in needs)) / node.cpu.cpus
+            filled = (memory + sign * sum(need[1] for need in needs)) / node.memory
+            found.append((busy + filled) / 2)
+        return found
+
     def moved(self, sid: str, service: Service) -> None:
         """A service changed its state."""
         if self._load is None:

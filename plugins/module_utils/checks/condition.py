@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from ..model.cluster import Guest
 from ..model.condition import Condition
 from ..model.move import MoveFacts
-from .finding import Finding, Kind, Severity
+from .finding import Finding, Kind, Severity, finding
 
 STRANDED = Kind("guest-stranded", Severity.BLOCK)
 PAUSED = Kind("guest-paused", Severity.WARN, "resume it and shut it down, or move it live, which keeps it paused")
@@ -34,4 +34,26 @@ def stranded(guest: Guest) -> Finding:
         guest=guest.vmid,
         node=guest.node,
         status=guest.status,
+    )
+
+
+def left_paused(guest: Guest) -> Finding:
+    return finding(
+        Severity.WARN,
+        "guest-left-paused",
+        f"{guest.label} stayed paused after its move to {guest.node}",
+        f"resume it there (qm resume {guest.vmid})",
+        guest=guest.vmid,
+        node=guest.node,
+    )
+
+
+def left_off(guest: Guest) -> Finding:
+    return finding(
+        Severity.WARN,
+        "guest-left-off",
+        f"{guest.label} was shut down for a move that failed, and is off on {guest.node}",
+        f"start it there (pct start {guest.vmid})",
+        guest=guest.vmid,
+        node=guest.node,
     )

@@ -15,6 +15,9 @@ OFFLINE = Kind("node-offline", Severity.BLOCK, "choose another target, or bring 
 SOURCE_OFFLINE = Kind("source-offline", Severity.BLOCK)
 MAINTENANCE = Kind("node-maintenance", Severity.BLOCK)
 CORDONED = Kind("node-cordoned", Severity.BLOCK, "choose another target, or finish that work (see pve.mobility.status)")
+STOPPING = Kind("node-shutting-down", Severity.BLOCK, "choose another target, or wait until the node is back")
+STOP_ALL = "stopall"
+"""The task of a node that shuts down. It stays online for as long as that waits for its guests."""
 UNREPORTED = "restart pvestatd there (systemctl restart pvestatd), because the node runs but does not report its state"
 """What to do about nodes of unknown status. A storage that does not respond may stop pvestatd."""
 CLOCK = Kind("node-clock", Severity.WARN, "check chrony on that node (chronyc tracking)")
@@ -35,6 +38,12 @@ def target_takes_guests(move: MoveFacts) -> Iterator[Finding]:
         )
     elif node.cordon:
         yield cordoned(node.name, node.cordon)
+    elif any(task.type == STOP_ALL and task.node == node.name for task in move.state.tasks):
+        yield shutting_down(node.name)
+
+
+def shutting_down(node: str) -> Finding:
+    return STOPPING.found(f"{node} is stopping all its guests, as it does when it shuts down", node=node)
 
 
 def cordoned(node: str, kind: str) -> Finding:

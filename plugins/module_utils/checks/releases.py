@@ -53,17 +53,23 @@ def machine(move: MoveFacts) -> Iterator[Finding]:
     how = "runs as" if move.live else "is set to"
     yield MACHINE.found(
         f"{move.guest.label} {how} {wanted}, but the newest version on {target.name} is {top}",
-        f"upgrade {target.name}"
-        + (
-            ", or stop the VM and move it offline"
-            if move.live
-            else f", or set an older machine version for {move.guest.vmid}"
-        ),
+        _machine_remedy(move, top),
         severity=None if move.live else Severity.WARN,
         node=target.name,
         machine=str(wanted),
         newest=str(newest),
     )
+
+
+def _machine_remedy(move: MoveFacts, newest: Machine) -> str:
+    """A VM with a version in its configuration would not start on the target after an offline move either."""
+    upgrade = f"upgrade {move.target.name}"
+    configured = Machine.parse(move.config.machine if move.config is not None else None)
+    if not move.live:
+        return f"{upgrade}, or set an older machine version for {move.guest.vmid}"
+    if configured is not None and configured > newest:
+        return f"{upgrade}, or set the machine version {newest} for {move.guest.vmid} and restart it"
+    return f"{upgrade}, or stop the VM and move it offline"
 
 
 def _machine(move: MoveFacts) -> Machine | None:

@@ -12,6 +12,7 @@ from typing import Any
 
 from ..api.errors import MobilityError, PermissionDenied
 from ..api.session import Session
+from ..checks.condition import left_off, left_paused
 from ..checks.finding import Finding
 from ..checks.left_behind import outstanding
 from ..checks.protection import unprotected
@@ -27,6 +28,7 @@ from ..work.record import Records
 from ..work.report import label_of
 from .drain.hooks import owed_lines
 from .drain.record import open_moves, unrecorded_drains
+from .guest.left_down import paused_by_moves, stopped_by_moves
 from .imports.live_lock import LOCK_KIND
 from .locate import read_resources
 from .move.safeguards import known_in
@@ -121,7 +123,15 @@ def _left_behind(
         with contextlib.suppress(MobilityError):
             if host_of is not None:
                 datasets[node] = host_of(session, node).read(*LIST_DATASETS).splitlines()
-    return [*outstanding(state, datasets), *unprotected(state, homes)]
+    return [*_left_down(session, records, resources), *outstanding(state, datasets), *unprotected(state, homes)]
+
+
+def _left_down(session: Session, records: Sequence[WorkRecord], resources: Resources) -> list[Finding]:
+    """Guests that recorded work has to start again are listed with that work."""
+    owed = {item.vmid for record in records for item in record.stopped}
+    guests = [guest for guest in resources.guests if guest.vmid not in owed]
+    paused, off = paused_by_moves(session, resources, guests), stopped_by_moves(session, resources, guests)
+    return [*map(left_paused, paused), *map(left_off, off)]
 
 
 def _row(records: Records, record: WorkRecord, guests: Mapping[int, Guest]) -> dict[str, Any]:

@@ -10,12 +10,15 @@ from typing import Any
 
 from .codec import read
 from .names import JobName, NodeName, PoolName, StorageName
-from .propstring import truth, words
+from .propstring import properties, truth, words
 
 
 @dataclass(frozen=True, slots=True)
 class BackupJob:
-    """``everything``: all guests but those in ``exclude``; otherwise ``vmids``, or the members of ``pool``."""
+    """``everything``: all guests but those in ``exclude``; otherwise ``vmids``, or the members of ``pool``.
+
+    :ivar fleecing: the storage on which it first creates temporary images for a VM; None without fleecing.
+    """
 
     id: JobName = ""
     enabled: bool = True
@@ -26,6 +29,7 @@ class BackupJob:
     vmids: frozenset[int] = frozenset()
     exclude: frozenset[int] = frozenset()
     pool: PoolName | None = None
+    fleecing: StorageName | None = None
 
     def covers(self, vmid: int, node: str, pool: str | None) -> bool:
         """Whether an enabled job saves the guest where it is."""
@@ -36,9 +40,13 @@ class BackupJob:
 
 def backup_job(row: Mapping[str, Any]) -> BackupJob:
     """Read a row of ``GET /cluster/backup``."""
+    fleecing = row.get("fleecing") or {}
+    if not isinstance(fleecing, Mapping):
+        fleecing = properties(str(fleecing), "enabled")
     return read(
         BackupJob,
         row,
+        fleecing=fleecing.get("storage") if truth(fleecing.get("enabled")) else None,
         everything=truth(row.get("all")),
         vmids=_numbers(row.get("vmid")),
         exclude=_numbers(row.get("exclude")),

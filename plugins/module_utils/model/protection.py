@@ -7,12 +7,14 @@ Replication jobs and HA follow a guest by themselves. Placement rules are about 
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 
 from .backup import BackupJob
 from .cluster import Guest
 from .quantity import joined
 from .state import ClusterState
+from .storage import Storage
 
 RUNNING, BACKUP, OFFSITE = "running", "backup", "offsite"
 
@@ -47,14 +49,18 @@ def protection(state: ClusterState, guest: Guest) -> Protection:
 def _saves(state: ClusterState, job: BackupJob, guest: Guest) -> bool:
     if not job.covers(guest.vmid, guest.node, guest.pool):
         return False
-    storage = state.storage(job.storage) if job.storage else None
-    return storage is None or storage.on(guest.node)
+    needed = [job.storage, job.fleecing] if guest.type == "qemu" else [job.storage]
+    return all(storage.on(guest.node) for storage in _storages(state, needed))
+
+
+def _storages(state: ClusterState, names: Iterable[str | None]) -> Iterator[Storage]:
+    return filter(None, map(state.storage, filter(None, names)))
 
 
 def depends_on_node(state: ClusterState) -> bool:
     """Whether a move can cost a guest its backups."""
-    storages = (state.storage(job.storage) for job in state.backup_jobs if job.storage)
-    return any(job.node for job in state.backup_jobs) or any(item and item.nodes is not None for item in storages)
+    storages = _storages(state, (name for job in state.backup_jobs for name in (job.storage, job.fleecing)))
+    return any(job.node for job in state.backup_jobs) or any(item.nodes is not None for item in storages)
 
 
 def losses(state: ClusterState, before: Guest, after: Guest) -> list[Loss]:

@@ -83,6 +83,12 @@ def rolled_back(text: str) -> set[str]:
     return {match[2] for row in _PROCESS.findall(text) if (match := _CLEAN_UP.fullmatch(row[3].strip()))}
 
 
+def busy_disk(cause: str) -> str:
+    """Return the disk whose stream has failed because another receiver holds it; empty for other causes."""
+    match = re.search(rf"({_DISK}).*cannot receive .*dataset is busy", cause)
+    return match[1] if match else ""
+
+
 def end_command(disk: str) -> str:
     """Return what the operator can type. The parent goes first, or it would roll the disk back."""
     name = re.escape(disk).replace("\\-", "-")

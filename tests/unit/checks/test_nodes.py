@@ -15,6 +15,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import 
 from ansible_collections.pve.mobility.plugins.module_utils.model.left_behind import LeftBehind
 from ansible_collections.pve.mobility.plugins.module_utils.model.node_facts import NodeFacts
 from ansible_collections.pve.mobility.plugins.module_utils.model.record import WorkSummary
+from ansible_collections.pve.mobility.plugins.module_utils.model.running import RunningTask
 from ansible_collections.pve.mobility.plugins.module_utils.model.unknown import Unknown
 
 from .fixtures import Fixture, ids, judged
@@ -33,6 +34,11 @@ def clock(offset: float | None) -> Scope:
 HIDDEN = Unknown("backup", why="It may be incomplete.", privileges=("Sys.Audit",))
 
 FIXTURES = [
+    Fixture(
+        "node-shutting-down",
+        lambda: move(state={"tasks": (RunningTask("UPID:", "pve2", "stopall"),)}),
+        lambda: move(state={"tasks": (RunningTask("UPID:", "pve3", "stopall"),)}),
+    ),
     Fixture(
         "node-offline",
         lambda: move(state=nodes("pve2", status="offline")),

@@ -311,12 +311,13 @@ class QemuMigration(Migration):
             self.other.take_over()
         if self.replication.replicated:
             ties.flip(cluster, self.replication, self.node.name, self.target.name)
-        unharmed = self._enter_or_note("switchover") and self._enter_or_note("cleanup")
+        resumes = self._enter_or_note("switchover")
+        self._enter_or_note("cleanup")
         if self.running:
             if self.mirrors is not None:
                 self.log("stopping NBD storage migration server on target.")
                 yield from self.pause(0.9)
-            if unharmed and not self.was_paused:
+            if resumes and not self.was_paused:
                 self.other.resume()
             yield from self.pause(0.2)
             if self.options.with_conntrack_state:
@@ -337,7 +338,10 @@ class QemuMigration(Migration):
         try:
             self.leftover = self.enter(phase) or self.leftover
         except Die as fault:
-            self.error(fault.reason)
+            resuming = phase == "switchover" and self.running and not self.was_paused
+            self.error(
+                f"tunnel replied 'ERR: {fault.reason}' to command 'resume {self.vmid}'" if resuming else fault.reason
+            )
             self.errors = True
             return False
         return True

@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Container
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -19,6 +20,7 @@ from ...planning.placement.plan import Fate
 from ...work.engine import wait
 from ...work.record import Lease
 from ...work.report import SILENT, Report, label_of
+from ..guest.left_down import resume_left_paused
 from ..locate import read_resources
 from ..move.policy import read_proofs
 from ..moving.arrivals import Arrivals
@@ -50,10 +52,21 @@ def run(
         # After its node was restored, a drain is new work.
         if not work.borrowed and work.record.step != RESTORED:
             request.safeguards.require(work.record.safeguards, work.record.title)
+        away = {item.vmid for item in work.record.away}
         result = DrainRun(work, request, work.path, report=report).run(check)
+        result = with_resumed(work, result, away, check)
         if work.record.stopped and request.node and not work.borrowed and not check:
             result = _start_left_off(work, result, report)
     return {"findings": [], "lost": [], **result, "excluded": sorted(request.policy.exclude)}
+
+
+def with_resumed(work: DrainRecord, result: dict[str, Any], vmids: Container[int], check: bool) -> dict[str, Any]:
+    """Resume those of the guests that an earlier move has left paused. :raises TaskFailed: one stays paused."""
+    if not vmids:
+        return result
+    seen = work.session.insist(lambda: read_resources(work.session))
+    notes = resume_left_paused(work.session, seen, (guest for guest in seen.guests if guest.vmid in vmids), check=check)
+    return result | {"changed": result["changed"] or bool(notes), "warnings": [*result.get("warnings", ()), *notes]}
 
 
 def _start_left_off(work: DrainRecord, result: dict[str, Any], report: Report) -> dict[str, Any]:

@@ -25,7 +25,7 @@ from ..move.in_progress import MOVE_TASKS
 from ..moving.arrivals import Arrivals
 from ..moving.journal import Journal
 from ..moving.view import ClusterView
-from .drain import DrainRun
+from .drain import DrainRun, with_resumed
 from .prepare import resolve_guests, snapshots
 from .record import DrainRecord
 from .request import DrainRequest
@@ -76,7 +76,11 @@ def bring_back(
         return (
             result
             | back
-            | {"node": request.node, "changed": bool(result["started"]) or back["changed"], "warnings": warnings}
+            | {
+                "node": request.node,
+                "changed": result["changed"] or bool(result["started"]) or back["changed"],
+                "warnings": warnings,
+            }
         )
 
 
@@ -139,13 +143,15 @@ def _back_in_service(
     warnings = [*work.warnings, *map(_still_set, () if check else flags)]
     if record.cordoned:
         warnings.append(f"{work.subject} takes no guests until its interrupted drain is finished or abandoned.")
-    return {
+    result = {
         "changed": bool(started),
         "node": request.node,
         "started": started,
         "journal": str(work.path),
         "warnings": warnings,
     }
+    paused = {guest.vmid for guest, _home in _away(record, seen) if guest.status == "paused"}
+    return with_resumed(work, result, paused, check)
 
 
 def _start(

@@ -26,6 +26,7 @@ from ...work.owner import NotOwner
 from ...work.record import Lease
 from ...work.report import Report
 from ...work.steps import ClusterSteps, Lane, Steps
+from ..guest.find import find_again
 from ..guest.proofs import NO_PROOFS, Proofs
 from ..guest.start import QUEUED_S, start_guest
 from ..locate import read_resources
@@ -164,6 +165,8 @@ def start_stopped(
 
     # The next plan would take them for stopped, and count them against their disruption budgets.
     wait(listed, session.clock, session.clock.monotonic() + LIST_LAG_S, POLL, "the list of guests")
+    if any(guest.managed for guest in guests):
+        guests = [guest for guest in session.insist(lambda: read_resources(session)).guests if guest.vmid in due]
     return [guest_row(guest, "started") for guest in guests]
 
 
@@ -259,7 +262,7 @@ def _power_off(session: Session, guest: Guest, timeout: int) -> None:
 def status_of(session: Session, row: Mapping[str, Any]) -> str:
     """Return the status as :func:`guest_status` gives it, empty if it is unknown."""
     try:
-        answer = session.get(f"/nodes/{row['node']}/{row['type']}/{row['vmid']}/status/current")
+        _path, answer = find_again(session, f"/nodes/{row['node']}/{row['type']}/{row['vmid']}")
     except ApiError:
         return ""
     return guest_status(answer)

@@ -16,8 +16,10 @@ from typing import Any
 from ...api.errors import Invalid
 from ...api.session import Session
 from ...checks.receivers import waiting_receivers
+from ...model.cluster import Resources
 from ...model.grouped import grouped
 from ...model.guest_config import guest_config
+from ...model.mapped_devices import wanted
 from ...model.quantity import count, duration, few
 from ...model.recovery import holder
 from ...model.state import ClusterState
@@ -30,6 +32,7 @@ from ..node.last_seen import died_at
 from ..replication.info import earlier_jobs, facts_by_host, offsite_rows, read, unread
 from ..rights import hidden, read_rights
 from ..selector import Selector
+from ..snapshot.collect import SnapshotParts, collect
 from ..snapshot.reader import Reader
 
 BACKUP = "backup"
@@ -79,6 +82,8 @@ def run(session: Session, request: FailoverRequest) -> dict[str, Any]:
     with Reader(session) as reader:
         look = read(reader, session, guests, copied=False, more=["backup"])
         state = _with_configs(look.state, request.node_facts)
+        judged = {guest.vmid for guest in state.guests}
+        state = _with_device_holders(session, state, look.resources)
         if request.node is not None:
             find_node(look.resources, request.node)
         backups = _read_backups(reader, state)
@@ -98,7 +103,7 @@ def run(session: Session, request: FailoverRequest) -> dict[str, Any]:
     rows = [
         _row(outlooks.of(guest, backups.get(guest.vmid)), look.now, state)
         for guest in state.guests
-        if not guest.template and request.node in (None, guest.node)
+        if guest.vmid in judged and not guest.template and request.node in (None, guest.node)
     ]
     _warn_of_receivers(state, request.node_facts, rows)
     ask = _nodes_to_ask(state, rows)
@@ -150,6 +155,18 @@ def _with_configs(state: ClusterState, node_facts: Mapping[str, Any]) -> Cluster
         if state.config(vmid) is None and (guest := state.guest(vmid)) is not None and guest.node == row["node"]
     )
     return replace(state, guest_configs=state.guest_configs + found)
+
+
+def _with_device_holders(session: Session, state: ClusterState, seen: Resources) -> ClusterState:
+    """Add the running VMs of the nodes with a mapped device that one of the guests needs: they may hold it."""
+    names = {name for config in state.guest_configs for name in wanted(config)}
+    nodes = {device.node for mapping in state.mappings if mapping.name in names for device in mapping.devices}
+    running = (guest for guest in seen.guests if guest.running and guest.type == "qemu" and guest.node in nodes)
+    vmids = frozenset(guest.vmid for guest in running if state.guest(guest.vmid) is None)
+    if not vmids:
+        return state
+    more = collect(session, SnapshotParts(frozenset({"guests", "guest_configs"}), Selector(vmids=vmids)), seen)
+    return replace(state, guests=state.guests + more.guests, guest_configs=state.guest_configs + more.guest_configs)
 
 
 def _read_backups(reader: Reader, state: ClusterState) -> dict[int, int]:

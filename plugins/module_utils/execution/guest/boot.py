@@ -7,12 +7,13 @@ from __future__ import annotations
 import contextlib
 import socket
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from ...api.errors import ApiError, MobilityError, PermissionDenied, TaskFailed
 from ...model.boot import boot_problem, counter, is_empty
 from ...work.steps import ClusterSteps, Steps
+from .find import find_again
 from .start import POLL, start_guest
 
 STILL = 60.0
@@ -82,7 +83,9 @@ class Boot:
         provable = bool(self.proof) or self.agent or self.inside is not None
         limit = self.timeout if provable else STILL
         while True:
-            status = yield from self.cluster.ask(session.get, f"{self.path}/status/current")
+            path, status = yield from self.cluster.ask(find_again, session, self.path)
+            if path != self.path and self.inside is None:
+                return (yield from replace(self, path=path).watch(began))
             seconds = round(session.clock.monotonic() - began)
             if status.get("qmpstatus", status["status"]) != "running":
                 raise TaskFailed(f"It started, but did not run any more after {seconds} s.")

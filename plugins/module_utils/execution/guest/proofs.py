@@ -18,6 +18,7 @@ from ...work.engine import Group, wait
 from ...work.steps import ClusterSteps, Lane, Steps
 from ..rights import read_rights, require
 from .boot import Boot
+from .find import find_again
 
 FIRST_LOOK_S = 6.0
 """Before the work, a guest gets a few attempts, so that one lost packet does not excuse it later."""
@@ -126,6 +127,9 @@ class Proofs:
         """Wait for the proof of a running guest, if it has one. :raises TaskFailed: it does not serve."""
         if not (proof := self.of(guest)):
             return
+        if guest.managed:
+            path, _current = yield from cluster.ask(find_again, cluster.session, guest.path)
+            guest = replace(guest, node=path.split("/")[2])
         config = yield from cluster.ask(cluster.session.get, f"{guest.path}/config")
         boot = Boot(
             cluster=cluster,

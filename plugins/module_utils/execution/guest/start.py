@@ -11,6 +11,7 @@ from typing import Any
 from ...api.errors import ApiError, MaybeSent, MobilityError, TaskFailed
 from ...model.condition import guest_status
 from ...work.steps import ClusterSteps, Steps
+from .find import find_again
 
 POLL = 3.0
 LOST_ANSWER_S = 10.0
@@ -20,14 +21,16 @@ QUEUED_S = 240.0
 
 
 def start_guest(cluster: ClusterSteps, path: str, *, ask: Callable[[], Any] | None = None, ha: bool = False) -> Steps:
-    """Start a guest unless it runs, and wait until it does. Return whether it was asked to start.
+    """Start a guest unless it runs, and wait until it does, on any node. Return whether it was asked to start.
 
     :param ask: sends the request, and returns its task if there is one. :raises MobilityError: it does not run.
     """
     session = cluster.session
 
     def runs() -> bool:
-        return guest_status(session.get(f"{path}/status/current")) == "running"
+        nonlocal path
+        path, current = find_again(session, path)
+        return guest_status(current) == "running"
 
     if (yield from cluster.ask(runs)):
         return False

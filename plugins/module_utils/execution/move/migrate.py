@@ -16,6 +16,7 @@ from ...planning.placement.budgets import budget_refusals
 from ...planning.placement.policy import Policy
 from ...work.engine import drive
 from ...work.report import SILENT, Report
+from ..guest.left_down import resume_left_paused
 from ..locate import find_guest, read_resources
 from ..node.cordon import require_in_service
 from ..replication.read import check_rights
@@ -72,6 +73,8 @@ def run(
             foresee_refusal(session, request, decision.facts)
         except MobilityError as error:
             raise outcome.not_started(session, decision, error) from None
+    if moving is None and (notes := resume_left_paused(session, around.seen, [decision.guest], check=check)):
+        return result | {"changed": True, "warnings": [*result["warnings"], *notes]}
     if check or moving is None:
         return result
     if decision.start:

@@ -5,15 +5,18 @@
 from __future__ import annotations
 
 import math
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 
 from ...api import read, tasks
-from ...api.errors import ApiError, MobilityError, NodeUnreachable, NotFound, TransientError
+from ...api.errors import ApiError, MobilityError, NodeUnreachable, NotFound, TaskFailed, TransientError
 from ...api.progress import Phase, Progress
 from ...api.session import Session
 from ...api.upid import Upid
+from ...checks.condition import left_paused
 from ...model.condition import guest_status
 from ...model.ha import MOVING, RECOVERING, HaStatus
+from ..guest.left_down import resume
 from ..locate import offline, read_resources
 from .moving import Moving
 from .verdict import GOING, Current, MoveState, MoveVerdict, Observation, judge, waiting_for
@@ -38,6 +41,7 @@ class MoveObserver:
     :ivar cancels: whether it may cancel a task that hangs, so that it lets go of the guest.
     :ivar waiting_for: what the move waits for while nothing is copied. :ivar notes: warnings for the result.
     :ivar refusal: the log of a request that the HA manager's command refused.
+    :ivar remedy: what the operator has to do because the move has failed.
     """
 
     session: Session
@@ -52,6 +56,7 @@ class MoveObserver:
     read_at: float = -math.inf
     waiting_for: str = ""
     notes: list[str] = field(default_factory=list)
+    remedy: str = ""
     refusal: tasks.TaskLog | None = None
     _log: tasks.TaskLog | None = None
 
@@ -69,6 +74,8 @@ class MoveObserver:
     def observe(self) -> MoveVerdict:
         """Look once, and return how the move stands."""
         seen = self._look()
+        if self._is_left_paused(seen):
+            self._resume(seen)
         self.verdict = judge(self.moving, seen)
         self.waiting_for = waiting_for(self.moving, seen)
         if (
@@ -80,6 +87,24 @@ class MoveObserver:
             why = f"{self.moving.target} went offline, and no data is copied"
             self.verdict = MoveVerdict(MoveState.FAILED, why, hangs=True)
         return self.verdict
+
+    def _is_left_paused(self, seen: Observation) -> bool:
+        """Proxmox VE resumes the VM on the target last, and only logs an error if that fails."""
+        moving, failed = self.moving, seen.task is not None and seen.task.bad
+        if not failed or not moving.was_running or moving.was_paused:
+            return False
+        return seen.target == Current(moving.target, "paused")
+
+    def _resume(self, seen: Observation) -> None:
+        moving = self.moving
+        guest = replace(moving.guest, node=moving.target)
+        self.remedy = f"Resume it on {guest.node}: qm resume {guest.vmid}."
+        if self.cancels:
+            with suppress(TaskFailed):
+                resume(self.session, guest)
+                self.notes.append(f"{left_paused(guest).message}, and was resumed.")
+                self.remedy = ""
+            seen.target = self.current(moving.target)
 
     def _look(self) -> Observation:
         moving = self.moving

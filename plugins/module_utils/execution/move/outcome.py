@@ -16,6 +16,7 @@ from ...checks.condition import stranded
 from ...model.codec import plain
 from ...model.condition import Condition, condition, guest_status
 from ...model.protection import lost_by_move
+from ...model.streams import busy_disk, end_command
 from ...work.engine import OUTAGE, wait
 from ..locate import read_resources
 from .observe import POLL, MoveObserver
@@ -106,7 +107,8 @@ def failed(follower: MoveObserver, verdict: MoveVerdict) -> MobilityError:
     moving = follower.moving
     why = verdict.why or _overruled(follower, verdict.taken_to) or tasks.cause(follower.lines, follower.exitstatus)
     task = f" (task {moving.task})" if moving.task and not verdict.why and not verdict.taken_to else ""
-    rest = f" {verdict.remedy}" if verdict.remedy else ""
+    remedy = verdict.remedy or follower.remedy
+    rest = f" {remedy}" if remedy else _about_receiver(follower)
     if moving.cancelled_at_ms and not verdict.why:
         why = (
             f"it did not converge, and was cancelled when Proxmox VE raised the allowed pause to"
@@ -121,7 +123,7 @@ def failed(follower: MoveObserver, verdict: MoveVerdict) -> MobilityError:
         )
         task = "" if rest else " (the task was cancelled)"
     where, facts = _whereabouts(follower)
-    if verdict.remedy or moving.cancelled_at_ms:
+    if remedy or moving.cancelled_at_ms:
         # Another target would not help.
         facts["retry"] = False
     if follower.target_lost and not verdict.why:
@@ -132,6 +134,15 @@ def failed(follower: MoveObserver, verdict: MoveVerdict) -> MobilityError:
         log_tail=tasks.tail(follower.lines),
         **facts,
     )
+
+
+def _about_receiver(follower: MoveObserver) -> str:
+    """The target does not notice that the source of a stream has died, and its receiver keeps the disk busy."""
+    disk = busy_disk(tasks.cause(follower.lines, follower.exitstatus))
+    if not disk:
+        return ""
+    target = follower.moving.target
+    return f" A receiver of an interrupted move may still wait on {target}. End it there: {end_command(disk)}"
 
 
 def refused_by_ha(follower: MoveObserver, task: str, lines: list[str], exitstatus: str | None) -> MobilityError:

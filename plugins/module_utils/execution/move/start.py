@@ -12,11 +12,11 @@ from ...api import read, tasks
 from ...api.errors import ApiError, Lost, MaybeSent
 from ...api.session import Session
 from ...api.upid import Upid
-from ...checks.nodes import CORDONED
+from ...checks.nodes import CORDONED, STOPPING
 from ...model.cluster import Guest
 from ...work.engine import wait
 from ...work.owner import require_controller
-from ..node.cordon import require_uncordoned
+from ..node.cordon import require_not_stopping, require_uncordoned
 from .moving import Moving
 from .request import MoveRequest, print_storage_map
 
@@ -35,6 +35,8 @@ def start(session: Session, request: MoveRequest, moving: Moving, known: frozens
     require_controller()
     if CORDONED.id not in request.accept:
         require_uncordoned(session, moving.target)
+    if request.preflight == "enforce" and STOPPING.id not in request.accept:
+        require_not_stopping(session, moving.target)
     path = f"{moving.guest.path}/migrate"
     moving.asked_at = session.clock.monotonic()
     if moving.ha_direct:

@@ -13,7 +13,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from ...api import read
-from ...api.errors import Blocked, Conflict, Locked, MobilityError, NotFound, TimedOut, TransientError
+from ...api.errors import Blocked, Conflict, Locked, MobilityError, NotFound, TaskFailed, TimedOut, TransientError
 from ...api.session import Session
 from ...checks.condition import stranded
 from ...model.cluster import Guest
@@ -29,6 +29,7 @@ from ...work.engine import Group, WaitNotice
 from ...work.owner import NotOwner
 from ...work.record import Lease
 from ...work.report import Report, Row
+from ..guest.left_down import resume_left_paused
 from ..move import outcome
 from ..move.follow import POLL, Follower
 from ..move.migrate import foresee_refusal
@@ -202,7 +203,16 @@ class StepMoves:
         if guest is not None and guest.condition is Condition.STRANDED:
             found = stranded(guest)
             return self._give_up(entry, f"{found.message}; {found.remedy}")
-        self._arrived(entry, {**row, "warnings": list(entry.failed.values())[-1:]})
+        notes = list(entry.failed.values())[-1:]
+        if guest is not None and entry.move.mode is Mode.ONLINE:
+            # The list of guests lags.
+            guest = replace(guest, status=guest_status(read.current(self.session, guest)))
+            try:
+                notes += resume_left_paused(self.session, self.view.seen(), [guest], check=False)
+            except TaskFailed as error:
+                entry.error = error
+                return self._give_up(entry, error.message)
+        self._arrived(entry, {**row, "warnings": notes})
 
     def _handle_failure(self, entry: DrainMove, error: MobilityError, targets: tuple[str, ...] = ()) -> None:
         """Handle a move that failed. Another target may work."""
@@ -227,6 +237,7 @@ class StepMoves:
         self._news.append({**entry.base(), "state": "missed", "target": wrong[0], "msg": cause(error.message)})
         # Nobody has started it again, or it has left its node and the one that it is on does not answer.
         lost = (ran and status == "stopped") or (status == "unknown" and node != entry.move.source)
+        lost |= status == "paused" and node != entry.move.source
         # Other targets are only tried because of the first failure, unless this one has left the guest worse off.
         if entry.error is None or lost:
             entry.error = error
@@ -381,7 +392,7 @@ class StepMoves:
         if moving is None:
             state = "moved" if entry.asked else "there"
             return self._arrived(entry, {"state": state, "node": decision.guest.node, "target": decision.guest.node})
-        if entry.failed and entry.move.mode is Mode.RESTART and not moving.was_running:
+        if (entry.failed or entry.asked) and entry.move.mode is Mode.RESTART and not moving.was_running:
             self._owe_start(entry)
             return self._give_up(
                 entry, f"{moving.label} was shut down by a move that failed, and is off on {moving.source}."

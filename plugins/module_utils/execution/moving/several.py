@@ -62,7 +62,12 @@ def migrate_all(
             for target in request.targets:
                 find_node(seen, target)
             if guest.node in request.targets and is_calm(guest):
-                rows[name] = run(session, replace(request, guest=name), check=True, around=Around(None, seen))
+                rows[name] = run(
+                    session,
+                    replace(request, guest=name),
+                    check=check or guest.status != "paused",
+                    around=Around(None, seen),
+                )
             else:
                 pending[name] = guest
         except MobilityError as error:

@@ -4,15 +4,16 @@
 
 from __future__ import annotations
 
-from ...api.errors import Blocked
+from ...api.errors import ApiError, Blocked
 from ...api.session import Session
-from ...checks.nodes import cordoned
+from ...checks.nodes import STOP_ALL, cordoned, shutting_down
 from ...model.record import cordons
 from ...work.record import Records
 from ..locate import find_node, read_resources
 
 FRESH_S = 1.0
 """Moves that start within this time share one request."""
+TASKS_FRESH_S = 5.0
 
 
 def require_uncordoned(session: Session, node: str) -> None:
@@ -26,3 +27,14 @@ def require_in_service(session: Session, node: str) -> None:
     """:raises Blocked: the node is in HA maintenance mode."""
     if find_node(read_resources(session), node).maintenance:
         raise Blocked(f"{node} is in HA maintenance mode. Choose another node, or end the maintenance.")
+
+
+def require_not_stopping(session: Session, node: str) -> None:
+    """:raises Blocked: the node is being shut down. Nothing is raised if that cannot be read."""
+    try:
+        rows = session.get("/cluster/tasks", fresh=TASKS_FRESH_S) or ()
+    except ApiError:
+        return
+    if any(row.get("type") == STOP_ALL and row.get("node") == node and not row.get("endtime") for row in rows):
+        finding = shutting_down(node)
+        raise Blocked(f"{finding.message} ({finding.id}); {finding.remedy}.", findings=[finding.as_dict()])

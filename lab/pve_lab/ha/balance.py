@@ -1,0 +1,62 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""``ha-auto-rebalance``: the manager moves one service at a time to even out the load (HA/Manager.pm:load_balance).
+
+The imbalance is the standard deviation of the nodes' loads over their mean. Both methods of choosing a move are played
+by the one that leaves the least imbalance.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from statistics import mean, pstdev
+from typing import TYPE_CHECKING
+
+from pve_lab.ha.commands import queue_motion
+from pve_lab.ha.config import Resource
+from pve_lab.ha.placement import node_affinity, resource_affinity
+
+if TYPE_CHECKING:
+    from pve_lab.ha.manager import Manager
+
+
+def balance(manager: Manager, crs: Mapping[str, str], config: Mapping[str, Resource]) -> None:
+    if crs.get("ha-auto-rebalance") != "1" or crs.get("ha") not in ("static", "dynamic"):
+        return
+    if any(service.cmd or service.state in ("migrate", "relocate") for service in manager.services.values()):
+        return
+    before = _imbalance(manager.usage.loads())
+    if before <= float(crs.get("ha-auto-rebalance-threshold", 30)) / 100:
+        manager.unbalanced_rounds = 0
+        return
+    manager.unbalanced_rounds += 1
+    if manager.unbalanced_rounds < float(crs.get("ha-auto-rebalance-hold-duration", 3)):
+        return
+    manager.unbalanced_rounds = 0
+    best = min(_candidates(manager, config), default=None)
+    if best is None or (before - best[0]) / before < float(crs.get("ha-auto-rebalance-margin", 10)) / 100:
+        return
+    after, sid, target = best
+    task = "migrate" if sid.startswith("vm:") else "relocate"
+    change = f"expected change for imbalance from {before:.2f} to {after:.2f}"
+    manager.log(f"auto rebalance - {task} {sid} to {target} ({change})")
+    queue_motion(manager, f"{task} {sid} {target}", task, sid, target)
+
+
+def _candidates(manager: Manager, config: Mapping[str, Resource]) -> Iterator[tuple[float, str, str]]:
+    """Yield the imbalance after each possible move, its service and its target."""
+    services, online = manager.services, manager.usage.online
+    for sid, service in services.items():
+        if service.state != "started" or service.node not in online:
+            continue
+        if sid not in config or config[sid].values.get("auto-rebalance") == "0":
+            continue
+        bundle = {sid, *(other for other in manager.rules.together.get(sid, ()) if other in services)}
+        _allowed, preferred = node_affinity(manager.rules, sid, online)
+        _together, apart = resource_affinity(manager.rules, sid, services, online)
+        for target in preferred - apart - {service.node}:
+            yield _imbalance(manager.usage.loads(bundle, service.node, target)), sid, target
+
+
+def _imbalance(loads: list[float]) -> float:
+    return pstdev(loads) / mean(loads) if any(loads) else 0.0

@@ -1,0 +1,100 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""VMs that a failed move has left paused, and containers that it has left off. Their tasks show that, to any run."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
+from typing import Any
+
+from ...api import read, tasks
+from ...api.errors import ApiError, MobilityError, TaskFailed
+from ...api.session import Session
+from ...api.upid import Upid
+from ...checks.condition import left_paused
+from ...model.cluster import Guest, Resources
+from ...model.condition import guest_status
+from ...work.engine import wait
+
+RESUME_S = 30.0
+_FAILED_MOST = 200
+_ON_PURPOSE = frozenset(
+    {"qmpause", "qmsuspend", "qmresume", "vzstart", "vzshutdown", "vzstop", "vzcreate", "vzrestore"}
+)
+
+
+def paused_by_moves(session: Session, seen: Resources, guests: Iterable[Guest]) -> list[Guest]:
+    """Return those of the VMs that are paused since their move. Sends no request unless one is paused."""
+    return _since_their_move(session, seen, [guest for guest in guests if guest.status == "paused"])
+
+
+def stopped_by_moves(session: Session, seen: Resources, guests: Iterable[Guest]) -> list[Guest]:
+    """Return those of the containers that are off since their move. HA starts its own."""
+    containers = (guest for guest in guests if guest.type == "lxc" and not guest.managed)
+    return _since_their_move(session, seen, [guest for guest in containers if guest.status == "stopped"])
+
+
+def _since_their_move(session: Session, seen: Resources, guests: Sequence[Guest]) -> list[Guest]:
+    """What cannot be read counts as no such move. :param guests: of one type."""
+    failed: list[Mapping[str, Any]] = []
+    for node in seen.nodes:
+        if guests and node.online:
+            params = {"typefilter": guests[0].task_type, "errors": True, "limit": _FAILED_MOST}
+            with suppress(ApiError):
+                failed += session.get(f"/nodes/{node.name}/tasks", params) or ()
+    newest = {str(row.get("id")): row for row in sorted(failed, key=lambda row: int(row["starttime"]))}
+    found = []
+    for guest in guests:
+        move = newest.get(str(guest.vmid))
+        with suppress(ApiError):
+            if move is not None and _is_to_blame(session, guest, Upid.parse(str(move["upid"]))):
+                found.append(guest)
+    return found
+
+
+def _is_to_blame(session: Session, guest: Guest, move: Upid) -> bool:
+    if guest.type == "qemu" and guest.node == move.node:
+        return False
+    for row in tasks.listed(session, guest.node, vmid=guest.vmid):
+        if row["type"] in _ON_PURPOSE and int(row["starttime"]) > move.start and tasks.listed_status(row).good:
+            return False
+    if guest_status(read.current(session, guest)) != guest.status:
+        return False
+    log = tasks.TaskLog(move)
+    lines = log.read_on(session)
+    if guest.type == "lxc":
+        return any("shutdown CT" in line for line in lines)
+    # A worker that was killed has written no last line.
+    return log.exitstatus is None or any("ERROR" in line and "resume" in line for line in lines)
+
+
+def resume(session: Session, guest: Guest) -> None:
+    """:raises TaskFailed: it is still paused."""
+
+    def runs() -> bool:
+        return guest_status(read.current(session, guest)) == "running"
+
+    try:
+        session.post(f"{guest.path}/status/resume")
+        if wait(runs, session.clock, session.clock.monotonic() + RESUME_S, 1.0, f"{guest.label} to resume"):
+            return
+        why = f"it does not run after {RESUME_S:.0f} s"
+    except MobilityError as error:
+        why = error.message.rstrip(".")
+    found = left_paused(guest)
+    raise TaskFailed(
+        f"{found.message}, and could not be resumed ({why}); {found.remedy}.",
+        guest=guest.vmid,
+        findings=[found.as_dict()],
+    )
+
+
+def resume_left_paused(session: Session, seen: Resources, guests: Iterable[Guest], *, check: bool) -> list[str]:
+    """Resume the guests that a move has left paused, and return a sentence for each. :raises TaskFailed: see resume."""
+    notes = []
+    for guest in paused_by_moves(session, seen, (guest for guest in guests if not guest.lock)):
+        if not check:
+            resume(session, guest)
+        notes.append(f"{left_paused(guest).message}, and {'would be' if check else 'was'} resumed.")
+    return notes
