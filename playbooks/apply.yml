@@ -8,7 +8,7 @@
 #   ansible-playbook pve.mobility.apply -e @cluster.yml -e allow=moves,stops,removals
 #
 # The token needs the features audit, standards and replication. Add drain and move_disk for moves, stop for stops,
-# ha for replication_ha=create, and proof for a proof that runs inside VMs.
+# ha for HA rules, and proof for a proof that runs inside VMs.
 #
 # Set the connection in PROXMOX_HOST, PROXMOX_USER, PROXMOX_TOKEN_ID, PROXMOX_TOKEN_SECRET and PROXMOX_CA_PATH, or
 # in the variables pve_api_host, pve_api_user, pve_api_token_id, pve_api_token_secret and pve_ca_path, for example in

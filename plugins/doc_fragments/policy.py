@@ -114,6 +114,7 @@ options:
       - Each rule has a C(name), C(guests) as a selector, and C(keep) (V(apart) or V(together)), C(nodes), or both.
       - With C(strict), a move that would break the rule is blocked. Otherwise the rule yields, with a warning, if the
         guest has no other place.
+      - With C(ha), M(pve.mobility.apply) also keeps it as a rule of HA, with the C(priorities) of its nodes.
       - Rules of HA, and the tags C(plb_affinity_*), C(plb_anti_affinity_*) and C(plb_pin_*) of ProxLB, always count.
     type: raw
 """

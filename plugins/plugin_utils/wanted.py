@@ -95,7 +95,9 @@ class WantedAction(Action):
         of_roles = set().union(*role_variables(self._loader, ROLES).values())
         ours = (name for name in map(str, variables) if name.lower().startswith(_BEGINNINGS) and name not in of_roles)
         # The roles set variables such as replication_result.
-        refuse_misspelt((name for name in ours if not name.endswith(("_result", "_run"))), VARIABLES, variables)
+        typed = [name for name in ours if not name.endswith(("_result", "_run"))]
+        # Only the export writes these two, and inventories have names such as pve_clusters.
+        refuse_misspelt(typed, VARIABLES, {*variables, "pve_cluster", "pve_guests"})
         found = {}
         for name in (name for name in VARIABLES if name in variables):
             try:

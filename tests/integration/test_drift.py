@@ -299,8 +299,34 @@ def test_the_playbooks_export_alarm_and_repair(tmp_path):
         assert len(ElementTree.parse(tmp_path / "d.xml").findall(".//failure")) == 1
         assert 'area="replicas",state="drifted"} 1' in (tmp_path / "d.prom").read_text()
         file.write_text(edited, encoding="utf-16")
-        assert "No drift" in play("pve.mobility.apply", lab, "-efile=cluster.yml", folder=tmp_path)
+        reports = {"report": "a.md", "pve_notify_url": address, "file": "cluster.yml"}
+        assert "No drift" in play("pve.mobility.apply", lab, variables=reports, folder=tmp_path)
         assert HOSTILE in [job.get("comment") for job in lab.api("/cluster/replication")]
+        assert ("1 step done" in messages[1]["text"], "*/10" in (tmp_path / "a.md").read_text().replace("\\", "")) == (
+            True,
+            True,
+        )
+
+
+def test_the_playbook_updates_a_file_as_windows_has_saved_it(tmp_path):
+    file = tmp_path / "cluster.yml"
+    text = "# Büro\nmy_rate: 5\nzfs_storage_standard:\n  tank: {pool: tank/vm, sparse: no}  # ours\n"
+    file.write_text(text, encoding="utf-16", newline="\r\n")
+    with running_lab(CLUSTER) as lab:
+        outcome = play("pve.mobility.export", lab, "-eupdate=true", folder=tmp_path)
+    assert outcome.code == 0, outcome.text
+    assert file.read_bytes().decode("utf-16") == text.replace("no}  #", "true} #").replace("\n", "\r\n")
+
+
+def test_a_repeated_variable_and_a_file_for_the_nodes_are_explained(tmp_path):
+    (tmp_path / "cluster.yml").write_text("replication_rules: [{guests: 100}]\nreplication_rules:\n")
+    (tmp_path / "hosts.yml").write_text("pve_nodes: {hosts: {pve1: }}\n")
+    (tmp_path / "group_vars").mkdir()
+    (tmp_path / "group_vars" / "pve_nodes.yml").write_text("migration_network_type: secure\n")
+    with running_lab(CLUSTER) as lab:
+        assert "twice, in lines 1 and 2" in play("pve.mobility.apply", lab, "-e@cluster.yml", folder=tmp_path)
+        misplaced = play("pve.mobility.drift", lab, inventory=tmp_path / "hosts.yml", folder=tmp_path)
+    assert "to host_vars/localhost.yml" in misplaced
 
 
 def test_each_cluster_gets_its_reports_also_one_that_cannot_be_read(tmp_path):

@@ -19,7 +19,7 @@ from ..model.quantity import count, few
 from .guests import GuestIndex, parse_guests
 from .values import yes_or_no
 
-_KEYS = ("name", "guests", "keep", "nodes", "strict")
+_KEYS = ("name", "guests", "keep", "nodes", "strict", "ha", "priorities")
 _KNOWN = "pve_guests"
 _SINGULAR = {"guest": "guests", "node": "nodes"}
 _PROXLB = {"plb_anti_affinity_": APART, "plb_affinity_": TOGETHER}
@@ -55,7 +55,28 @@ def _rule(row: Any, number: int) -> WantedRule:
     if not keep and not nodes:
         raise Invalid(f"{about} asks for nothing. Add keep: {APART}, keep: {TOGETHER}, or nodes.")
     strict = yes_or_no(values.get("strict", False), f"{about}: strict")
-    return WantedRule(name, guests, keep, nodes=tuple(nodes), strict=strict, known=parse_known(values.get(_KNOWN)))
+    ha = yes_or_no(values.get("ha", False), f"{about}: ha")
+    return WantedRule(
+        name,
+        guests,
+        keep,
+        nodes=tuple(nodes),
+        strict=strict,
+        known=parse_known(values.get(_KNOWN)),
+        ha=ha,
+        priorities=_priorities(values.get("priorities", {}), nodes, ha, about),
+    )
+
+
+def _priorities(value: Any, nodes: Sequence[str], ha: bool, about: str) -> dict[str, int]:
+    if not isinstance(value, Mapping) or not all(str(number).isdecimal() for number in value.values()):
+        raise Invalid(f"{about}: priorities must be a whole number for each node, such as {{pve1: 2, pve2: 1}}.")
+    if value and not ha:
+        raise Invalid(f"{about} has priorities, which only HA follows. Add ha: true.")
+    for node in map(str, value):
+        if node not in nodes:
+            raise Invalid(f"{about} has a priority for {node}, which is not among its nodes.{meant(node, nodes)}")
+    return {str(node): int(number) for node, number in value.items()}
 
 
 def with_known_guests(rules: Any, pve_guests: Any) -> Any:
@@ -116,7 +137,10 @@ def _resolved(rule: WantedRule, index: GuestIndex, nodes: Collection[str], lenie
         raise Invalid(f"{about} names {gone[0]}, which is not a node of the cluster.{meant(gone[0], nodes)}")
     selected = index.select(rule.guests, f"{about}: guests")
     vmids = frozenset(guest.vmid for guest in selected if not guest.template)
-    return PlacementRule(rule.name, vmids, rule.keep, nodes=frozenset(allowed), strict=rule.strict)
+    priorities = {spelled(name, nodes): number for name, number in rule.priorities.items()}
+    return PlacementRule(
+        rule.name, vmids, rule.keep, nodes=frozenset(allowed), strict=rule.strict, ha=rule.ha, priorities=priorities
+    )
 
 
 def _of_tags(guests: Sequence[Guest], max_down: Mapping[str, int], nodes: Collection[str]) -> Iterator[PlacementRule]:

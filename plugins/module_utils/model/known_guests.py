@@ -26,11 +26,14 @@ _NAMING = ("listed", "vmids", "names")
 
 
 def parse_known(value: Any) -> KnownGuests | None:
-    """Read lines such as ``100 db``. Ansible loads one text much faster than thousands of entries."""
-    if value is None:
+    """Read lines such as ``100 db``. Ansible loads one text much faster than thousands of entries.
+
+    Inventories may have had a list of their own by that name, which is not for us.
+    """
+    if not isinstance(value, str):
         return None
     known = {}
-    for line in filter(str.strip, str(value).splitlines()):
+    for line in filter(str.strip, value.splitlines()):
         vmid, _blank, name = line.strip().partition(" ")
         if not vmid.isdecimal():
             raise Invalid(f"pve_guests must have a line for each guest, such as 100 db, not {line.strip()[:40]}.")

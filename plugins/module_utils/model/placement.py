@@ -23,6 +23,8 @@ class WantedRule:
     """A rule as the user has written it. ``guests``: a selector, as ``inputs/guests.py`` parses it.
 
     :ivar known: the names that its VMIDs had when it was written.
+    :ivar ha: it is also kept as a rule of HA.
+    :ivar priorities: of its nodes in that rule; 0 for one that is left out.
     """
 
     name: str
@@ -31,6 +33,8 @@ class WantedRule:
     nodes: tuple[str, ...] = ()
     strict: bool = False
     known: Mapping[int, str] | None = None
+    ha: bool = False
+    priorities: Mapping[str, int] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -38,6 +42,7 @@ class PlacementRule:
     """A rule for certain guests. One that is not ``strict`` yields if they cannot be placed otherwise.
 
     :ivar nodes: the only nodes for them; empty for all. :ivar per_node: how many may share a node if kept apart.
+    :ivar ha, priorities: see :class:`WantedRule`.
     """
 
     name: str
@@ -46,6 +51,8 @@ class PlacementRule:
     nodes: frozenset[str] = frozenset()
     strict: bool = False
     per_node: int = 1
+    ha: bool = False
+    priorities: Mapping[str, int] = field(default_factory=dict)
 
     def count(self, where: Where, without: int | None = None) -> Counter[str]:
         """Return how many of its guests each node has."""

@@ -22,9 +22,8 @@ from ..move.policy import for_cluster, move_policy
 from ..rights import read_rights, require
 from ..zfs.encryption import Encryption, HostOf
 from . import consent
-from .compare import cluster_row, items_of, verdict
+from .compare import cluster_row, items_of, verdict, warnings_about
 from .debts import KIND
-from .identity import identity_warnings
 from .placement import await_moves
 from .plan import make_plan, plan_id
 from .resolve import Comparison, look
@@ -90,7 +89,7 @@ def run(
         "cluster": cluster_row(seen),
         "plan_id": plan,
         "estimate": estimate,
-        "warnings": list(dict.fromkeys([*identity_warnings(wanted), *foreseen, *work.warnings])),
+        "warnings": list(dict.fromkeys([*warnings_about(seen), *foreseen, *work.warnings])),
     }
     if check and any(not step.why for step in steps):
         result["summary"] += f" Plan {plan}."

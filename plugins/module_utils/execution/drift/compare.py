@@ -13,6 +13,7 @@ from ...checks.links import PortSpeeds
 from ...model.codec import plain
 from ...model.quantity import count, few
 from ...planning.drift.found import DRIFTED, NETWORK, NO_NAMES, OK, PLACEMENT, REPLICAS, STORAGES, UNKNOWN, Item
+from ...planning.drift.ha_placement import ha_rule_items, unknown_to_ha
 from ...planning.drift.network import link_items, network_items
 from ...planning.drift.placement import placement_items
 from ...planning.drift.replicas import ha_items, ha_judgement, replica_items, uncovered
@@ -33,8 +34,12 @@ def run(session: Session, wanted: Wanted, speeds: PortSpeeds) -> dict[str, Any]:
         **verdict(list(items_of(seen, speeds))),
         "uncovered": uncovered(seen.found, seen.rules) if wanted.rules is not None else [],
         "not_compared": [area for area, said in _areas(wanted).items() if not said],
-        "warnings": identity_warnings(wanted),
+        "warnings": warnings_about(seen),
     }
+
+
+def warnings_about(seen: Comparison) -> list[str]:
+    return [*identity_warnings(seen.wanted), *unknown_to_ha(seen.found.state, seen.placement)]
 
 
 def cluster_row(seen: Comparison) -> dict[str, Any]:
@@ -71,6 +76,10 @@ def items_of(seen: Comparison, speeds: PortSpeeds) -> Iterator[Item]:
         unsure = [rule.name for rule in wanted.placement if lacks_names(found, rule.guests)]
         yield from placement_items(found, [rule for rule in seen.placement if rule.name not in unsure])
         yield from (Item(PLACEMENT, name, UNKNOWN, wanted="as the rule says", found=NO_NAMES) for name in unsure)
+    if any(rule.ha for rule in seen.placement) and (why := why_unknown(found.state, "ha")):
+        yield Item(PLACEMENT, "HA rules", UNKNOWN, wanted="as the placement rules say", found=why)
+    else:
+        yield from ha_rule_items(found.state, seen.placement)
     yield from seen.stale
     for debt in unfinished(found):
         yield Item(STORAGES, "an earlier apply", DRIFTED, wanted="finished", found=debt)

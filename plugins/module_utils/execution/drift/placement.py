@@ -12,9 +12,11 @@ from typing import Any
 from ...api.errors import Blocked, Conflict
 from ...model.ha import MOVING
 from ...model.move import Mode
-from ...model.quantity import are, few, joined
+from ...model.placement import PlacementRule
+from ...model.quantity import are, few, joined, several
 from ...model.state import ClusterState
 from ...planning.drift.found import PLACEMENT
+from ...planning.drift.ha_placement import concerning, described
 from ...planning.drift.placement import holds
 from ...planning.placement.plan import Plan
 from ...planning.upgrade.planner import plan_repair, plan_return
@@ -73,9 +75,16 @@ def placement_steps(
         step = _step(run, plan).rests_on(other for move in plan.moves for other in earlier.get(move.guest, ()))
         planned = PlacementSteps([step], {} if step.why else _targets(plan))
     if not _repairs(run, state, plan):
-        why = "Its guests cannot go to nodes that would fit. The playbook pve.mobility.audit shows what pins them."
-        planned.steps.append(impossible(PLACEMENT, goal, why))
+        planned.steps.append(impossible(PLACEMENT, goal, _why_not(state, broken)))
     return planned
+
+
+def _why_not(state: ClusterState, broken: Sequence[PlacementRule]) -> str:
+    why = "Its guests cannot go to nodes that would fit."
+    of_ha = [f"{rule.id} keeps {described(rule)}" for rule in concerning(state, broken)]
+    if of_ha:
+        why += f" HA rules may be in the way: {several(of_ha)}."
+    return f"{why} The playbook pve.mobility.audit shows what else pins them."
 
 
 def _step(run: ApplyRun, plan: Plan) -> ApplyStep:

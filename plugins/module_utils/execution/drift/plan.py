@@ -11,12 +11,13 @@ from dataclasses import replace
 from functools import partial
 
 from ...model.state import ClusterState
-from ...planning.drift.foreseen import with_enabled_jobs, with_ha_rules, with_moves, with_storages
+from ...planning.drift.foreseen import with_disabled_rules, with_enabled_jobs, with_ha_rules, with_moves, with_storages
 from ...planning.drift.found import FoundCluster
 from ...planning.drift.replicas import ha_judgement, replicas
 from ...planning.drift.storages import future_row
 from .debts import guest_of, paused_guests, record_in
 from .disks import Emptying
+from .ha_placement import disabling_step, ha_rule_steps, outdated_rules
 from .placement import placement_steps
 from .replicas import ReplicaSteps, ha_steps
 from .resuming import record_steps, resume_steps
@@ -121,15 +122,28 @@ class _Planner:
 
     def add_moves(self) -> Collection[int]:
         """Return the guests that move."""
-        planned = placement_steps(self.run, self._foresee, self._awaited)
-        self.steps += planned.steps
-        if planned.targets:
-            self._will(partial(with_moves, targets=planned.targets))
-            self._await(planned.targets, planned.steps[0])
+        outdated = outdated_rules(self.run, self._found)
+        without_them = partial(with_disabled_rules, ids=[rule.id for rule in outdated])
+        planned = placement_steps(self.run, lambda state: without_them(self._foresee(state)), self._awaited)
+        if not planned.targets:
+            self.steps += planned.steps
+            return ()
+        move = planned.steps[0]
+        # A rule is only disabled for a move that will be tried.
+        disabling = [disabling_step(self.run, rule).rests_on(move.after) for rule in outdated]
+        for step in disabling:
+            step.needs |= move.needs
+        self.steps += [*disabling, *planned.steps]
+        if move.rests_on(disabling).why:
+            return ()
+        self._will(without_them)
+        self._will(partial(with_moves, targets=planned.targets))
+        self._await(planned.targets, move)
         return planned.targets
 
     def add_rest(self) -> None:
         run = self.run
+        self.steps += ha_rule_steps(run, self._found, self._awaited)
         self.steps += [*narrowing_steps(run, self._defined, self._removals), *unnamed_steps(run)]
         for item in run.seen.stale:
             why = f"{item.found[0].upper()}{item.found[1:].rstrip('.')}. Run pve.mobility.export with update=true."

@@ -16,6 +16,7 @@ from ...model.known_guests import known_text
 from ...model.quantity import few
 from ...model.zfs_storage import Fixed, plan
 from ...planning.drift.export import rule_name, selector_notes
+from ...planning.drift.ha_placement import as_ha_rules, is_kept, rule_id
 from ...planning.drift.network import differing
 from ...planning.drift.placement import holds
 from ...planning.drift.replicas import Replicas, replicas
@@ -176,14 +177,26 @@ class Update:
         """Rules that were made from HA rules follow these. The user's own ones say what should be, and stay."""
         rules: list[Rule] = [dict(rule) for rule in self.variables.get("pve_placement") or ()]
         of_ha = {rule["name"]: rule for rule in self.exported.get("pve_placement", ())}
-        followed = set()
+        state, followed = self.seen.found.state, set()
+        resolved = {rule.name: rule for rule in self.seen.placement}
         for number, rule in enumerate(rules):
             self._take_out(rule, self._gone)
-            now = of_ha.pop(rule.get("name"), None)
-            if now is None:
+            name = str(rule.get("name", number + 1))
+            own = resolved.get(name)
+            wanted = as_ha_rules(state, own) if own is not None and own.ha else []
+            now = of_ha.pop(rule_id(name), None)
+            for part in wanted:
+                of_ha.pop(part.id, None)
+            if wanted and all(is_kept(state, part) for part in wanted):
                 continue
-            followed.add(now["name"])
-            keys = ["keep", "nodes", "strict", *(["guests"] if _only_ids(rule) else [])]
+            if now is None or len(wanted) > 1:
+                if wanted:
+                    rules[number] = _with_values(rule, {}, ["ha", "priorities"])
+                    self.notes.append(f"HA no longer keeps '{name}', so ha was taken out of that rule.")
+                continue
+            followed.add(name)
+            keys = ["keep", "nodes", "strict", *(["priorities"] if wanted else [])]
+            keys += ["guests"] if _only_ids(rule) else []
             changed = [key for key in keys if _unordered(rule.get(key)) != _unordered(now.get(key))]
             rules[number] = _with_values(rule, now, changed)
         if self.seen.wanted.exact:

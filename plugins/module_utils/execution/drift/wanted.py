@@ -116,7 +116,7 @@ def _says_something(given: Mapping[str, Any]) -> bool:
 
 
 def _cluster(value: Any) -> dict[str, str]:
-    given = options_in(value, ("name", "ca_fingerprint"), "pve_cluster")
+    given = options_in({"name": value} if isinstance(value, str) else value, ("name", "ca_fingerprint"), "pve_cluster")
     return {key: str(text) for key, text in given.items() if text}
 
 

@@ -23,6 +23,7 @@ from ...model.storage import limits
 from ...model.zfs_storage import CONTENT, values_of
 from ..replication.ha_rules import PREFIX
 from .found import FoundCluster
+from .ha_placement import meaning
 from .network import NETWORKS, options_of
 from .placement import holds
 from .replicas import ha_judgement
@@ -244,7 +245,8 @@ def _placement(found: FoundCluster) -> Section:
             section.notes.append(f"The HA rule {of_ha.id} does not hold at the moment, so it is left out.")
             continue
         row: dict[str, Any] = {"name": rule.name, "guests": sorted(rule.guests), "keep": rule.keep}
-        row |= {"nodes": sorted(rule.nodes, key=natural), "strict": rule.strict}
+        row |= {"nodes": sorted(rule.nodes, key=natural), "strict": rule.strict, "ha": True}
+        row["priorities"] = dict(rule.priorities)
         rules.append({key: value for key, value in row.items() if value})
     if rules:
         section.variables["pve_placement"] = rules
@@ -258,6 +260,8 @@ def _of_ha(found: FoundCluster, rule: HaRule) -> PlacementRule | None:
         return None
     if rule.type != "node-affinity":
         return PlacementRule(rule.id, guests, TOGETHER if rule.positive else APART, strict=True)
-    members = {node.name for node in found.state.nodes}
-    nodes = members & rule.nodes.keys() if rule.positive else members - rule.nodes.keys()
-    return PlacementRule(rule.id, guests, nodes=frozenset(nodes), strict=rule.strict) if nodes else None
+    nodes = meaning(found.state, rule).nodes
+    priorities = {node: number for node, number in nodes.items() if number}
+    if not nodes:
+        return None
+    return PlacementRule(rule.id, guests, nodes=frozenset(nodes), strict=rule.strict, priorities=priorities)

@@ -63,6 +63,11 @@ def with_ha_rules(state: ClusterState, judgement: HaJudgement) -> ClusterState:
     return replace(state, ha_rules=tuple(rule for rule in rules.values() if rule.sids))
 
 
+def with_disabled_rules(state: ClusterState, ids: Collection[str]) -> ClusterState:
+    rules = (replace(rule, disabled=True) if rule.id in ids else rule for rule in state.ha_rules)
+    return replace(state, ha_rules=tuple(rules))
+
+
 def with_moves(state: ClusterState, targets: Mapping[int, str]) -> ClusterState:
     """:param targets: the node of each guest that moves."""
     guests = (replace(guest, node=targets.get(guest.vmid, guest.node)) for guest in state.guests)

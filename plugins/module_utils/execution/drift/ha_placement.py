@@ -1,0 +1,116 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Steps that keep placement rules with ``ha: true`` as rules of HA."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Iterator, Mapping, Sequence
+from functools import partial
+from typing import Any
+
+from ...api.errors import Blocked, Conflict, MaybeSent, TaskFailed, Unsupported
+from ...model.ha_config import HaRule
+from ...model.placement import PlacementRule
+from ...model.quantity import few
+from ...model.state import ClusterState
+from ...planning.drift.found import PLACEMENT, FoundCluster
+from ...planning.drift.ha_placement import NODES, as_ha_rules, described, is_kept, present
+from ...planning.drift.placement import holds, holds_now
+from ..replication.policy import HA_USES, RULES, read_ha
+from ..rights import read_rights, require
+from .read import read_found
+from .run import MOVES, REMOVALS, STOPS, ApplyRun, ApplyStep
+
+
+def _differing(run: ApplyRun, state: ClusterState) -> Iterator[tuple[PlacementRule, HaRule]]:
+    for rule in run.seen.placement:
+        if rule.ha:
+            yield from ((rule, wanted) for wanted in as_ha_rules(state, rule) if not is_kept(state, wanted))
+
+
+def outdated_rules(run: ApplyRun, found: FoundCluster) -> list[HaRule]:
+    """Return the earlier forms of HA rules whose guests have to move. They would forbid that, or undo it."""
+    rules = (present(found.state, wanted) for rule, wanted in _differing(run, found.state) if not holds(found, rule))
+    return [rule for rule in rules if rule is not None and rule.active]
+
+
+def disabling_step(run: ApplyRun, rule: HaRule) -> ApplyStep:
+    action = partial(run.session.put, f"{RULES}/{rule.id}", {"type": rule.type, "disable": True})
+    step = ApplyStep(PLACEMENT, f"Disable the HA rule {rule.id} until its guests have moved", action)
+    run.rehearse(step, partial(_require_rules, run))
+    return step
+
+
+def ha_rule_steps(run: ApplyRun, found: FoundCluster, earlier: Mapping[int, Sequence[ApplyStep]]) -> list[ApplyStep]:
+    """These follow our own moves, which are checked, so that the HA manager has nothing left to move.
+
+    :param found: the cluster by then. :param earlier: the steps that each guest waits for.
+    """
+    steps = []
+    for rule, wanted in _differing(run, found.state):
+        what = f"Let the HA rule {wanted.id} keep {described(wanted)}"
+        needs = _needs(found.state, wanted)
+        if MOVES in needs:
+            what += " (HA may move guests to a node of higher priority)"
+        step = ApplyStep(PLACEMENT, what, partial(_write, run, rule, wanted), needs=needs)
+        step.rests_on(other for vmid in sorted(rule.guests) for other in earlier.get(vmid, ()))
+        run.rehearse(step, partial(_require_possible, run, found, rule, wanted))
+        steps.append(step)
+    return steps
+
+
+def _needs(state: ClusterState, wanted: HaRule) -> frozenset[str]:
+    needs = set()
+    for guest in filter(None, map(state.guest_of, wanted.sids)):
+        if any(wanted.prefers(node, guest.node) for node in wanted.nodes):
+            needs |= {MOVES, STOPS} if guest.type == "lxc" and guest.running else {MOVES}
+    before = present(state, wanted)
+    if before is not None and set(before.sids) - set(wanted.sids):
+        # Other guests lose the rule.
+        needs.add(REMOVALS)
+    return frozenset(needs)
+
+
+def _require_rules(run: ApplyRun) -> None:
+    require(read_rights(run.session), HA_USES["create"], "to write HA rules")
+    if read_ha(run.session)[2] != "rule":
+        raise Unsupported("HA rules need Proxmox VE 9.0. Make an HA group of that name yourself.")
+
+
+def _require_possible(run: ApplyRun, found: FoundCluster, rule: PlacementRule, wanted: HaRule) -> None:
+    """:raises MobilityError: Proxmox VE would refuse the rule, or HA would move guests without our checks."""
+    state = found.state
+    _require_rules(run)
+    if not holds_now(found, rule):
+        raise Blocked(f"The guests of '{rule.name}' have to be where it says first.")
+    before = present(state, wanted)
+    if before is not None and before.type != wanted.type:
+        raise Conflict(f"The HA rule {wanted.id} is of another type. Give the placement rule another name.")
+    if wanted.type != NODES and not wanted.positive and len(wanted.sids) > len(state.nodes):
+        raise Conflict(f"HA cannot keep {len(wanted.sids)} guests apart on {len(state.nodes)} nodes.")
+    for other in state.ha_rules:
+        both = sorted(set(other.sids) & set(wanted.sids))
+        if both and other.id != wanted.id and other.type == wanted.type == NODES and not other.disabled:
+            raise Conflict(f"The HA rule {other.id} already says where {few(both)} may run, and HA takes only one.")
+
+
+def _write(run: ApplyRun, rule: PlacementRule, wanted: HaRule) -> None:
+    found = read_found(run.session)
+    _require_possible(run, found, rule, wanted)
+    values: dict[str, Any] = {"type": wanted.type, "resources": ",".join(wanted.sids)}
+    if wanted.type == NODES:
+        nodes = (f"{node}:{number}" if number else node for node, number in wanted.nodes.items())
+        values |= {"nodes": ",".join(nodes), "strict": wanted.strict}
+    before = present(found.state, wanted)
+    # Releases before 9.3 take no affinity in a rule about nodes.
+    if wanted.type != NODES or (before is not None and not before.positive):
+        values["affinity"] = "positive" if wanted.positive else "negative"
+    with contextlib.suppress(MaybeSent):
+        if before is None:
+            run.session.post(RULES, {"rule": wanted.id, **values})
+        else:
+            run.session.put(f"{RULES}/{wanted.id}", values | {"delete": "disable" if before.disabled else None})
+    state = run.session.insist(partial(read_found, run.session)).state
+    if not is_kept(state, wanted):
+        raise TaskFailed(f"The HA rule {wanted.id} is {described(present(state, wanted))}. Run this again.")
