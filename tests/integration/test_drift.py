@@ -302,10 +302,8 @@ def test_the_playbooks_export_alarm_and_repair(tmp_path):
         reports = {"report": "a.md", "pve_notify_url": address, "file": "cluster.yml"}
         assert "No drift" in play("pve.mobility.apply", lab, variables=reports, folder=tmp_path)
         assert HOSTILE in [job.get("comment") for job in lab.api("/cluster/replication")]
-        assert ("1 step done" in messages[1]["text"], "*/10" in (tmp_path / "a.md").read_text().replace("\\", "")) == (
-            True,
-            True,
-        )
+        assert "1 step done" in messages[1]["text"]
+        assert "change the schedule" in (tmp_path / "a.md").read_text()
 
 
 def test_the_playbook_updates_a_file_as_windows_has_saved_it(tmp_path):

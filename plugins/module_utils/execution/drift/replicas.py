@@ -67,7 +67,8 @@ class ReplicaSteps:
             size = guest.maxdisk * len(item.missing)
             seconds = size / Rates.of(self.found.state, self.run.policy.judge.thresholds).rate if size else 0.0
             step = ApplyStep(REPLICAS, _addition(item), take, why=why, bytes=size, seconds=seconds)
-            if offline := [node for node in (guest.node, *item.missing) if node in self.found.state.offline]:
+            uncopied = [target for target, job in item.wanted_jobs.items() if not job.last_sync and not job.disabled]
+            if offline := [node for node in (guest.node, *uncopied) if node in self.found.state.offline]:
                 step.why = step.why or f"{offline[0]} is offline. Run this again when it is back."
             step.needs = _CONSENT if _weakens(item) else frozenset()
             self.additions[guest.vmid] = step.rests_on(after)

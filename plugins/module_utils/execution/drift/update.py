@@ -5,15 +5,15 @@
 from __future__ import annotations
 
 import copy
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
 from ...inputs.guests import parse_guests
 from ...model.cluster import Guest
 from ...model.grouped import grouped
+from ...model.ha_config import HaRule
 from ...model.known_guests import known_text
-from ...model.quantity import few
 from ...model.zfs_storage import Fixed, plan
 from ...planning.drift.export import rule_name, selector_notes
 from ...planning.drift.ha_placement import as_ha_rules, is_kept, rule_id
@@ -46,6 +46,12 @@ class Update:
         self.variables: dict[str, Any] = copy.deepcopy(dict(previous))
         self.notes: list[str] = []
         self._gone = {guest.word for guest in seen.gone}
+        self._shapes = {vmid: rule for rule in exported.get("replication_rules", ()) for vmid in rule["guests"]}
+        """By VMID, the replication rule of a fresh export."""
+        self._reshaped: dict[int, Rule] = {}
+        """By their numbers, the rules whose guests have all changed alike."""
+        self._new_rules: dict[tuple[int, str], Rule] = {}
+        """By their place in the list, and their name."""
 
     def run(self) -> dict[str, Any]:
         self._identity()
@@ -102,57 +108,55 @@ class Update:
     def _replication(self) -> None:
         seen = self.seen
         rules: list[Rule] = [dict(rule) for rule in self.variables.get("replication_rules") or ()]
-        position = {id(rule): number for number, rule in enumerate(seen.all_rules)}
-        members = grouped((position[id(rule)], vmid) for vmid, rule in seen.rules.items() if rule is not None)
-        shapes = {vmid: rule for rule in self.exported.get("replication_rules", ()) for vmid in rule["guests"]}
-        drifted = [item for item in replicas(seen.found, seen.rules, seen.wanted.exact) if item.drifted]
-        by_rule = grouped((position.get(id(item.rule), len(rules)), item) for item in drifted)
-        edited = set()
-        for number, rule in enumerate(rules):
+        for rule in rules:
             self._take_out(rule, self._gone)
-            items = by_rule.get(number, [])
-            shape = shapes.get(items[0].guest.vmid) if items else None
-            if shape is not None and all(shapes.get(vmid) is shape for vmid in members[number]) and "sets" not in rule:
-                _reshape(rule, shape, seen.wanted.exact)
-                edited.add(number)
+        numbers = {id(rule): number for number, rule in enumerate(seen.all_rules)}
+        members = grouped((numbers[id(rule)], vmid) for vmid, rule in seen.rules.items() if rule is not None)
+        drifted = [item for item in replicas(seen.found, seen.rules, seen.wanted.exact) if item.drifted]
+        # Guests without a rule count as those of one after the last.
+        by_rule = grouped((numbers.get(id(item.rule), len(rules)), item) for item in drifted)
+        for number, vmids in members.items():
+            shape = self._shapes.get(vmids[0])
+            alike = shape is not None and all(self._shapes.get(vmid) is shape for vmid in vmids)
+            if shape is not None and alike and number in by_rule and "sets" not in rules[number]:
+                _reshape(rules[number], shape, seen.wanted.exact)
+                self._reshaped[number] = shape
                 del by_rule[number]
-        new: dict[tuple[int, str], Rule] = {}
         for number, items in by_rule.items():
             for item in items:
-                shape, guest = shapes.get(item.guest.vmid), item.guest
-                left = number == len(rules) or self._take_out(rules[number], {str(guest.vmid), guest.name})
-                if shape is None and not left:
-                    name = seen.all_rules[number].name
-                    self.notes.append(f"{guest.label} has no replica, but the rule '{name}' selects it. Change one.")
-                elif shape is not None:
-                    # The first rule that matches applies, so a guest that a tag still selects needs an earlier one.
-                    before = len(rules) if left and not self._is_selected_later(rules, number) else number
-                    fitting = self._fitting(rules[:before], item, edited)
-                    rule = fitting or new.setdefault((before, shape["name"]), shape | {"guests": []})
-                    _add_guest(rule, guest)
+                self._regroup(rules, number, item)
         names = {rule.get("name") for rule in rules}
-        for (before, name), rule in sorted(new.items(), key=lambda item: item[0], reverse=True):
+        for (place, name), rule in sorted(self._new_rules.items(), key=lambda pair: pair[0], reverse=True):
             rule["name"] = f"{name} ({rule['guests'][0]})" if name in names else name
             names.add(rule["name"])
-            rules.insert(before, rule)
+            rules.insert(place, rule)
         self._set("replication_rules", [rule for rule in rules if rule.get("guests") != []])
 
-    @staticmethod
-    def _is_selected_later(rules: list[Rule], number: int) -> bool:
-        return not all(map(_only_lists, rules[number + 1 :]))
+    def _regroup(self, rules: list[Rule], number: int, item: Replicas) -> None:
+        """Take a guest out of the rule with that number, and put it into one that its jobs meet."""
+        guest, shape = item.guest, self._shapes.get(item.guest.vmid)
+        is_free = number == len(rules) or self._take_out(rules[number], {str(guest.vmid), guest.name})
+        if shape is None:
+            if not is_free:
+                name = self.seen.all_rules[number].name
+                self.notes.append(f"{guest.label} has no replica, but the rule '{name}' selects it. Change one.")
+            return
+        # The first rule that matches applies, so a guest that a tag may still select needs an earlier one.
+        place = len(rules) if is_free and all(map(_only_lists, rules[number + 1 :])) else number
+        for candidate, rule in enumerate(rules[:place]):
+            if _only_lists(rule) and self._meets(item, candidate):
+                _add_guest(rule, guest)
+                return
+        _add_guest(self._new_rules.setdefault((place, shape["name"]), shape | {"guests": []}), guest)
 
-    def _fitting(self, rules: list[Rule], item: Replicas, edited: Collection[int]) -> Rule | None:
-        """Return a rule with a list of guests that the guest's jobs meet."""
-        for number, rule in enumerate(rules):
-            if number in edited or not _only_lists(rule):
-                continue
-            candidate = self.seen.all_rules[number]
-            if item.guest.node not in candidate.replicas(item.guest.node):
-                continue
-            wanted = candidate.by_target(item.guest.node, item.jobs.values())
-            if not replace(item, rule=candidate, wanted=wanted).drifted:
-                return rule
-        return None
+    def _meets(self, item: Replicas, number: int) -> bool:
+        """Whether the jobs of a guest are as the rule with that number says."""
+        if number in self._reshaped:
+            return self._reshaped[number] is self._shapes[item.guest.vmid]
+        rule, node = self.seen.all_rules[number], item.guest.node
+        if node not in rule.replicas(node):
+            return False
+        return not replace(item, rule=rule, wanted=rule.by_target(node, item.jobs.values())).drifted
 
     @staticmethod
     def _take_out(rule: Rule, words: Collection[str]) -> bool:
@@ -175,36 +179,39 @@ class Update:
 
     def _placement(self) -> None:
         """Rules that were made from HA rules follow these. The user's own ones say what should be, and stay."""
-        rules: list[Rule] = [dict(rule) for rule in self.variables.get("pve_placement") or ()]
         of_ha = {rule["name"]: rule for rule in self.exported.get("pve_placement", ())}
-        state, followed = self.seen.found.state, set()
         resolved = {rule.name: rule for rule in self.seen.placement}
-        for number, rule in enumerate(rules):
+        rules = []
+        for number, written in enumerate(self.variables.get("pve_placement") or (), 1):
+            rule, name = dict(written), str(written.get("name", number))
             self._take_out(rule, self._gone)
-            name = str(rule.get("name", number + 1))
             own = resolved.get(name)
-            wanted = as_ha_rules(state, own) if own is not None and own.ha else []
+            kept = as_ha_rules(self.seen.found.state, own) if own is not None and own.ha else []
             now = of_ha.pop(rule_id(name), None)
-            for part in wanted:
+            for part in kept:
                 of_ha.pop(part.id, None)
-            if wanted and all(is_kept(state, part) for part in wanted):
-                continue
-            if now is None or len(wanted) > 1:
-                if wanted:
-                    rules[number] = _with_values(rule, {}, ["ha", "priorities"])
-                    self.notes.append(f"HA no longer keeps '{name}', so ha was taken out of that rule.")
-                continue
-            followed.add(name)
-            keys = ["keep", "nodes", "strict", *(["priorities"] if wanted else [])]
-            keys += ["guests"] if _only_ids(rule) else []
-            changed = [key for key in keys if _unordered(rule.get(key)) != _unordered(now.get(key))]
-            rules[number] = _with_values(rule, now, changed)
+            if own is not None and now is None and not holds(self.seen.found, own):
+                self.notes.append(f"'{name}' stays, although it does not hold. pve.mobility.apply moves the guests.")
+            rules.append(self._following(rule, name, kept, now))
         if self.seen.wanted.exact:
             rules += of_ha.values()
         self._set("pve_placement", [rule for rule in rules if rule.get("guests") != []])
-        own = [rule for rule in self.seen.placement if rule.name not in followed]
-        if broken := [repr(rule.name) for rule in own if not holds(self.seen.found, rule)]:
-            self.notes.append(f"Kept, although not met: {few(broken)}. pve.mobility.apply moves the guests.")
+
+    def _following(self, rule: Rule, name: str, kept: Sequence[HaRule], now: Rule | None) -> Rule:
+        """:param kept: the HA rules that it asks for. :param now: the export of the HA rule of its name."""
+        if kept and all(is_kept(self.seen.found.state, part) for part in kept):
+            return rule
+        if kept and (now is None or len(kept) > 1):
+            self.notes.append(f"HA no longer keeps '{name}', so ha was taken out of that rule.")
+            return _with_values(rule, {}, ["ha", "priorities"])
+        if now is None:
+            return rule
+        keys = ["keep", "nodes", "strict"]
+        if kept:
+            keys.append("priorities")
+        if _only_ids(rule):
+            keys.append("guests")
+        return _with_values(rule, now, [key for key in keys if _unordered(rule.get(key)) != _unordered(now.get(key))])
 
 
 def _with_values(own: Mapping[str, Any], now: Mapping[str, Any], keys: Collection[str]) -> dict[str, Any]:
