@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Interrupted upgrades of clusters with offline storage, locked guests, failing jobs and failing proofs."""
+"""Interrupted upgrades of clusters with offline storage, locked guests, failing parts and changing repositories."""
 
 from __future__ import annotations
 

@@ -8,7 +8,8 @@ from unittest import mock
 
 import pytest
 
-from tests.chaos.unclean import QEMU, UncleanUpgrade
+from tests.chaos.unclean import QEMU, REDUNDANT, UncleanUpgrade
+from tests.chaos.wire import connected, scratch
 
 UPGRADE = "ansible_collections.pve.mobility.plugins.module_utils.execution.upgrade"
 
@@ -33,3 +34,27 @@ def test_the_judge_finds_a_fault_of_the_upgrade(broken, verdicts):
     with mock.patch(f"{UPGRADE}.{broken}", return_value=[]):
         wrong = UncleanUpgrade(0, cluster(), kills=0).run().wrong
     assert {verdict for verdict, _text in wrong} == verdicts
+
+
+@pytest.mark.parametrize(
+    ("broken", "value", "verdict"),
+    [
+        ("whole.losses", [], "round_after_worse_node"),
+        ("run.UpgradeProgress.versions_for", {}, "versions_not_kept"),
+        ("versions.differences", [], "versions_not_named"),
+        ("start.noted_safeguards", [], "resumed_without_safeguards"),
+    ],
+)
+def test_the_judge_finds_a_fault_between_the_runs(broken, value, verdict):
+    updates = {"qemu-server": "9.2.7", "intel-microcode": "3.2"}
+    nodes = {"pve1": {"updates": updates | QEMU}, "pve2": {}, "pve3": {}}
+    chaos = UncleanUpgrade(0, {"node_defaults": {"release": 9.2, "updates": updates, **REDUNDANT}, "nodes": nodes})
+    chaos.dice.random, chaos.dice.choice = lambda: 0.3, lambda _parts: "link:1"
+    chaos.weaken_nodes()
+    chaos.dice.random, chaos.published = lambda: 0.5, 1
+    with scratch(), connected(chaos.lab), mock.patch(f"{UPGRADE}.{broken}", return_value=value):
+        chaos.job(max_nodes=1)
+        chaos.change_the_repository()
+        chaos.resume_without_options()
+        chaos.job()
+    assert {verdict for verdict, _text in chaos.wrong} == {verdict}

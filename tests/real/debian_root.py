@@ -135,6 +135,15 @@ class DebianRoot:
     def write(self, path, text):
         _write(self.path / path.lstrip("/"), text)
 
+    def unpack(self, package):
+        """Put the files of one of Debian's packages into ``/opt/PACKAGE``, without installing it anywhere."""
+        download, outside = ["apt-get", "-qq", "-o", "APT::Sandbox::User=root", "download", package], self.mirror.folder
+        if subprocess.run(download, cwd=outside, check=False, capture_output=True).returncode:
+            subprocess.run(["apt-get", "-qq", "update"], check=True, capture_output=True)
+            subprocess.run(download, cwd=outside, check=True, capture_output=True)
+        (self.path / f"tmp/{package}.deb").write_bytes(next(outside.glob(f"{package}_*.deb")).read_bytes())
+        self.sh(f"dpkg -x /tmp/{package}.deb /opt/{package}")
+
     def own_folder(self, path, but):
         """Make a folder of this machine writable here: it gets links to all of its entries but one."""
         self.sh(

@@ -4,8 +4,6 @@
 
 from __future__ import annotations
 
-import subprocess
-
 from ansible_collections.pve.mobility.plugins.module_utils.execution.packages.old_code import read_running_code
 from tests.real import require
 from tests.real import test_packages as packages
@@ -25,14 +23,8 @@ echo "* $(cat /run/unit-$pid 2>/dev/null) - a unit"
 def add_needrestart(root):
     """Unpack it only there: on this machine, its hook would run after each use of apt."""
     require("binutils", "gettext-base", "xz-utils", *(f"lib{name}-perl" for name in MODULES))
-    folder = root.path / "tmp"
-    download = ["apt-get", "-qq", "-o", "APT::Sandbox::User=root", "download", "needrestart"]
-    outside = root.mirror.folder
-    if subprocess.run(download, cwd=outside, check=False, capture_output=True).returncode:
-        subprocess.run(["apt-get", "-qq", "update"], check=True, capture_output=True)
-        subprocess.run(download, cwd=outside, check=True, capture_output=True)
-    (folder / "needrestart.deb").write_bytes(next(outside.glob("needrestart_*.deb")).read_bytes())
-    root.sh("dpkg -x /tmp/needrestart.deb /opt/needrestart && cp -a /opt/needrestart/etc/needrestart /etc")
+    root.unpack("needrestart")
+    root.sh("cp -a /opt/needrestart/etc/needrestart /etc")
     root.write("/usr/local/bin/needrestart", NEEDRESTART)
     root.sh("mkdir -p /run/systemd/system")
     root.write("/usr/local/bin/systemctl", UNIT_OF_A_PROCESS)

@@ -13,6 +13,7 @@ from ...model.release import Version
 from ...model.state import ClusterState
 from ..placement.affinity import Affinity, is_running
 from ..placement.capacity import Ledger
+from .partition import Partition
 from .policy import AUTO, UpgradePolicy
 
 NO_ROOM = "the other nodes could not take all guests"
@@ -43,9 +44,14 @@ class RoundRules:
 
     def obstacle(self, nodes: Collection[str]) -> str:
         """Return why the nodes may not be away together, or an empty string."""
-        away, state = frozenset(nodes), self.state
+        away = frozenset(nodes)
         if len(away) < 2:
             return ""
+        lost = (why for group, why in self.groups.items() if group <= away)
+        return self._votes_or_ceph(away) or next(lost, "") or self._memory(away)
+
+    def _votes_or_ceph(self, away: frozenset[str]) -> str:
+        state = self.state
         if not state.voting.known:
             return "the votes of the nodes are unknown"
         if state.spare_votes(away) < 1:
@@ -54,7 +60,7 @@ class RoundRules:
             return "the snapshot does not say whether the nodes run Ceph (use subset: all)"
         if state.ceph is not None and (ceph_obstacle := state.ceph.obstacle(away)):
             return ceph_obstacle
-        return next((why for group, why in self.groups.items() if group <= away), "") or self._memory(away)
+        return ""
 
     def _memory(self, away: frozenset[str]) -> str:
         """Compare sums only. Whether each guest finds a place is for the planner."""
@@ -66,13 +72,20 @@ class RoundRules:
         return NO_ROOM if sum(ledger.memory[name] for name in away) > free else ""
 
     def choose(
-        self, pending: Sequence[str], versions: Mapping[str, Version], most: int, refused: Mapping[str, str]
+        self,
+        pending: Sequence[str],
+        versions: Mapping[str, Version],
+        most: int,
+        refused: Mapping[str, str],
+        *,
+        grows: bool = False,
     ) -> tuple[list[str], str]:
         """Return up to ``most`` nodes, and why the next one is not among them if there are fewer.
 
-        Nodes that exclude many others come first, so that those that remain fit into few rounds.
+        They are chosen so that those that remain fit into few rounds.
 
         :param refused: nodes that cannot join, with the reason.
+        :param grows: each node that is finished lets later rounds have one more.
         """
         order, last = self.policy.order, self.policy.last
         rank = {
@@ -82,9 +95,13 @@ class RoundRules:
         for group in self.groups:
             if len(group) > 1 and group.issubset(pending):
                 conflicts.update(dict.fromkeys(group, 3 if len(group) == 2 else 1))
+        # Nodes that exclude many others come first.
+        queue = sorted(pending, key=lambda name: (rank[name], frozenset({name}) in self.groups, -conflicts[name]))
+        peers = [name for name in queue if rank[name] == rank[queue[0]] and name not in refused]
+        first = self._first_of_fewer_rounds(peers, most, grows=grows)
         chosen: list[str] = []
         passed: dict[str, str] = {}
-        for name in sorted(pending, key=lambda name: (rank[name], frozenset({name}) in self.groups, -conflicts[name])):
+        for name in dict.fromkeys([*first, *queue]):
             if len(chosen) == most:
                 return chosen, ""
             if any(rank[other] < rank[name] for other in passed):
@@ -94,6 +111,19 @@ class RoundRules:
             else:
                 chosen.append(name)
         return chosen, next((f"with {name}, {why}" for name, why in passed.items()), "")
+
+    def _first_of_fewer_rounds(self, queue: Sequence[str], most: int, *, grows: bool) -> list[str]:
+        """Return the first round of a division that needs fewer rounds than taking the nodes in order; else nothing."""
+
+        def fit(nodes: list[str]) -> bool:
+            return not (self._votes_or_ceph(frozenset(nodes)) or self._memory(frozenset(nodes)))
+
+        partition = Partition(queue, self.groups, fit, first_size=most, grows=grows)
+        first: list[str] = []
+        number = partition.rounds_in_order()
+        while number > 1 and (rounds := partition.within(number - 1)):
+            first, number = rounds[0], len(rounds)
+        return first
 
 
 def _groups(state: ClusterState, affinity: Affinity, policy: UpgradePolicy) -> dict[frozenset[str], str]:
@@ -115,4 +145,12 @@ def _groups(state: ClusterState, affinity: Affinity, policy: UpgradePolicy) -> d
                 groups.setdefault(
                     wanted | {guest.node}, f"{guest.label} could not go to {names}, as its HA rule demands"
                 )
+    confining = [rule for rule in policy.judge.placement.rules if rule.strict and rule.nodes]
+    for rule in confining:
+        for guest in filter(None, map(state.guest, sorted(rule.guests))):
+            allowed = (rule.nodes & online & (state.replicas_of(guest) or online)) - {guest.node}
+            if allowed and is_running(guest):
+                names = " or ".join(sorted(allowed, key=natural))
+                why = f"{guest.label} could not go to {names}, as the placement rule '{rule.name}' demands"
+                groups.setdefault(allowed | {guest.node}, why)
     return {group: why for group, why in groups.items() if group}

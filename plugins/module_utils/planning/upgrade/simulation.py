@@ -23,6 +23,7 @@ from ..placement.bounds import least_of, seconds_at_least
 from ..placement.budgets import budgets_of
 from ..placement.capacity import need_of
 from ..placement.estimate import Rates
+from ..placement.explain import Why
 from ..placement.moves import Movers
 from ..placement.plan import Fate, How, Left, Move, Stay, Step, StepKind
 from ..placement.policy import Pinned
@@ -123,7 +124,7 @@ class UpgradeSimulation:
             # Guests that find no room on a finished node move twice.
             most, size = len(self.safe) + 2, "rounds grow with the number of finished nodes"
         rules = RoundRules(self.state, self.affinity, self.policy, emptied=kind is StepKind.UPGRADE)
-        nodes, why = rules.choose(pending, self.known, most, refused)
+        nodes, why = rules.choose(pending, self.known, most, refused, grows=self.policy.parallel_nodes == AUTO)
         return nodes, "" if len(nodes) == len(pending) else why or size
 
     def _next_round(self, pending: dict[str, int]) -> tuple[Placing, str]:
@@ -157,9 +158,15 @@ class UpgradeSimulation:
             for stay in stays:
                 if (hindrance := alone(node).hindrance(stay.guest)) is None:
                     found.setdefault(node, NO_ROOM)
-                elif stay.fate is Fate.HOLDS or hindrance.later:
+                elif stay.fate is Fate.HOLDS or self._may_leave_later(stay.guest, hindrance):
                     found.setdefault(node, f"{stay.label} could not leave")
         return found
+
+    def _may_leave_later(self, vmid: int, hindrance: Why) -> bool:
+        """A node that a strict rule does not list stays closed to the guest, wherever the others go."""
+        lists = [rule.nodes for rule in self.policy.judge.placement.of(vmid) if rule.strict and rule.nodes]
+        reasons = {node: found for node, found in hindrance.reasons.items() if all(node in nodes for nodes in lists)}
+        return replace(hindrance, reasons=reasons).later
 
     def _over_budget(self, placing: Placing, nodes: list[str]) -> dict[str, str]:
         """Return a node that has to leave the round because of ``max_down``, and why."""
