@@ -40,19 +40,32 @@ def upgrade(nodes, guests, parallel_nodes):
 
 
 def record_bytes():
-    """Write the record of a last round of 15 of 32 nodes: 5,000 guests with random IDs of six digits have moved."""
+    """Write the record of a last round of 15 of 32 nodes: 5,000 guests with random IDs of six digits have moved.
+
+    Each node has 120 packages of the hypervisor, two links and 20 multipath devices.
+    """
     dice, names = random.Random(1), [f"pve{number}" for number in range(1, 33)]
     away = tuple(RecordedGuest(vmid, dice.choice(names)) for vmid in sorted(dice.sample(range(10**5, 10**6), 5000)))
     nodes = {
         name: NodeProgress(NodeStep.DONE, before="9.2.11", after="9.3.1", kernel="7.0.14-30-pve") for name in names
     }
+    versions = {
+        f"libpve-{dice.getrandbits(40):x}-perl": f"9.{dice.randrange(9)}.{dice.randrange(30)}" for _ in range(120)
+    }
+    devices = [f"multipath:36{dice.getrandbits(124):031x}" for _ in range(20)]
+    for name in names:
+        nodes[name].versions = versions
     for number, name in enumerate(names[17:]):
+        peers = tuple(str(nodeid) for nodeid in range(1, 33) if nodeid != number + 18)
+        paths = dict.fromkeys(devices, ("0", "1", "2", "3"))
+        nodes[name].health = {"links:0": peers, "links:1": peers, "ports:bond0": ("eno1", "eno2"), **paths}
         nodes[name].step, nodes[name].maintenance = NodeStep.RESTART, True
         nodes[name].noout = tuple(f"osd.{number * 12 + disk}" for disk in range(12))
     affected = tuple(guest for guest in away if nodes[guest.node].open)
     progress = UpgradeProgress(
         "bench", nodes, running=tuple(guest.vmid for guest in away), affected=tuple(guest.vmid for guest in affected)
     )
+    progress.versions = versions
     lab = Lab.from_dict({"nodes": names})
     with scratch(), connected(lab):
         acquire(Job(lab).task(), UnfinishedUpgrade(progress)).save(away=away, stopped=affected[::20])

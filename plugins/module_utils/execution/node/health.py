@@ -46,8 +46,15 @@ def read_health(outputs: Sequence[Output]) -> dict[str, tuple[str, ...]]:
     """Read the outputs of :data:`COMMANDS`. What a failed command would have listed does not work."""
     links, ports, paths, pools = (output.text for output in outputs)
     found = [*_links(links), *_ports(ports), *_paths(paths), *_pools(pools)]
-    members = grouped((_UNSAFE.sub("_", part)[:128], _UNSAFE.sub("_", member)[-128:]) for part, member in found)
-    return {part: tuple(sorted(names, key=natural)) for part, names in members.items()}
+    members = grouped((_UNSAFE.sub("_", part)[:128], _UNSAFE.sub("_", member)) for part, member in found)
+    return {part: _kept(part, names) for part, names in members.items()}
+
+
+def _kept(part: str, names: Sequence[str]) -> tuple[str, ...]:
+    """Disks only get numbers: their names can change with a boot, and would fill the record of a large round."""
+    if part.startswith(("multipath:", "pools:")):
+        return tuple(str(number) for number in range(len(names)))
+    return tuple(sorted(names, key=natural))
 
 
 def unreadable(outputs: Sequence[Output]) -> dict[str, str]:
@@ -101,7 +108,7 @@ def _pools(text: str) -> Iterator[tuple[str, str]]:
 
 
 def losses(before: Health, now: Health, peers: Mapping[str, str], accept: Collection[str] = ()) -> list[LostPart]:
-    """Return what works less than before. Members are counted, because disks and ports can get other names.
+    """Return what works less than before. Members are counted, because a port can get another name.
 
     :param peers: the names of the other nodes that are in service, by their ID in corosync.
     """
