@@ -56,6 +56,12 @@ PROGRAMS = (
     "zfs",
     "zpool",
 )
+_LEAVING = {
+    "ssh": "SSH to a host outside the lab",
+    "scp": "a copy with scp",
+    "sftp": "a copy with sftp",
+    "rsync": "a copy with rsync or synchronize",
+}
 _PACKAGE = Path(__file__).parent
 _CONNECTION = {
     "ansible_connection": "ssh",
@@ -97,11 +103,12 @@ def write(
     return folder / "nodes.yml"
 
 
-def write_refusing_ssh(folder: Path, control: str) -> Path:
-    """Return a stand-in for ``ssh`` for hosts that are not the lab's, such as one that a task is delegated to."""
+def write_refusing_programs(folder: Path, control: str) -> Path:
+    """Return a folder with stand-ins for ``ssh`` and its like, for the controller. They would reach real hosts."""
     settings = f"LAB_CONTROL={shlex.quote(control)} LAB_NODE='another host'"
-    _script(folder / "bin" / "no-ssh", f"{settings} exec {_program('lab-refuse')} 'SSH to a host outside the lab'")
-    return folder / "bin" / "no-ssh"
+    for name, what in _LEAVING.items():
+        _script(folder / "refusing" / name, f"{settings} exec {_program('lab-refuse')} {shlex.quote(what)}")
+    return folder / "refusing"
 
 
 def _program(name: str) -> str:

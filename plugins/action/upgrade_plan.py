@@ -20,6 +20,7 @@ from ..module_utils.execution.node.api_hosts import api_nodes
 from ..module_utils.execution.upgrade.policy import refuse_blind, upgrade_policy
 from ..module_utils.inputs.files import parse_json, read_text
 from ..module_utils.model.state import ClusterState
+from ..module_utils.planning.placement.home import terraform_warnings
 from ..module_utils.planning.placement.plan import Plan, plan_from
 from ..module_utils.planning.upgrade.planner import plan_upgrade
 from ..plugin_utils.action import failed
@@ -46,7 +47,7 @@ class ActionModule(JudgingAction):
             "plan": plain,
             "summary": _summary(plan),
             "problems": list(plan.problems),
-            "warnings": controller_warnings(plan),
+            "warnings": [*controller_warnings(plan), *terraform_warnings(plan, state, policy.judge.placement)],
         }
         for text, colour in plan_show.upgrade_lines(plain):
             Display().display(text, color=colour)

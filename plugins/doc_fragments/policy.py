@@ -111,7 +111,8 @@ options:
     description:
       - Placement rules, as a list. Defaults to the variable C(pve_placement).
         See R(Placement rules, ansible_collections.pve.mobility.docsite.placement).
-      - Each rule has a C(name), C(guests) as a selector, and C(keep) (V(apart) or V(together)), C(nodes), or both.
+      - Each rule has a C(name), C(guests) as a selector, and C(keep) (V(apart), V(together) or V(home)), C(nodes),
+        or both.
       - With C(strict), a move that would break the rule is blocked. Otherwise the rule yields, with a warning, if the
         guest has no other place.
       - With C(ha), M(pve.mobility.apply) also keeps it as a rule of HA, with the C(priorities) of its nodes.

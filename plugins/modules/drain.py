@@ -48,7 +48,8 @@ options:
   state:
     description:
       - V(drained) moves all guests off the node.
-      - V(restored) starts the guests that were shut down because of O(pinned=stop).
+      - V(restored) starts the guests that were shut down because of O(pinned=stop). It only moves back the guests
+        that O(placement) keeps at home.
       - V(returned) also moves back the guests that the last drain of the node has moved. Guests that cannot return are
         listed in RV(left). Without a recorded drain, it fails if the node looks drained, and otherwise warns.
       - V(abandoned) gives the drain up. It starts the guests that were shut down, lists those that are away in

@@ -113,7 +113,8 @@ options:
     type: bool
     default: false
   move_home:
-    description: With O(state=returned), whether the guests move back. Containers restart for that.
+    description: With O(state=returned), whether the guests move back. Containers restart for that. Guests that
+      O(placement) keeps at home always do.
     type: bool
     default: true
   timeout:

@@ -21,6 +21,7 @@ notes:
   - "Privileges: C(Pool.Audit) on C(/pool/pve-mobility) to see the records, and C(VM.Audit) to see where guests are."
 extends_documentation_fragment:
   - pve.mobility.api
+  - pve.mobility.policy.placement
   - pve.mobility.attributes.info
   - pve.mobility.attributes
 seealso:
@@ -64,7 +65,7 @@ work:
       safeguards: []
       command: ansible-playbook pve.mobility.evacuate_node -e node=pve1 -e state=returned
 left_behind:
-  description: What is left to deal with, as findings with the IDs C(left-behind), C(backup-lost) and C(offsite-lost).
+  description: What is left to deal with, as findings such as C(left-behind), C(backup-lost) and C(placement-away).
   returned: success
   type: list
   elements: dict
@@ -97,13 +98,14 @@ failure:
 from typing import Any
 
 from ..module_utils.execution.status import HostOf, run
+from ..module_utils.inputs.placement import parse_placement
 from ..module_utils.surface import Call, main, observes, spec
 
-SPEC = spec()
+SPEC = spec(placement={"type": "raw"})
 
 
 def work(call: Call, host_of: HostOf | None = None) -> dict[str, Any]:
-    return observes(lambda call: run(call.session, host_of))(call)
+    return observes(lambda call: run(call.session, host_of, parse_placement(call.params["placement"])))(call)
 
 
 if __name__ == "__main__":

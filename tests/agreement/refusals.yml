@@ -229,6 +229,8 @@ refusals:
       finding: disk-snapshots-stay
     "TPM state of a running VM":
       finding: disk-tpm-running
+    "mirror of an EFI disk to a larger volume":
+      finding: disk-efi-running
     "io_uring":
       finding: disk-io-uring
     "a running container":
@@ -287,6 +289,9 @@ harm:
   cpu-host: the running VM loses instructions that it was told to have
   cpu-vendor: the same, for CPU types of one vendor; generic types only warn
   disk-cloudinit-running: a volume is deleted that the VM has open
+  disk-decrypted: the data of an encrypted disk is written in the clear
+  disk-ha-rebalance: a move by HA during a change of the storage ID deletes the replica
+  disk-protected: Proxmox VE refuses the new ID only after the container was shut down
   disk-foreign: the volume of another owner is deleted
   disk-has-clones: the source stays, and is in no configuration
   disk-leaves-replication: each later replication run fails; shared storage only warns
@@ -294,6 +299,7 @@ harm:
   guest-stranded: the migration hangs for ever
   ha-partner-stuck: the HA manager takes a partner along whose own move is blocked
   link-mtu: the user's own minimum; for moves it warns
+  node-shutting-down: the guest arrives, and goes down with the node
   link-speed: the user's own minimum; for moves it warns
   memory: more would be in use than the target has; assigning more only warns
   network-corosync: only when that network is being chosen; for moves it warns

@@ -148,7 +148,7 @@ class Controllers:
 
     def follow_status(self):
         for _attempt in range(8):
-            status = self.task("status")
+            status = self.task("status_info")
             if any("replaced the comment" in line for line in status["lines"]):
                 self.abandon("pve1")
             if not (work := status["work"]):

@@ -62,14 +62,34 @@ class Judge:
         """Guests that have run on a node when it lost its power."""
         self.recovered: set[int] = set()
         """Those of them that the HA manager took away from where they were at first."""
+        self.last_seen: dict[int, str] = {}
+        """Where the guests were when the controller last asked."""
         cluster.on_change.append(self._fall)
+
+    def look(self) -> None:
+        self.last_seen = {vmid: entry.node for vmid, entry in self.cluster.fs.vmlist.items()}
+
+    def shut_down(self, node: str) -> None:
+        """Someone else shuts the node down, and its guests with it."""
+        self._take_along(self.cluster.nodes[node])
+
+    def _balanced(self) -> set[int]:
+        """Guests that HA's balancer has moved at any time."""
+        texts = (text for _time, _node, _daemon, text in self.cluster.ha.journal)
+        return {int(found[1]) for text in texts if (found := re.match(r"auto rebalance - \w+ \w+:(\d+)", text))}
+
+    def _balanced_unseen(self) -> set[int]:
+        """Those of them that it has moved after the controller's last look. No result can know of that."""
+        where = self.cluster.fs.vmlist
+        return {vmid for vmid in self._balanced() if self.last_seen.get(vmid) != where[vmid].node}
 
     def _fall(self, node: Node) -> None:
         if not node.powered:
-            self.fallen |= node.running.keys()
-            self.recovered |= {
-                vmid for vmid in node.running.keys() & self._managed() if self.stock[vmid].node == node.name
-            }
+            self._take_along(node)
+
+    def _take_along(self, node: Node) -> None:
+        self.fallen |= node.running.keys()
+        self.recovered |= {vmid for vmid in node.running.keys() & self._managed() if self.stock[vmid].node == node.name}
 
     def lost(self) -> Iterator[str]:
         """What is gone for good: asked when everything is repaired and at rest."""
@@ -92,12 +112,13 @@ class Judge:
         cluster = self.cluster
         left = {row.get("vmid") for row in result.get("left", ())} | {row["guest"] for row in result.get("stays", ())}
         where = {vmid: entry.node for vmid, entry in cluster.fs.vmlist.items()}
+        unseen = self._balanced_unseen()
         match name:
             case "migrate":
                 guests = options["guest"] if isinstance(options["guest"], list) else [options["guest"]]
-                yield from (
-                    f"{vmid} is on {where[int(vmid)]}." for vmid in guests if where[int(vmid)] != options["target"]
-                )
+                for vmid in sorted(set(map(int, guests)) - unseen):
+                    if where[vmid] != options["target"]:
+                        yield f"{vmid} is on {where[vmid]}."
             case "move_disk":
                 yield from self._not_on(int(options["guest"]), options["storage"])
             case "drain_storage":
@@ -105,10 +126,14 @@ class Judge:
                     if vmid not in left and options["storage"] in self._storages(vmid, unused=True).values():
                         yield f"{vmid} still has a disk on {options['storage']}."
             case "drain" if options.get("state", "drained") == "drained":
-                yield from (f"{vmid} is still on {node}." for vmid, node in where.items() if node == options["node"])
+                there = {vmid for vmid, node in where.items() if node == options["node"]}
+                yield from (f"{vmid} is still on {options['node']}." for vmid in sorted(there - unseen))
             case "drain":
                 for vmid, old in self.stock.items():
-                    if old.node == options["node"] != where[vmid] and vmid not in self.recovered | left:
+                    if (
+                        old.node == options["node"] != where[vmid]
+                        and vmid not in self.recovered | left | self._balanced()
+                    ):
                         yield f"{vmid} did not return from {where[vmid]}."
             case "replication_job":
                 vmid = int(options["guest"])
@@ -149,6 +174,9 @@ class Judge:
             if row.get("moved") or row.get("state") == "moved":
                 vmid = row.get("vmid") or row["guest"]["vmid"]
                 node = self.cluster.nodes[self.cluster.fs.vmlist[vmid].node]
+                if vmid in self._balanced():
+                    # It has moved. Whether it is still there is judged with what the task wanted.
+                    continue
                 if node.name != row["target"]:
                     yield f"{vmid} is said to have moved to {row['target']}, and is on {node.name}."
                 elif vmid in ran - self._managed() and vmid not in node.running and node.powered:
@@ -156,7 +184,11 @@ class Judge:
                 elif vmid in paused(self.cluster):
                     yield f"{vmid} is said to have moved to {node.name}, and is paused."
         if facts.get("empty") and name == "drain" and "state" not in options:
-            there = [vmid for vmid in running(self.cluster) if self.cluster.fs.vmlist[vmid].node == options["node"]]
+            there = [
+                vmid
+                for vmid in running(self.cluster) - self._balanced_unseen()
+                if self.cluster.fs.vmlist[vmid].node == options["node"]
+            ]
             yield from (f"{options['node']} is said to be empty, and {vmid} runs there." for vmid in there)
         for job in facts.get("jobs") or () if name == "replication_job" else ():
             state = self.cluster.nodes[job["source"]].replication_state.get(job["id"], {})

@@ -121,6 +121,8 @@ class Run:
                 ):
                     self.cluster.set_lock(entry, "backup" if path == "lock" else None)
             case _:
+                if path == "/lab/shell" and fields["argv"][0] in ("reboot", "poweroff"):
+                    self.judge.shut_down(fields["node"])
                 _status, answer = self.control.handle("POST", path, fields)
         return f"{path} {dict(fields)} {answer or ''}".rstrip()
 
@@ -133,6 +135,9 @@ class Run:
     def step(self) -> None:
         """Before each request of the controller, and after its answer."""
         self.outcome.lost += run_twice(self.cluster)
+        log = self.lab.gateway.log
+        if any(entry.path.endswith("/cluster/resources") for entry in log.since(log.requests - 1)):
+            self.judge.look()
         self.outcome.unguarded += self.safeguards.broken()
         if self.lab.now > self.deadline:
             raise Hung
@@ -191,7 +196,7 @@ class Run:
                 if self.safeguards.backups:
                     self.lab.advance(SETTLE)
                     self.deadline = self.lab.now + GRACE
-                    status = run_task("status", {**ACCESS, "api_host": list(self.cluster.nodes)})
+                    status = run_task("status_info", {**ACCESS, "api_host": list(self.cluster.nodes)})
                     self.outcome.unguarded += self.safeguards.untold_by_status(status)
             except Hung:
                 return self.outcome
@@ -240,6 +245,11 @@ class Run:
                     if wrong:
                         self.say(self.order("/lab/node", {"node": name, "action": action}))
             self.lab.advance(seconds)
+        # The LRM holds up a shutdown for ever if the manager gives it a move just then.
+        for name in [name for name, node in self.cluster.nodes.items() if node.shutting_down]:
+            for action in ("power-off", "power-on"):
+                self.say(self.order("/lab/node", {"node": name, "action": action}))
+            self.lab.advance(SETTLE)
 
     def again(self) -> None:
         """Repeat the work until it is done."""
@@ -306,7 +316,7 @@ class Run:
             return
         self.lab.advance(30.0)
         self.deadline = self.lab.now + GRACE
-        status = run_task("status", {**ACCESS, "api_host": list(self.cluster.nodes)})
+        status = run_task("status_info", {**ACCESS, "api_host": list(self.cluster.nodes)})
         told = {row["guest"] for row in status["left_behind"] if row["id"] == "guest-left-paused"}
         for vmid in sorted(paused(self.cluster)):
             if vmid not in told:

@@ -25,6 +25,7 @@ from tests.conformance.client import Lab
 from tools.area import COLLECTIONS
 
 RUNS = 50
+FOUND_WITH_OTHERS = (8100018, 8100071, 8100096, 8100145, 8100151, 8100161, 8100167, 8100182)
 FOUND = {
     127: "no word about containers that were off when the cluster ceased to answer",
     139: "of several moves one was not started, and the error said that nothing was changed",
@@ -58,7 +59,7 @@ def test_nothing_is_lost_and_the_work_is_finished_in_the_end() -> None:
 
 
 def test_results_stay_true_while_others_act_too() -> None:
-    assert {seed: bad for seed in range(30) if (bad := run(with_others(draw(seed))).bad)} == {}
+    assert {seed: bad for seed in (*range(30), *FOUND_WITH_OTHERS) if (bad := run(with_others(draw(seed))).bad)} == {}
 
 
 def test_strict_rules_hold_and_lost_backups_are_reported() -> None:

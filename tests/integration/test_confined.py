@@ -47,7 +47,7 @@ def test_a_rehearsal_lists_what_it_has_not_tried(mine, tmp_path, capfd) -> None:
     code = main(["rehearse", "--cluster=small", f"--report={report}", "--", *playbook])
     printed = "".join(capfd.readouterr())
     assert code == 0, printed
-    assert "Not really tried: 8 things, listed below." in printed
+    assert "Not really tried: 9 things, listed below." in printed
     assert [row["what"] for row in json.loads(report.read_bytes())["untried"]] == [
         "the gathering of facts",
         f"the change of {mine}/kept",
@@ -57,6 +57,7 @@ def test_a_rehearsal_lists_what_it_has_not_tried(mine, tmp_path, capfd) -> None:
         "a script",
         "the module tempfile",
         "SSH to a host outside the lab",
+        "a copy with rsync or synchronize",
     ]
 
 

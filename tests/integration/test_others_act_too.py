@@ -144,3 +144,18 @@ def test_the_remedy_for_a_newer_machine_leaves_a_vm_that_starts(machine, remedy)
     lab = alive({100: VM | {"machine": machine}}, nodes={"pve1": {"release": "9.2"}, "pve2": {"release": "9.1"}})
     findings = call(lab, *MOVES[0]).result["findings"]
     assert [remedy in row["remedy"] for row in findings if row["id"] == "machine-too-new"] == [True]
+
+
+@pytest.mark.parametrize(("machine", "moves"), [("pc-q35-9.0", False), ("pc-q35-10.1", True)])
+def test_the_efi_disk_of_an_old_machine_does_not_move_live_to_zfs(machine, moves):
+    lab = alive({100: VM | {"machine": machine, "efidisk": "nas"}})
+    options = {"guest": 100, "disk": "efidisk0", "storage": "tank"}
+    assert ("disk-efi-running" in call(lab, "move_disk", options, check=True).result.get("msg", "")) != moves
+    assert ("different sizes" in call(lab, "move_disk", options | {"preflight": "skip"}).result.get("msg", "")) != moves
+
+
+def test_a_pool_is_not_called_missing_if_the_list_of_pools_cannot_be_read():
+    lab = alive({})
+    lab.cluster.faults.add({"match": {"path": "/disks/zfs$"}, "effect": {"status": 500, "reason": "zpool hangs"}})
+    said = call(lab, "zfs_storage", {"storage": "more", "pool": "tank/none"}, check=True).result["msg"]
+    assert "whether it has the pool is unknown" in said and "has no pool" not in said

@@ -117,8 +117,10 @@ def test_offsite_copies_that_a_moved_disk_ends_are_reported_until_they_work_agai
     call(lab, "offsite_note", note)
     lab.advance(5)
     assert (left(lab), audited(lab)) == ([], [])
-    lab.post("/nodes/pve1/qemu/100/move_disk", {"disk": "scsi0", "storage": "nas"})
-    lab.advance(300)
+    planned = call(lab, "drain_storage", {"storage": "tank", "targets": ["nas"]}, check=True).result["warnings"]
+    assert "job offsite cannot continue the offsite copies of 101" in str(planned)
+    moved = call(lab, "move_disk", {"guest": 100, "disk": "scsi0", "storage": "nas"}).result
+    assert "offsite-lost" in [item["id"] for item in moved["findings"]]
     call(lab, "offsite_note", note)
     assert (left(lab), audited(lab)) == ([(100, "offsite-lost")], [100])
     assert [call(lab, "offsite_note", note | {"copied": True}).result["changed"] for _run in "12"] == [True, False]

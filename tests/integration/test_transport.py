@@ -42,7 +42,7 @@ class Recorder(BaseHTTPRequestHandler):
             self.close_connection = True
             return
         status, _mark, scheme = self.path.partition("/redirect-")[2].partition("-")
-        location = f"{scheme}://{self.server.host}/api2/json/elsewhere"
+        location = f"{scheme}://{getattr(self.server, 'leads_to', self.server.host)}/api2/json/elsewhere"
         answer = gzip.compress(json.dumps({"data": DATA}).encode())
         self.send_response(int(status or 200))
         for header in {"Content-Encoding": "gzip", "Content-Length": len(answer), "Location": location}.items():
@@ -117,6 +117,17 @@ def test_a_write_is_sent_once(server, path, error):
     with pytest.raises(error, match=server.host):
         Session(replace(server.connection, hosts=(server.host, server.host))).put(path)
     assert len(server.seen) == 1
+
+
+@pytest.mark.parametrize("token", [True, False])
+@pytest.mark.parametrize("method", ["get", "put"])
+def test_no_redirect_to_another_host_is_followed(server, token, method):
+    connection = server.connection if token else replace(server.connection, token_name=None, password=PASSWORD)
+    with recording(server.socket.context) as other:
+        server.leads_to = other.host
+        with pytest.raises(Invalid, match=f"redirects requests to {other.host}: set api_host"):
+            getattr(Session(connection), method)("/redirect-307-https")
+    assert other.seen == []
 
 
 def test_a_write_goes_to_the_next_host_if_the_first_does_not_speak_tls(server):

@@ -4,13 +4,18 @@
 
 from __future__ import annotations
 
+import runpy
+from pathlib import Path
+
 from tests.conformance.client import Lab
 from tests.integration.offsite_site import Site
-from tests.zfs.pools import Vdev
+from tests.zfs.pools import SETTLE, Vdev
 
 MIB = 2**20
 ZFS = {"type": "zfspool", "content": "images,rootdir"}
 FULL, SMALL_FILES, THICK = "subvol-200-disk-0", "subvol-201-disk-0", "vm-100-disk-0"
+GATE = runpy.run_path(str(Path(__file__).parents[2] / "roles/offsite_copies/files/gate.py"))
+RECEIVE = " ".join(GATE["hiding_volumes"](["zfs", "recv", "-F", "--"]))
 
 
 class SmallSite(Site):
@@ -43,7 +48,8 @@ def test_full_containers_and_thick_volumes_come_back_on_a_raidz(real_pools):
     sums = {name: zfs.checksum("pve1", f"tank/{name}") for name in (FULL, SMALL_FILES, THICK)}
     for snapshot in snapshots:
         copy = f"vault_backup1/offsite/{snapshot.partition('@')[0].partition('/')[2]}"
-        zfs.sh("pve1", f"zfs destroy {snapshot}; zfs snapshot {snapshot}; zfs send {snapshot} | zfs recv -F {copy}")
+        zfs.sh("pve1", f"zfs destroy {snapshot}; zfs snapshot {snapshot}; zfs send {snapshot} | {RECEIVE} {copy}")
+    assert zfs.sh("pve1", f"{SETTLE}; find /dev/zvol -path '*/offsite/*'") == ""
     assert (
         zfs.get("pve1", f"tank/{SMALL_FILES}", "referenced") < 2 * MIB < zfs.get("pve1", f"tank/{FULL}", "referenced")
     )
@@ -53,9 +59,21 @@ def test_full_containers_and_thick_volumes_come_back_on_a_raidz(real_pools):
         site.restore(vmid, storage="new")
 
     assert {name: zfs.checksum("pve3", f"new/{name}") for name in sums} == sums
+    assert zfs.sh("pve3", f"{SETTLE}; ls /dev/zvol/new_pve3").split() == [THICK]
     assert zfs.get("pve3", f"new/{THICK}", "refreservation") > 2 * MIB
     for vmid, name in ((200, FULL), (201, SMALL_FILES)):
         quota = zfs.get("pve3", f"new/{name}", "refquota")
         assert quota > zfs.get("pve3", f"new/{name}", "referenced") > 2 * MIB
         assert site.lab.get(f"/nodes/pve3/lxc/{vmid}/config")["rootfs"] == f"new:{name},size={quota // MIB}M"
         assert zfs.get("pve3", f"new/{name}", "acltype") == "posix"
+
+
+def test_an_older_copy_loses_its_device_with_the_next_stream(real_pools):
+    zfs = real_pools(SmallSite().lab)
+    disk, copy = f"tank/{THICK}", f"vault_backup1/offsite/{THICK}"
+    devices = f"{SETTLE}; find /dev/zvol -path '*/offsite/*' | wc -l"
+    zfs.sh("pve1", f"zfs snapshot {disk}@a; zfs send {disk}@a | zfs recv -F {copy}")
+    assert zfs.sh("pve1", devices).strip() == "1"
+    zfs.sh("pve1", f"zfs snapshot {disk}@b; zfs send -i @a {disk}@b | {RECEIVE} {copy}")
+    zfs.sh("pve1", f"for second in $(seq 20); do test -e /dev/zvol/{copy} || break; sleep 1; done")
+    assert zfs.sh("pve1", devices).strip() == "0"

@@ -24,6 +24,11 @@ LRM_TOLD, API_ENDS, LEAVES, OFF = 5.0, 4.0, 5.0, 2.5
 def shut_down(cluster: Cluster, node: Node, kind: str) -> None:
     """Begin to shut ``node`` down; ``reboot`` brings it back, ``poweroff`` does not."""
     node.shutting_down = True
+    booted = node.boot_time
+
+    def is_over() -> bool:
+        """Whether the node has lost its power meanwhile."""
+        return not node.powered or node.boot_time != booted
 
     def run() -> Sim:
         stop_all = cluster.tasks.fork_worker(
@@ -31,13 +36,15 @@ def shut_down(cluster: Cluster, node: Node, kind: str) -> None:
         )
         yield end_of(stop_all)
         yield cluster.engine.sleep(LRM_TOLD)
+        if is_over():
+            return
         lrm = cluster.ha.lrms.get(node.name)
         if lrm is not None:
             lrm.request_shutdown(kind)
             yield lrm.ended
         for seconds, step in ((API_ENDS, proxy_stop), (LEAVES, Cluster.leave), (OFF, Cluster.power_off)):
             yield cluster.engine.sleep(seconds)
-            if not node.powered:
+            if is_over():
                 return
             step(cluster, node)
         if kind == "reboot":

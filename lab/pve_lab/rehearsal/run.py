@@ -17,7 +17,7 @@ from typing import IO, Any
 from pve_lab import handout, untried
 from pve_lab.http.ca import Authority
 from pve_lab.http.server import Server
-from pve_lab.node_hosts import write_refusing_ssh
+from pve_lab.node_hosts import write_refusing_programs
 from pve_lab.pve.cluster import Cluster
 from pve_lab.rehearsal import phrases
 from pve_lab.rehearsal.groups import add_groups
@@ -85,10 +85,12 @@ async def rehearse(
         variables = handout.variables(info) | {"pve_api_token_secret": info["token_secret"]}
         inventory = handout.write_inventory(info, scratch, variables)
         add_groups(inventory, groups, variables)
+        refusing = write_refusing_programs(scratch, info["control"])
         environment |= handout.environment(info, cluster.engine.speed) | {
             "ANSIBLE_INVENTORY": str(inventory),
             # The nodes have their own. Any other host would be a real one.
-            "ANSIBLE_SSH_EXECUTABLE": str(write_refusing_ssh(scratch, info["control"])),
+            "ANSIBLE_SSH_EXECUTABLE": str(refusing / "ssh"),
+            "PATH": os.pathsep.join([str(refusing), *os.get_exec_path()]),
             # What a playbook remembers of this cluster must not be taken for what happened to the real one.
             "XDG_STATE_HOME": str(scratch / "state"),
             # Playbooks send no notifications then.

@@ -16,7 +16,7 @@ from collections.abc import Callable, Mapping
 from functools import cached_property, partial
 from queue import Empty, SimpleQueue
 from typing import Any, NamedTuple
-from urllib.parse import quote, urljoin
+from urllib.parse import quote, urljoin, urlsplit
 
 from .connection import CONNECT_TIMEOUT, Connection
 from .errors import Invalid, MobilityError, PermissionDenied
@@ -100,7 +100,7 @@ class Transport:
         )
         session = _session_of(api)
         if not connection.uses_token:
-            session.auth = ProxmoxHTTPAuthBase(**options)
+            session.auth = _without_token(options)
         # Otherwise requests searches the environment again for each request, and a snapshot takes one for each guest.
         session.trust_env = False
         if proxy := _proxy(self.host):
@@ -176,6 +176,19 @@ def _session_of(api: Any) -> Any:
     return api._store["session"]
 
 
+def _without_token(options: Mapping[str, Any]) -> Any:
+    """Return what adds nothing to a request. The session of proxmoxer 2 takes its options from it, that of 1 not."""
+
+    class NoToken(ProxmoxHTTPAuthBase):
+        def __init__(self) -> None:
+            vars(self).update(options)
+
+        def __call__(self, request: Any) -> Any:
+            return request
+
+    return NoToken()
+
+
 def _adapter(*, verify: bool) -> Any:
     """Return the adapter of requests that accepts the CAs of all clusters.
 
@@ -200,11 +213,16 @@ def _inspect(host: str, response: Any, **_options: Any) -> None:
     """
     status = response.status_code
     if response.is_redirect:
-        encrypted = urljoin(response.url, response.headers["Location"]).lower().startswith("https://")
-        if encrypted and (response.request.method == "GET" or status in (307, 308)):
+        target = urlsplit(urljoin(response.url, response.headers["Location"]))
+        encrypted = target.scheme == "https"
+        is_same_host = _address(target.netloc) == _address(urlsplit(response.url).netloc)
+        if encrypted and is_same_host and (response.request.method == "GET" or status in (307, 308)):
             return
         if status == 303:
             raise Silent("HTTP 303", sent=True)
+        if encrypted and not is_same_host:
+            # It would get the ticket, or the password in the body of a login.
+            raise Invalid(f"{host} redirects requests to {_address(target.netloc)}: set api_host to a node.")
         harm = f"with HTTP {status}, which turns a write into a read" if encrypted else "to an address without TLS"
         raise Invalid(f"{host} redirects requests {harm}: set api_host to a node, or to a proxy that passes /api2 on.")
     if status >= 300:
@@ -212,6 +230,11 @@ def _inspect(host: str, response: Any, **_options: Any) -> None:
         with contextlib.suppress(ValueError, RecursionError):
             body = response.json()
         raise _Unusual(Answer(status, response.reason or "", body if isinstance(body, dict) else {}))
+
+
+def _address(netloc: str) -> str:
+    """Return host and port, as they are compared and shown."""
+    return netloc.rpartition("@")[2].lower().removesuffix(":443")
 
 
 def _in_time(send: Callable[[], Any], seconds: float) -> Any:

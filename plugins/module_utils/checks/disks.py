@@ -19,6 +19,7 @@ from ..model.storage_types import ZFS
 from ..model.zfs_space import SpaceNeed
 from .devices import TPM_ADDRESS_SINCE
 from .finding import Finding, Kind, Severity
+from .protection import by_disk_moves
 
 TARGET = Kind("disk-target", Severity.BLOCK)
 SPACE = Kind("disk-space", Severity.BLOCK, "free up space on the target, or choose another storage")
@@ -37,6 +38,7 @@ REPLICATION = Kind(
 REPLICA_LOST = Kind("disk-replica-lost", Severity.WARN, "run the job afterwards, and wait for it")
 TPM = Kind("disk-tpm-running", Severity.BLOCK, "shut the VM down first, or move only the other disks")
 TPM_ISCSI = Kind("disk-tpm-iscsi", Severity.BLOCK, "upgrade the node first, or move only the other disks")
+EFI_LIVE = Kind("disk-efi-running", Severity.BLOCK, "move it while the VM is off, or move only the other disks")
 IO_URING = Kind(
     "disk-io-uring",
     Severity.BLOCK,
@@ -67,7 +69,7 @@ def judge_disks(moves: Sequence[DiskMove]) -> Iterator[Finding]:
     """Return all findings about moving disks of one guest to one storage."""
     if not moves:
         return
-    findings = [*target(moves[0]), *rebalancing(moves)]
+    findings = [*target(moves[0]), *rebalancing(moves), *by_disk_moves(moves)]
     of_new_id = (same, snapshots, replication, protection)
     of_copy = (running, snapshots, replication, clones, encryption)
     for move in moves:
@@ -227,6 +229,14 @@ def running(move: DiskMove) -> Iterator[Finding]:
         return
     if disk.kind is DiskKind.TPMSTATE:
         yield TPM.found(f"{disk.key} is the TPM state of {guest.label}, which is running")
+    if disk.kind is DiskKind.EFIDISK and move.target.can.rounds_up and move.format == "raw" and _is_before_10(move):
+        yield EFI_LIVE.found(
+            f"{disk.key} is the EFI disk of {guest.label}, which runs as {move.machine or 'an unknown machine'}: before"
+            f" machine version 10.0, it cannot be mirrored to the larger volume that {move.target.id} creates",
+            severity=None if move.machine else Severity.WARN,
+            storage=move.target.id,
+            machine=move.machine,
+        )
     if disk.kind is DiskKind.DISK and _stalls(move):
         how = f"aio={disk.options['aio']}" if disk.options.get("aio") else "io_uring by default"
         yield IO_URING.found(
@@ -238,6 +248,12 @@ def running(move: DiskMove) -> Iterator[Finding]:
             type=move.target.type,
             machine=move.machine,
         )
+
+
+def _is_before_10(move: DiskMove) -> bool:
+    """An unknown machine version counts as old."""
+    version = _VERSION.search(move.machine or "")
+    return version is None or int(version[1]) < 10
 
 
 def _stalls(move: DiskMove) -> bool:
@@ -253,9 +269,7 @@ def _stalls(move: DiskMove) -> bool:
         return False
     if aio is not None:
         return aio == "io_uring"
-    version = _VERSION.search(move.machine or "")
-    # An unknown version counts as old.
-    if version is not None and int(version[1]) >= 10:
+    if not _is_before_10(move):
         return False
     return source is None or not source.troubled_by_io_uring or (source.krbd and direct)
 

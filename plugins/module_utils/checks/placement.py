@@ -19,6 +19,7 @@ from .scope import Scope
 STRICT = Kind("placement-strict", Severity.BLOCK, "choose another node, move the other guests too, or change the rule")
 YIELDS = Kind("placement-preferred", Severity.WARN, "a return, or the end of an upgrade, makes it hold again")
 BROKEN = Kind("placement-broken", Severity.WARN, "make the moves that preflight returns as repair")
+AWAY = Kind("placement-away", Severity.WARN)
 GONE = Kind("placement-guest-gone", Severity.WARN, "correct the rule; the playbook export does that with update=true")
 
 
@@ -72,3 +73,13 @@ def violation(rule: PlacementRule, state: ClusterState) -> str:
 
 def _guests(rule: PlacementRule, state: ClusterState) -> list[Guest]:
     return [guest for guest in map(state.guest, sorted(rule.guests)) if guest is not None]
+
+
+def away_from_home(guest: Guest, home: str) -> Finding:
+    return AWAY.found(
+        f"{guest.label} is on {guest.node}, although a rule keeps it at home on {home}",
+        f"do not run Terraform before it is back: finish the work, or migrate it to {home}",
+        guest=guest.vmid,
+        node=guest.node,
+        home=home,
+    )

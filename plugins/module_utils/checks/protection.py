@@ -4,9 +4,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 
 from ..model.cluster import Guest
+from ..model.disk_move import DiskMove
 from ..model.move import MoveFacts
 from ..model.protection import BACKUP, OFFSITE, Loss, lost_by_move
 from ..model.quantity import joined
@@ -36,6 +37,18 @@ def by_move(move: MoveFacts) -> Iterator[Finding]:
             )
         else:
             yield _found(loss, target)
+
+
+def by_disk_moves(moves: Sequence[DiskMove]) -> Iterator[Finding]:
+    """A copy of a disk has none of its snapshots. :param moves: of one guest."""
+    copied = [move for move in moves if move.offsite_jobs and not move.renamed and move.disk.attached]
+    if copied:
+        yield OFFSITE_LOST.found(
+            f"job {joined(copied[0].offsite_jobs)} cannot continue the offsite copies of {copied[0].guest.label} when"
+            f" {joined([move.disk.key for move in copied])} is on {copied[0].target.id}",
+            f"{_COPY_AGAIN}, after the move",
+            node=copied[0].guest.node,
+        )
 
 
 def already_lost(scope: Scope) -> Iterator[Finding]:

@@ -15,11 +15,14 @@ from ..api.session import Session
 from ..checks.condition import left_off, left_paused
 from ..checks.finding import Finding
 from ..checks.left_behind import outstanding
+from ..checks.placement import away_from_home
 from ..checks.protection import unprotected
 from ..compat.upgrade import safeguards_of
+from ..inputs.placement import placement_of
 from ..model.cluster import Guest, Resources
 from ..model.codec import plain
 from ..model.left_behind import DATASET, FAILBACK, LIST_DATASETS, recorded
+from ..model.placement import WantedRule
 from ..model.privileges import RECORDS
 from ..model.quantity import duration, few
 from ..model.record import EMPTIED, FORMAT, REMINDER, RESTORED, RecordedGuest, WorkRecord, printable, summaries, utc
@@ -36,6 +39,7 @@ from .node.host import Host
 from .rights import read_rights
 from .snapshot.collect import SnapshotParts, collect
 from .snapshot.offsite import with_moved_disks
+from .upgrade.homes import left_elsewhere
 
 HostOf = Callable[[Session, str], Host]
 """Returns the shell of a node, or raises an error."""
@@ -66,8 +70,8 @@ _DRAIN_VARIABLES = {
 """The variable and the default of each option that a drain has to be resumed with."""
 
 
-def run(session: Session, host_of: HostOf | None = None) -> dict[str, Any]:
-    """Return the module's result. :param host_of: to see whether kept datasets still exist."""
+def run(session: Session, host_of: HostOf | None = None, rules: Sequence[WantedRule] = ()) -> dict[str, Any]:
+    """Return the module's result. :param host_of: to see whether kept datasets exist. :param rules: of placement."""
     records = Records(session)
     everything, resources = records.all(), read_resources(session)
     found = [record for record in everything if record.kind not in (LOCK_KIND, REMINDER)]
@@ -77,6 +81,7 @@ def run(session: Session, host_of: HostOf | None = None) -> dict[str, Any]:
     with contextlib.suppress(PermissionDenied):
         found += unrecorded_drains(session, found)
     members = {node.name for node in resources.nodes}
+    left += _away_from_home([*found, *everything], resources, rules)
     work = [_row(records, _retiring_if_removed(record, members), guests) for record in found]
     if (comment := records.pools.read().get(OLD_UPGRADE_POOL)) is not None:
         step = f"an older version of pve.mobility has noted: {printable(comment)}"
@@ -124,6 +129,19 @@ def _left_behind(
             if host_of is not None:
                 datasets[node] = host_of(session, node).read(*LIST_DATASETS).splitlines()
     return [*_left_down(session, records, resources), *outstanding(state, datasets), *unprotected(state, homes)]
+
+
+def _away_from_home(records: Sequence[WorkRecord], resources: Resources, rules: Sequence[WantedRule]) -> list[Finding]:
+    """A home is known while the work that took the guest away is recorded, and from the note of the last upgrade."""
+    kept = placement_of(rules, {}, resources.guests, [node.name for node in resources.nodes], lenient=True).home
+    homes: dict[int, str] = {}
+    for record in sorted(records, key=lambda record: record.updated, reverse=True):
+        if (record.kind, record.subject) == (REMINDER, "upgrade"):
+            homes |= left_elsewhere(record, resources)
+        elif record.kind != "remote":
+            homes |= {item.vmid: item.home or item.node for item in record.away}
+    guests = (guest for guest in resources.guests if guest.vmid in kept & homes.keys())
+    return [away_from_home(guest, homes[guest.vmid]) for guest in guests if guest.node != homes[guest.vmid]]
 
 
 def _left_down(session: Session, records: Sequence[WorkRecord], resources: Resources) -> list[Finding]:

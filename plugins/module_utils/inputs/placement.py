@@ -14,7 +14,7 @@ from ..model.errors import Invalid
 from ..model.grouped import grouped
 from ..model.known_guests import NOBODY, GoneGuest, Roster, parse_known
 from ..model.meant import meant, spelled
-from ..model.placement import APART, TOGETHER, Placement, PlacementRule, WantedRule
+from ..model.placement import APART, HOME, TOGETHER, Placement, PlacementRule, WantedRule
 from ..model.quantity import count, few
 from .guests import GuestIndex, parse_guests
 from .values import yes_or_no
@@ -48,14 +48,16 @@ def _rule(row: Any, number: int) -> WantedRule:
     if not guests:
         raise Invalid(f"{about} has no guests. Name them, or write guests: all.")
     keep = str(values.get("keep", "")).strip().lower()
-    if keep not in ("", APART, TOGETHER):
-        raise Invalid(f"{about}: keep must be {APART} or {TOGETHER}, not {keep}.")
+    if keep not in ("", APART, TOGETHER, HOME):
+        raise Invalid(f"{about}: keep must be {APART}, {TOGETHER} or {HOME}, not {keep}.")
     nodes = values.get("nodes", [])
     nodes = " ".join(map(str, nodes if isinstance(nodes, list | tuple) else [nodes])).replace(",", " ").split()
     if not keep and not nodes:
         raise Invalid(f"{about} asks for nothing. Add keep: {APART}, keep: {TOGETHER}, or nodes.")
     strict = yes_or_no(values.get("strict", False), f"{about}: strict")
     ha = yes_or_no(values.get("ha", False), f"{about}: ha")
+    if ha and keep == HOME and not nodes:
+        raise Invalid(f"{about}: HA has no rule like keep: {HOME}. Remove ha, or add nodes.")
     return WantedRule(
         name,
         guests,
@@ -121,12 +123,14 @@ def placement_of(
         gone += [(rule.name, guest) for guest in missing]
         if selection is not NOBODY:
             own.append(_resolved(replace(rule, guests=selection), index, nodes, lenient))
+    home = frozenset(vmid for rule in own if rule.keep == HOME for vmid in rule.guests)
+    own = [replace(rule, keep="") if rule.keep == HOME else rule for rule in own if rule.keep != HOME or rule.nodes]
     if not lenient:
         _refuse_contradictions(own, nodes)
     real = [guest for guest in guests if with_tags and not guest.template]
     rules = [*own, *_of_tags(real, max_down, nodes)]
     binding = [rule for rule in rules if len(rule.guests) > (0 if rule.nodes else 1)]
-    return Placement(tuple(_attainable(rule, nodes) for rule in binding), tuple(gone))
+    return Placement(tuple(_attainable(rule, nodes) for rule in binding), tuple(gone), home)
 
 
 def _resolved(rule: WantedRule, index: GuestIndex, nodes: Collection[str], lenient: bool) -> PlacementRule:

@@ -185,6 +185,7 @@ class DiskMove:
     :ivar balancing: the options of the cluster, which matter if HA manages the guest; None if they are unknown.
     :ivar encrypted: the volume, by ZFS; None if that is unknown.
     :ivar target_encrypted: the same for a new volume on the target.
+    :ivar offsite_jobs: the names of the jobs that copy it, as the role has noted them.
     """
 
     guest: Guest
@@ -205,6 +206,7 @@ class DiskMove:
     balancing: ClusterOptions | None = field(default_factory=ClusterOptions)
     encrypted: bool | None = False
     target_encrypted: bool | None = False
+    offsite_jobs: tuple[str, ...] = ()
 
     @property
     def renamed(self) -> bool:

@@ -13,7 +13,7 @@ from .cluster import Guest
 from .grouped import grouped
 from .known_guests import GoneGuest
 
-APART, TOGETHER = "apart", "together"
+APART, TOGETHER, HOME = "apart", "together", "home"
 Where = Callable[[int], "str | None"]
 """Returns the node of a guest; None for one that does not count, such as one that is about to leave."""
 
@@ -84,10 +84,12 @@ class Placement:
     """All rules of a cluster, except those of HA, which the snapshot has.
 
     :ivar gone: the name of a rule, and a guest that it names and that the cluster does not have.
+    :ivar home: the guests that return to their node after any work, and that no repair moves.
     """
 
     rules: tuple[PlacementRule, ...] = field(default=())
     gone: tuple[tuple[str, GoneGuest], ...] = ()
+    home: frozenset[int] = frozenset()
 
     def __bool__(self) -> bool:
         return bool(self.rules)

@@ -26,6 +26,7 @@ class StorageType:
     :ivar snapshots_travel: with ``all`` volumes, or with ``plain`` ones (raw and subvol). qcow2 has its own.
     :ivar exports_raw, imports_raw: as a stream. :ivar own_stream: it only exchanges volumes with its own type.
     :ivar exports_containers: to another cluster. :ivar io_uring_trouble: a live move of such a drive is refused.
+    :ivar rounds_up: a small volume gets more than the size that was asked for.
     :ivar filled_by_mirror: a live move allocates every block. :ivar iscsi_url: volumes have no path, only an address.
     """
 
@@ -43,6 +44,7 @@ class StorageType:
     own_stream: bool = False
     exports_containers: bool = False
     io_uring_trouble: bool = False
+    rounds_up: bool = False
     filled_by_mirror: bool = False
     iscsi_url: bool = False
 
@@ -57,13 +59,19 @@ TYPES: dict[str, StorageType] = {
     "cifs": replace(_SHARE, io_uring_trouble=True),
     "glusterfs": replace(_SHARE, exports_containers=False),
     "cephfs": replace(_SHARE, exports_containers=False, formats=frozenset({"raw"})),
-    "lvm": replace(_BLOCKS, movable=True, thin="never", io_uring_trouble=True),
-    "lvmthin": replace(_BLOCKS, movable=True, filled_by_mirror=True),
+    "lvm": replace(_BLOCKS, movable=True, thin="never", io_uring_trouble=True, rounds_up=True),
+    "lvmthin": replace(_BLOCKS, movable=True, filled_by_mirror=True, rounds_up=True),
     "rbd": replace(_BLOCKS, shared=True),
     ZFS: StorageType(
-        located=True, movable=True, thin="sparse", snapshots_travel="all", own_stream=True, exports_containers=True
+        located=True,
+        movable=True,
+        thin="sparse",
+        snapshots_travel="all",
+        own_stream=True,
+        exports_containers=True,
+        rounds_up=True,
     ),
-    "zfs": StorageType(shared=True, located=True, thin="sparse", iscsi_url=True),
+    "zfs": StorageType(shared=True, located=True, thin="sparse", iscsi_url=True, rounds_up=True),
     "iscsi": StorageType(shared=True, thin="never", exports_raw=True),
     "iscsidirect": StorageType(shared=True, thin="never", exports_raw=True, iscsi_url=True),
     "pbs": StorageType(shared=True),

@@ -63,6 +63,11 @@ def is_plain_stream(head: bytes) -> bool:
     return False
 
 
+def hiding_volumes(words: list[str]) -> list[str]:
+    """Return ``zfs recv`` for a copy without a device. Otherwise this server activates the LVM and RAID inside it."""
+    return [*words[:2], "-o", "volmode=none", *words[2:]]
+
+
 def receive(words: list[str]) -> int:
     head = sys.stdin.buffer.read(24)
     # If zfs send has failed, nothing arrives, and zfs recv reports that.
@@ -144,7 +149,7 @@ def main() -> int:
     if not any(is_allowed(command, dataset) for dataset in datasets):
         sys.exit(f"The key of this node is restricted to copies in {', '.join(datasets) or 'no dataset'}.")
     words = command.split(" ")
-    return receive(words) if words[1] == "recv" else subprocess.call(words)
+    return receive(hiding_volumes(words)) if words[1] == "recv" else subprocess.call(words)
 
 
 if __name__ == "__main__":

@@ -47,6 +47,14 @@
       changed_when: false
       failed_when: elsewhere.rc != 126
 
+    - name: Copy from the controller to the name of the node, as synchronize does
+      ansible.builtin.command:
+        argv: [rsync, "{{ mine }}/kept", "stand-in.invalid:/tmp/"]
+      delegate_to: localhost
+      register: synchronized
+      changed_when: false
+      failed_when: synchronized.rc != 126
+
     - name: Check what the node has said
       ansible.builtin.assert:
         that:

@@ -107,6 +107,11 @@ CASES: dict[str, tuple[str, DiskMove, DiskMove]] = {
         move("scsi0: tank:vm-104-disk-0,size=32G,replicate=0", replace(TANK, id="tank2"), jobs=(JOB,)),
     ),
     "TPM state of a running VM": ("disk-tpm-running", move(TPM, running=True), move(TPM)),
+    "EFI disk of an old machine": (
+        "disk-efi-running",
+        move("efidisk0: nfs:104/vm-104-disk-1.raw", TANK, running=True, machine="pc-q35-9.2+pve1"),
+        move("efidisk0: nfs:104/vm-104-disk-1.raw", TANK, running=True, machine="pc-q35-10.0+pve1"),
+    ),
     "TPM state to ZFS over iSCSI": (
         "disk-tpm-iscsi",
         move(TPM, replace(CEPH, type="zfs"), qemu_server=(9, 1, 9)),

@@ -67,7 +67,7 @@ class Answers:
     def get(self, path: str, params: dict[str, Any] | None = None, fresh: float = 0.0) -> Any:
         self.asked.append(path)
         key = f"{path}?{params['snapshot']}" if params and params.get("snapshot") else path
-        answer = self.answers[key]
+        answer = ({"/pools": []} | self.answers)[key]
         if isinstance(answer, MobilityError):
             raise answer
         return answer

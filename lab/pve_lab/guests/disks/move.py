@@ -156,6 +156,10 @@ class DiskMove(Steps):
 
     def _mirror(self, process: Running, source: Volume, target: Volume, limit: float | None) -> Sim:
         move = self.move
+        rounded = self.cluster.storages.definition(move.storage).type in ("lvm", "lvmthin", "zfspool", "zfs")
+        if move.disk == "efidisk0" and rounded and target.format == "raw" and not _blockdev(process):
+            # BlockJob.pm: only blockdev_mirror limits the target to the size that QEMU sees.
+            raise Die("block job (mirror) error: drive-efidisk0: Source and target image have different sizes")
         origin = self.cluster.config_on(self.node, "qemu", move.vmid).current[move.disk].partition(":")[0]
         mirrors = Mirrors(
             self, pipes(self.cluster, origin, move.storage, self.node.name), _blockdev(process),

@@ -16,6 +16,7 @@ from ...inputs.guests import select_guests
 from ...model.cluster import Guest
 from ...model.grouped import grouped
 from ...model.move import Mode
+from ...model.placement import Placement
 from ...model.propstring import natural
 from ...model.quantity import and_more, few
 from ...model.record import cordons, with_cordons
@@ -23,6 +24,7 @@ from ...model.recovery import dead_node_remedy
 from ...model.state import ClusterState
 from ...planning.drain import JudgedPlan, judge_drain
 from ...planning.placement.budgets import budget_problems
+from ...planning.placement.home import terraform_warnings
 from ...planning.placement.moves import Movers
 from ...planning.placement.plan import Fate, How, Move, Plan, Step, StepKind
 from ...planning.placement.versions import one_way
@@ -113,7 +115,7 @@ def prepare(work: DrainRecord, request: DrainRequest, report: Report) -> Prepare
         plan=plan,
         step=step,
         has_work=bool(step.moves or stopping),
-        warnings=_warnings(plan, step, state),
+        warnings=_warnings(plan, step, state, request.policy.judge.placement),
         findings=[item.as_dict() for item in findings],
     )
 
@@ -196,7 +198,7 @@ def _require_privileges(
     require(rights, ["drain.stop_ha"] if len(plain) < len(stopping) else (), "to stop guests that cannot move")
 
 
-def _warnings(plan: Plan, step: Step, state: ClusterState) -> list[str]:
+def _warnings(plan: Plan, step: Step, state: ClusterState, placement: Placement) -> list[str]:
     """Warn of targets that were emptied, or from which guests cannot return unless the node is upgraded next."""
     if step.kind is not StepKind.DRAIN:
         return []
@@ -208,7 +210,7 @@ def _warnings(plan: Plan, step: Step, state: ClusterState) -> list[str]:
     ]
     if newer := sorted(targets & one_way(state, step.node), key=natural):
         warnings.append(f"Guests cannot return from {', '.join(newer)} before {step.node} is upgraded.")
-    return warnings
+    return [*warnings, *terraform_warnings(plan, state, placement)]
 
 
 def _refuse_one_way(plan: Plan, step: Step, state: ClusterState) -> None:

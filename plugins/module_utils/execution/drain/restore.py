@@ -14,6 +14,7 @@ from ...api import tasks
 from ...api.errors import Blocked, Conflict, MobilityError, NotFound, TaskFailed
 from ...api.session import Session
 from ...model.cluster import Guest, Resources
+from ...model.placement import HOME
 from ...model.quantity import few
 from ...model.record import RESTORED, RecordFlag, WorkRecord
 from ...planning.placement.plan import Plan
@@ -37,12 +38,36 @@ RECENT_S = 7 * 86400
 
 
 def restore(session: Session, request: DrainRequest, report: Report = SILENT, *, check: bool = False) -> dict[str, Any]:
-    """Start the guests that a drain has shut down. The others stay in the record, and can still be brought back."""
+    """Start the guests that a drain has shut down, and bring back those that a rule keeps at home.
+
+    The others stay in the record, and can still be brought back.
+    """
     with DrainRecord(session, request) as work:
         result = _back_in_service(work, request, report, check, RESTORED)
+        if homeward := _only_kept_at_home(work, request):
+            back = _move_back(work, homeward, report, check)
+            warnings = [*result["warnings"], *back.get("warnings", ())]
+            result |= back | {
+                "node": request.node,
+                "changed": result["changed"] or back["changed"],
+                "warnings": warnings,
+            }
         if work.record.settled and work.lease is None and not _would_know(work):
             result["warnings"].append(_unknown(work, "were shut down"))
         return result
+
+
+def _only_kept_at_home(work: DrainRecord, request: DrainRequest) -> DrainRequest | None:
+    """Return the request for a return without the other guests; None if no guest has to return."""
+    if work.record.cordoned or all(rule.keep != HOME for rule in request.policy.rules):
+        return None
+    request = resolve_guests(work.session, request)
+    away = {guest.vmid for guest, _home in _away(work.record, read_resources(work.session))}
+    home = request.policy.judge.placement.home
+    if away.isdisjoint(home):
+        return None
+    request.safeguards.require(work.record.safeguards, work.record.title)
+    return replace(request, policy=replace(request.policy, exclude=request.policy.exclude | (away - home)))
 
 
 def bring_back(

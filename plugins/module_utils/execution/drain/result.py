@@ -23,6 +23,8 @@ from ..moving.state import DONE, FAILED, MAINTENANCE, SYNCING, DrainState, cause
 from ..moving.view import ClusterView
 from .stop import Shutdowns
 
+_UNDER_WAY = ("started", "migrate", "relocate", "request_start", "request_start_balance")
+
 
 def check_mode_result(plan: Plan, step: Step, journal: Path) -> dict[str, Any]:
     """Return what is known before anything is done: also the result of check mode."""
@@ -119,6 +121,9 @@ def _lost(state: DrainState, view: ClusterView, shutdowns: Shutdowns) -> list[Lo
 
 def _is_moving(view: ClusterView, guest: Guest, fate: str) -> bool:
     """The source that a move to another cluster keeps is locked for ever, so only a task tells them apart."""
+    if guest.hastate in _UNDER_WAY and fate == "holds":
+        # HA has brought it back, and starts it in a moment.
+        return True
     if not guest.maybe_moved_away or fate != Fate.STAYS.value:
         return guest.lock == "migrate"
     try:

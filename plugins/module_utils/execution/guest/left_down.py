@@ -19,6 +19,7 @@ from ...work.engine import wait
 
 RESUME_S = 30.0
 _FAILED_MOST = 200
+_MOVES_MOST = 3
 _ON_PURPOSE = frozenset(
     {"qmpause", "qmsuspend", "qmresume", "vzstart", "vzshutdown", "vzstop", "vzcreate", "vzrestore"}
 )
@@ -43,19 +44,18 @@ def _since_their_move(session: Session, seen: Resources, guests: Sequence[Guest]
             params = {"typefilter": guests[0].task_type, "errors": True, "limit": _FAILED_MOST}
             with suppress(ApiError):
                 failed += session.get(f"/nodes/{node.name}/tasks", params) or ()
-    newest = {str(row.get("id")): row for row in sorted(failed, key=lambda row: int(row["starttime"]))}
     found = []
     for guest in guests:
-        move = newest.get(str(guest.vmid))
+        moves = [Upid.parse(str(row["upid"])) for row in failed if str(row.get("id")) == str(guest.vmid)]
+        moves.sort(key=lambda move: move.start, reverse=True)
         with suppress(ApiError):
-            if move is not None and _is_to_blame(session, guest, Upid.parse(str(move["upid"]))):
+            if any(_is_to_blame(session, guest, move) for move in moves[:_MOVES_MOST]):
                 found.append(guest)
     return found
 
 
 def _is_to_blame(session: Session, guest: Guest, move: Upid) -> bool:
-    if guest.type == "qemu" and guest.node == move.node:
-        return False
+    """A paused VM stays paused when HA moves it on, even back to where the move began."""
     for row in tasks.listed(session, guest.node, vmid=guest.vmid):
         if row["type"] in _ON_PURPOSE and int(row["starttime"]) > move.start and tasks.listed_status(row).good:
             return False
@@ -65,8 +65,10 @@ def _is_to_blame(session: Session, guest: Guest, move: Upid) -> bool:
     lines = log.read_on(session)
     if guest.type == "lxc":
         return any("shutdown CT" in line for line in lines)
-    # A worker that was killed has written no last line.
-    return log.exitstatus is None or any("ERROR" in line and "resume" in line for line in lines)
+    if log.exitstatus is None:
+        # A worker that was killed has written no last line.
+        return guest.node != move.node
+    return any("ERROR" in line and "resume" in line for line in lines)
 
 
 def resume(session: Session, guest: Guest) -> None:

@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
@@ -184,7 +185,24 @@ class _Moves:
             unfinished = silence
         for number in list(moves.followers):
             moves.stop_following(state.entries[number], unfinished)
-        return {entry.move.guest: _row(entry, unfinished) for entry in state.entries.values()}
+        return self._unless_moved_on({entry.move.guest: _row(entry, unfinished) for entry in state.entries.values()})
+
+    def _unless_moved_on(self, rows: dict[int, Result]) -> dict[int, Result]:
+        """HA's balancer may have moved the first guests again while the last ones were on their way."""
+        arrived = {guest.vmid for guest in self.guests if guest.managed and not rows.get(guest.vmid, {}).get("failed")}
+        if len(rows) < 2 or not arrived:
+            return rows
+        with suppress(TransientError):
+            for guest in read_resources(self.session).guests:
+                row = rows.get(guest.vmid)
+                if row is not None and guest.vmid in arrived and guest.node not in (row["node"], *self.request.targets):
+                    error = TaskFailed(
+                        f"{guest.label} has reached {row['node']}, and was then moved to {guest.node} by HA or by"
+                        " someone else. Turn off ha-auto-rebalance for it, or give it an HA rule, and run this again.",
+                        node=guest.node,
+                    )
+                    rows[guest.vmid] = _failed_row(row | {"moved": False}, error)
+        return rows
 
 
 def _by_node(targets: Mapping[int, str]) -> dict[str, frozenset[int]]:

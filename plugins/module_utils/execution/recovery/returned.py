@@ -17,6 +17,7 @@ from ...model.quantity import are, few
 from ...model.record import cordons
 from ...model.recovery import held_jobs, holder, unsaved_copies
 from ...work.report import SILENT
+from ..move.policy import for_cluster
 from ..moving.several import migrate_all
 from . import holds
 from .context import Recovery
@@ -62,13 +63,14 @@ def returned(run: Recovery) -> None:
     held = {job.guest for job in jobs if job.id in held_jobs(run.record)}
     unsaved = {copy.vmid for copy in unsaved_copies(run.record) if copy.node == node}
     waiting = held | unsaved | holds.await_copies(run, [*resumed, *jobs])
+    kept_home = for_cluster(run.request.policy, run.state.guests, run.state.nodes, lenient=True).judge.placement.home
+    homeward = [guest for guest in going if run.request.move_home or guest.vmid in kept_home]
     for guest in going:
-        row = run.result.of(guest)
-        row.state = "away"
-        if run.request.move_home and guest.vmid in waiting:
-            row.problem = f"replication to {node} has to work first"
-    if run.request.move_home:
-        _move_home(run, [guest for guest in going if guest.vmid not in waiting])
+        run.result.of(guest).state = "away"
+    for guest in homeward:
+        if guest.vmid in waiting:
+            run.result.of(guest).problem = f"replication to {node} has to work first"
+    _move_home(run, [guest for guest in homeward if guest.vmid not in waiting])
     left = {guest.vmid for guest in away if guest.vmid not in chosen or run.result.of(guest).problem}
     run.save(
         away=[debt for debt in run.record.away if debt.vmid in left],

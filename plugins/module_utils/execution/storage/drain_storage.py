@@ -15,6 +15,7 @@ from typing import Any
 from ...api.errors import Invalid, Lost, MobilityError, TaskFailed, TimedOut, TransientError
 from ...api.session import Session
 from ...checks.judge import disk_kinds
+from ...checks.protection import OFFSITE_LOST
 from ...checks.ties import stops_controller
 from ...inputs.guests import select_guests
 from ...model.cluster import Guest
@@ -96,7 +97,7 @@ def run(
         request = replace(request, options=replace(request.options, exclude=frozenset(guest.vmid for guest in guests)))
     reading, plan = _plan(session, request)
     moves = [*_left_off(session, request.options, reading, plan), *plan.moves]
-    result = {
+    result: dict[str, Any] = {
         "changed": moves != [],
         "storage": plan.storage,
         "planned": [_move_row(move) for move in moves],
@@ -104,6 +105,7 @@ def run(
         "done": [],
         "waiting": [],
         "excluded": sorted(request.options.exclude),
+        "warnings": [f"{item.message}." for move in plan.moves for item in move.findings if item.id == OFFSITE_LOST.id],
         **_left(plan),
         "diff": {
             "before": {volid: plan.storage for move in plan.moves for volid in move.volids},
@@ -119,7 +121,8 @@ def run(
     until = drain.asked_at + request.timeout if request.timeout else None
     try:
         if drive(drain, session.clock, until, report) and drain.left:
-            return result | _finish(drain, drain.left)
+            finished = _finish(drain, drain.left)
+            return result | finished | {"warnings": [*result["warnings"], *finished["warnings"]]}
     except TransientError as silence:
         raise Lost(
             f"Emptying {request.storage} could not be followed for {OUTAGE:.0f} s ({silence.message.rstrip('.')})."

@@ -19,11 +19,14 @@ from ...model.cluster import Guest
 from ...model.disk_move import StoragePlace, StoredVolume, places
 from ...model.guest_config import GuestConfig
 from ...model.meant import meant
+from ...model.offsite import noted_places
 from ...model.propstring import natural
 from ...model.state import ClusterState
 from ...model.storage import DISKS
 from ...model.storage import storage as storage_of
+from ...model.storage_types import ZFS
 from ...planning.storage.content import Inventory
+from ...work.record import Records
 from ..snapshot.collect import SnapshotParts, collect
 from ..snapshot.layouts import with_layouts
 from .orphans import snapshot_configs
@@ -60,6 +63,8 @@ def read_storage(session: Session, storage: str) -> StorageReading:
             privileges=["Datastore.Audit", "Datastore.AllocateSpace"],
         )
     state = replace(collect(session, SnapshotParts(PARTS)), storages=tuple(defined.values()))
+    if defined[storage].type == ZFS:
+        state = replace(state, offsite=noted_places(Records(session).all()))
     known: dict[str, dict[str, StoragePlace]] = {}
     unseen: dict[str, str] = {}
     for node in state.nodes:

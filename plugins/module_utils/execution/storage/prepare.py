@@ -37,11 +37,13 @@ from ...model.disk_move import DiskMove, StoragePlace, StoredVolume, places
 from ...model.guest_config import GuestConfig
 from ...model.meant import meant
 from ...model.node_facts import package_fields
+from ...model.offsite import noted_places
 from ...model.options import ClusterOptions, cluster_options
 from ...model.release import Version, parse_version
 from ...model.replication import ReplicationJob
 from ...model.storage import DISKS, same_backing, same_volume, storage, takes_disks
 from ...model.storage_types import ZFS
+from ...work.record import Records
 from ..changes import refuse_blocking
 from ..controller import is_controller
 from ..locate import find_guest, read_resources
@@ -255,8 +257,11 @@ def _facts(
         snapshot_configs(session, guest),
     )
     jobs: tuple[ReplicationJob, ...] = ()
-    if any(known[name].type == ZFS for name in sources if name in known):
+    offsite: tuple[str, ...] = ()
+    on_zfs = {name for name in sources if name in known and known[name].type == ZFS}
+    if on_zfs:
         jobs = read.replication_jobs(session, guest)
+        offsite = tuple(place.job for place in noted_places(Records(session).all(60.0)) if place.vmid == guest.vmid)
     running, machine = _state(session, guest, disks, target)
     tpm_by_address = target.can.iscsi_url and any(disk.kind is DiskKind.TPMSTATE for disk in disks)
     qemu_server = _qemu_server(session, guest.node) if tpm_by_address else ()
@@ -282,6 +287,7 @@ def _facts(
                 if any(same_volume(defined, disk.volid, other) for other in volumes)
             ),
             jobs=jobs,
+            offsite_jobs=offsite if disk.storage in on_zfs else (),
             clones=tuple(item.volid for item in stored if _is_clone(item, disk)),
             aliases=tuple(
                 other.key
@@ -379,7 +385,7 @@ def _is_clone(volume: StoredVolume, disk: Disk) -> bool:
 
 def _state(session: Session, guest: Guest, disks: Sequence[Disk], target: StoragePlace) -> tuple[bool, str | None]:
     """Whether a VM is running and with which machine version; asks the cluster only if it matters."""
-    touchy = {DiskKind.TPMSTATE, DiskKind.CLOUDINIT}
+    touchy = {DiskKind.TPMSTATE, DiskKind.CLOUDINIT, DiskKind.EFIDISK}
     if guest.type != "qemu" or not (target.troubled_by_io_uring or any(disk.kind in touchy for disk in disks)):
         return guest.running and guest.type == "qemu", None
     row = read.current(session, guest)

@@ -66,10 +66,11 @@ def _on_node(name: str, answers: NodeZfs, storage: str, dataset: str) -> Storage
     pool = answers.row("pools", dataset.partition("/")[0])
     top = answers.row("datasets", dataset.partition("/")[0])
     there: bool | None = None
+    why = answers.why.get("datasets", "")
     if "datasets" in answers.rows:
-        there = dataset in answers.rows["datasets"]
+        there, why = dataset in answers.rows["datasets"], answers.why.get("pools", "")
     elif "zfsutils-linux not installed" in answers.why.get("pools", ""):
-        there = False
+        there, why = False, ""
     return codec.read(
         StorageOnNode,
         answers.row("storages", storage),
@@ -79,7 +80,7 @@ def _on_node(name: str, answers: NodeZfs, storage: str, dataset: str) -> Storage
         pool_size=whole(pool, "size"),
         pool_alloc=whole(pool, "alloc"),
         reserved=round(100 - 100 * whole(top, "free") / whole(top, "size")) if whole(top, "size") else None,
-        why=answers.why.get("datasets", "") if there is None else "",
+        why=why,
     )
 
 

@@ -9,10 +9,11 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from ...api.errors import MobilityError
+from ...model.cluster import Resources
 from ...model.codec import Malformed, built, plain
 from ...model.grouped import grouped
 from ...model.propstring import natural
-from ...model.record import REMINDER
+from ...model.record import REMINDER, WorkRecord
 from ...work.stores import FileStore
 from .run import KIND, UpgradeRun, UpgradeTask
 
@@ -32,11 +33,15 @@ def recall(task: UpgradeTask) -> dict[int, str]:
     record = task.session.insist(lambda: task.records.find(REMINDER, KIND))
     if record is None or task.records.now() - record.updated > VALID_S:
         return {}
+    return left_elsewhere(record, task.resources())
+
+
+def left_elsewhere(record: WorkRecord, seen: Resources) -> dict[int, str]:
+    """:param record: the note of an upgrade."""
     try:
         homes = built(GuestsAway, record.data).homes
     except Malformed:
         return {}
-    seen = task.resources()
     where = {guest.vmid: guest.node for guest in seen.guests}
     return {
         vmid: home

@@ -13,10 +13,10 @@ from ...checks.placement import violation
 from ...checks.protection import unprotected
 from ...model.grouped import grouped
 from ...model.propstring import natural
-from ...model.protection import better_at_home
 from ...model.quantity import count, duration, few, gib
 from ...model.record import RecordedGuest, union
 from ...model.state import ClusterState
+from ...planning.placement.home import owed_home
 from ...planning.placement.plan import How, Plan
 from ...planning.upgrade.batches import Batch, as_one_step
 from ...planning.upgrade.planner import plan_homing, plan_renewal, plan_repair, plan_return
@@ -126,19 +126,23 @@ def plan_new_qemu(run: UpgradeRun) -> list[Batch]:
 
 
 def plan_protection(run: UpgradeRun) -> list[Batch]:
-    """The guests return whose backups or offsite copies are only made at home."""
-    homes = _better_at_home(run)
+    """The guests return that a rule keeps at home, or whose backups or offsite copies are only made there."""
+    homes = _owed_home(run)
     if not homes:
         return []
     state, policy = _when_calm(run, homes)
-    heading = "Moving guests back to their backup jobs"
+    by_rule = homes.keys() & policy.judge.placement.home
+    heading = "Moving guests back to their nodes" if by_rule else "Moving guests back to their backup jobs"
     return [Batch(plan=plan_return(state, homes, policy), row=_row(run, 2), heading=heading)]
 
 
-def _better_at_home(run: UpgradeRun) -> dict[int, str]:
+def _owed_home(run: UpgradeRun) -> dict[int, str]:
     homes = {guest.vmid: guest.node for guest in run.lease.record.away}
-    parts = frozenset({"nodes", "guests", "backup", "storages", "tasks"})
-    return better_at_home(collect(run.session, SnapshotParts(parts)), homes) if homes else {}
+    if not homes:
+        return {}
+    state = collect(run.session, SnapshotParts(frozenset({"nodes", "guests", "backup", "storages", "tasks"})))
+    policy = for_cluster(run.request.policy(run.progress.choices, {}), state.guests, state.nodes)
+    return owed_home(state, policy.judge.placement, homes)
 
 
 def plan_placement(run: UpgradeRun) -> list[Batch]:
@@ -170,7 +174,7 @@ def name_what_is_not_restored(run: UpgradeRun) -> None:
         return
     state = collect(run.session, SnapshotParts(EVERYTHING))
     if protection in rows:
-        homes = _better_at_home(run)
+        homes = _owed_home(run)
         still = [item for item in unprotected(state, homes) if item.guest in homes]
         _warn(run, protection, [f"{item.message}; {item.remedy}." for item in still])
     if broken:

@@ -19,6 +19,7 @@ from ...model.quantity import count, few, joined, several
 from ...model.record import RecordedGuest, utc
 from ...model.state import ClusterState
 from ...model.version import ordered
+from ...planning.placement.home import terraform_warnings
 from ...planning.placement.plan import Plan, StepKind
 from ...planning.preflight import check_cluster
 from ...planning.upgrade.onboot import with_onboot
@@ -231,7 +232,7 @@ def _make_plan(
             " download.",
             "yellow",
         )
-    for text in controller_warnings(made):
+    for text in (*controller_warnings(made), *terraform_warnings(made, state, policy.judge.placement)):
         task.report.say(text, "yellow")
     if made.problems:
         raise Blocked(f"The plan cannot be carried out: {made.refusal}", problems=list(made.problems))

@@ -139,6 +139,7 @@ class Repair:
         return (
             vmid not in self.moves
             and vmid not in self.policy.exclude
+            and vmid not in self.placement.home
             and (self.movable is None or vmid in self.movable)
         )
 

@@ -475,6 +475,7 @@ class Placing:
             and guest.vmid not in self.placed
             and len(self.affinity.unit(guest.vmid)) == 1
             and not self.placement.of(guest.vmid)
+            and guest.vmid not in self.placement.home
         )
 
     def _elsewhere(self, guest: Guest, node: str) -> list[Placed] | None:

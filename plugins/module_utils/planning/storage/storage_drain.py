@@ -348,6 +348,7 @@ class _Placing:
             machine=process.machine if process is not None else None,
             jobs=self.state.jobs_of(guest.vmid),
             protected=config is not None and config.protection,
+            offsite_jobs=tuple(place.job for place in self.state.offsite_of(guest.vmid)),
         )
         return self.completed(move)
 

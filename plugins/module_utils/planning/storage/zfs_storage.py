@@ -23,6 +23,7 @@ class StorageOnNode:
 
     :ivar health: of the pool, None when the node does not have it. :ivar dataset: whether it exists; None when that is
         unknown, with the reason in ``why``. :ivar reserved: percentage of the pool that data and reservations take.
+    :ivar why: also the reason why the pool is unknown.
     """
 
     node: str
@@ -165,16 +166,19 @@ def check_node(item: StorageOnNode, dataset: str, no_pool: str, unhealthy: Sever
         )
     elif not item.dataset:
         has, remedy = f"has no pool {pool}", "create or import the pool there"
-        if pool_there:
+        if item.why:
+            has = f"does not have the dataset {dataset} (whether it has the pool is unknown: {item.why})"
+            remedy = "create it there"
+        elif pool_there:
             has = f"has the pool {pool}, but not the dataset {dataset}"
             remedy = f"create it there (zfs create {dataset}, or zfs_storage_create_datasets of the role zfs_storage)"
         yield block(
-            "dataset-missing" if pool_there else no_pool,
+            "dataset-missing" if pool_there or item.why else no_pool,
             f"{node} {has}",
             f"{remedy}, or leave {node} out of nodes",
             node=node,
             pool=dataset,
-            pool_there=pool_there,
+            pool_there=None if item.why else pool_there,
         )
     if item.health not in (None, "ONLINE"):
         yield finding(

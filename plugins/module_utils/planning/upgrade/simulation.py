@@ -13,7 +13,6 @@ from ...model.grouped import grouped
 from ...model.move import Mode
 from ...model.placement import PlacementRule
 from ...model.propstring import natural
-from ...model.protection import better_at_home
 from ...model.quantity import and_more
 from ...model.release import Version
 from ...model.state import ClusterState
@@ -24,6 +23,7 @@ from ..placement.budgets import budgets_of
 from ..placement.capacity import need_of
 from ..placement.estimate import Rates
 from ..placement.explain import Why
+from ..placement.home import owed_home
 from ..placement.moves import Movers
 from ..placement.plan import Fate, How, Left, Move, Stay, Step, StepKind
 from ..placement.policy import Pinned
@@ -80,7 +80,7 @@ class UpgradeSimulation:
         renewed = self.renew()
         if self.policy.homing is Homing.END or (self.policy.homing is Homing.EACH and (renewed or not order)):
             self.go_home_within_rules(self.homes)
-        if needed := better_at_home(self.state, self.homes):
+        if needed := owed_home(self.state, self.policy.judge.placement, self.homes):
             self.go_home(needed)
         self._restore_placement()
 

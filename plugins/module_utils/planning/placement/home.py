@@ -1,0 +1,40 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Guests that have to end on the node that they were on, and those that probably should."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from ...model.placement import Placement
+from ...model.protection import better_at_home
+from ...model.quantity import are, few
+from ...model.state import ClusterState
+from .plan import Plan
+
+_TERRAFORM_TAGS = frozenset({"terraform", "opentofu"})
+
+
+def owed_home(state: ClusterState, placement: Placement, homes: Mapping[int, str]) -> dict[int, str]:
+    """Return those of the homes to which guests return in any case: by a rule, or for their backups."""
+    kept = (guest for vmid in sorted(placement.home & homes.keys()) if (guest := state.guest(vmid)))
+    away = {guest.vmid: homes[guest.vmid] for guest in kept if guest.node != homes[guest.vmid]}
+    return better_at_home(state, dict(homes)) | away
+
+
+def terraform_warnings(plan: Plan, state: ClusterState, placement: Placement) -> list[str]:
+    """Warn of guests that look as if Terraform managed them, and that the plan leaves on another node."""
+    ends = {move.guest: move.target for move in plan.moves}
+    moved = (guest for vmid in ends.keys() - placement.home if (guest := state.guest(vmid)))
+    labels = sorted(
+        guest.label
+        for guest in moved
+        if ends[guest.vmid] != guest.node and not _TERRAFORM_TAGS.isdisjoint(tag.lower() for tag in guest.tags)
+    )
+    if not labels:
+        return []
+    warning = (
+        f"{few(labels)} {are(labels, 'is', 'are')} tagged for Terraform or OpenTofu, and will be on another node."
+        " Terraform may then destroy the guest and create it again. Add a placement rule with keep: home."
+    )
+    return [warning]
