@@ -77,7 +77,8 @@ class _Stock:
 
     def require_unharmed(self, lab, wanted, known):
         """:param known: the names of the guests when the file was written."""
-        named = wanted.get("zfs_storage_standard") or {}
+        named = wanted.get("zfs_storage_standard")
+        named = named if isinstance(named, dict) else {}
         absent = {name for name, row in named.items() if isinstance(row, dict) and row.get("state") == "absent"}
         emptied = {self.storages.get(name) for name in absent}
         kept = set(world.pools(lab).values())
@@ -101,7 +102,8 @@ class _Stock:
 def _unwanted(wanted, vmid, nodes):
     """Return the nodes on which the file says that a guest has no replica."""
     for rule in wanted.get("replication_rules") or ():
-        if vmid in (rule.get("guests") or ()):
+        # The last rule of a truncated file may be anything.
+        if isinstance(rule, dict) and vmid in (rule.get("guests") or ()):
             return nodes - set(rule.get("replicas") or nodes)
     return nodes if wanted.get("pve_exact") else set()
 

@@ -146,15 +146,23 @@ def _show_plan(work: ApplyRun, steps: Sequence[ApplyStep], plan: str) -> dict[st
     if steps:
         work.say(f"Plan {plan}: {len(planned)} of {count(len(steps), 'step')} can be taken{_effort(**estimate)}")
     for step in steps:
-        note = {NOT_ALLOWED: f"  (needs allow={','.join(step.as_dict()['needs'])})", IMPOSSIBLE: f"  ({step.why})"}
-        effort = _effort(step.bytes, step.seconds) if step.state == PLANNED else note[step.state]
-        text = f"  {step.area:<9}  {step.state:<11}  {step.what}{effort}"
-        work.say(
-            "".join(char if char.isprintable() else " " for char in text), None if step.state == PLANNED else "yellow"
-        )
+        _show_step(work, step)
     if why := consent.why_id_is_needed(work.seen, [step for step in steps if not step.why]):
         work.say(f"  {why}, which needs plan={plan}.", "yellow")
     return estimate
+
+
+def _show_step(work: ApplyRun, step: ApplyStep) -> None:
+    notes = {
+        PLANNED: _effort(step.bytes, step.seconds),
+        NOT_ALLOWED: f"  (needs allow={','.join(step.as_dict()['needs'])})",
+        IMPOSSIBLE: f"  ({step.why})",
+    }
+    text = f"  {step.area:<9}  {step.state:<11}  {step.what}{notes[step.state]}"
+    work.say(text, None if step.state == PLANNED else "yellow")
+    if step.state != IMPOSSIBLE:
+        for warning in step.warnings:
+            work.say(f"      Warning: {warning}", "yellow")
 
 
 def _effort(bytes: int, duration_s: float) -> str:

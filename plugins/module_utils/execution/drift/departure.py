@@ -12,7 +12,7 @@ from typing import Any
 
 from ...api import read
 from ...api.errors import Blocked, Conflict, MobilityError, NotFound, TimedOut
-from ...model.cluster import Guest
+from ...model.cluster import Guest, Resources
 from ...model.move import Mode
 from ...model.quantity import few
 from ...model.record import RecordedGuest, RecordFlag
@@ -35,6 +35,8 @@ from .debts import pause_flag
 from .resuming import resume_jobs
 from .run import ApplyRun
 
+_FRESH_S = 10.0
+"""While a plan is made, one list of all guests serves for so many seconds."""
 _FILES = {
     "qemu": ("/var/lock/qemu-server/lock-{}.conf", "/etc/pve/nodes/{}/qemu-server/{}.conf"),
     "lxc": ("/run/lock/lxc/pve-config-{}.lock", "/etc/pve/nodes/{}/lxc/{}.conf"),
@@ -65,23 +67,24 @@ class DiskDeparture:
         :param planned: the definition of the target, if it has yet to be written.
         :raises MobilityError: the guest could not leave.
         """
-        decision = None
+        decision, seen = None, read_resources(self.run.session, _FRESH_S)
         if self.item.keys:
-            decision = decide_disks(self.run.session, replace(self._request(), allow_stop=True, planned=planned))
+            decision = decide_disks(self.run.session, replace(self._request(), allow_stop=True, planned=planned), seen)
         work = decision.work if decision is not None else None
         self.stops = work is not None and work.restart and work.phase in ("stop", "foreign")
         if work is not None:
             move_disk.check_rights(self.run.session, replace(work, restart=self.stops))
         if self.is_replicated:
             check_rights(self.run.session, [self.item.guest])
-        self._require_may_stop()
+        self._require_may_stop(seen)
         self._shell()
         return decision
 
     def leave(self) -> None:
         """:raises MobilityError: the guest has not left. If only its ID was to change, it is as it was."""
-        self._require_as_planned()
-        self._require_may_stop()
+        seen = read_resources(self.run.session)
+        self._require_as_planned(seen)
+        self._require_may_stop(seen)
         host = self._shell()
         flags = self._disable_jobs() if self.has_to_rest else []
         try:
@@ -113,10 +116,10 @@ class DiskDeparture:
             only_new_id=item.renamed,
         )
 
-    def _require_as_planned(self) -> None:
+    def _require_as_planned(self, seen: Resources) -> None:
         """Others work on the cluster too, and the earlier steps may have taken hours."""
         item, planned = self.item, self.item.guest
-        guest = find_guest(read_resources(self.run.session), str(planned.vmid))
+        guest = find_guest(seen, str(planned.vmid))
         if guest.name and planned.name and guest.name != planned.name:
             raise Conflict(f"{planned.vmid} was {planned.name} in the plan, and is {guest.name} now. Run this again.")
         if guest.node != planned.node:
@@ -125,9 +128,9 @@ class DiskDeparture:
             if disk.key in item.keys and disk.storage not in (item.source, item.target):
                 raise Conflict(f"{disk.key} of {guest.label} is on {disk.storage} now. Run this again.")
 
-    def _require_may_stop(self) -> None:
+    def _require_may_stop(self, seen: Resources) -> None:
         if self.stops:
-            require_budgets(read_resources(self.run.session), self.run.policy, self.item.guest, Mode.RESTART)
+            require_budgets(seen, self.run.policy, self.item.guest, Mode.RESTART)
             self.run.proofs.require_possible([self.item.guest])
 
     def _shell(self) -> Host | None:

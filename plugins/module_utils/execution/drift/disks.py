@@ -64,8 +64,8 @@ class Emptying:
         settings = list(reference_steps(run, source, target))
         removal = _removal_step(run, source, target, same, [departure.item for departure in leaving])
 
-        # These are only begun if nothing is known to be in the way of the removal: a second ID of a dataset, and
-        # disabled jobs, are no state to stay in.
+        # These are only begun if nothing is known to be in the way of the removal: disabled jobs, and a
+        # second ID of a dataset, are no state to stay in.
         resting = [step for step, departure in zip(moves, leaving, strict=True) if departure.has_to_rest]
         is_new_id = same and target not in found.definitions
         gated = [*resting, *settings, *([definition] if definition is not None and is_new_id else [])]
@@ -77,10 +77,10 @@ class Emptying:
 
         for step in (*moves, *settings):
             step.rests_on([definition] if definition is not None else [])
-        for step in resting:
-            step.rests_on(moves[: moves.index(step)])
-        for step in settings:
-            step.rests_on(moves)
+        earlier = moves[: len(moves) - len(resting)]
+        for step in (*resting, *settings):
+            step.rests_on(earlier)
+            earlier = [step]
         removal.rests_on([*([definition] if definition is not None else []), *moves, *settings])
 
         self.steps += [*moves, *settings, removal]

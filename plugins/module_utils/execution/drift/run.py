@@ -157,7 +157,8 @@ class ApplyRun(Report):
             self.warnings += result.get("warnings", ())
 
     def say(self, text: str, colour: str | None = None) -> None:
-        self.report.say(text, colour)
+        # Steps quote the comments of jobs.
+        self.report.say("".join(char if char.isprintable() else " " for char in text), colour)
 
     def findings(self, findings: Iterable[Mapping[str, Any]]) -> None:
         # Snapshots get the new storage ID too, and a guest whose snapshots would stay behind does not move.
