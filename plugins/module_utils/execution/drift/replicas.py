@@ -91,6 +91,9 @@ class ReplicaSteps:
         if guest.node in self.found.state.offline:
             return _last_copy(item)
         if item.rule is not None:
+            has_copy = any(item.jobs[target].last_sync for target in item.extra)
+            if has_copy and not any(map(self._will_have_copy, item.wanted_jobs.values())):
+                return "It stays until another copy is complete, and the other jobs are disabled, fail, or cannot run."
             return ""
         if seen.roster.is_newer(guest):
             return f"The file is older than {guest.label}. Add it with pve.mobility.export and update=true."
@@ -98,6 +101,11 @@ class ReplicaSteps:
             if not gone.word.isdecimal():
                 return f"A rule names {gone.word}, which may be a misspelling of {guest.label}. Correct that first."
         return ""
+
+    def _will_have_copy(self, job: ReplicationJob) -> bool:
+        if job.target in self.found.state.offline or job.fail_count:
+            return False
+        return bool(job.last_sync) or not job.disabled
 
     def rehearse(self, storages: Mapping[str, ApplyStep], future: ClusterState) -> None:
         """Ask what could refuse the jobs, and whether the copies fit.
