@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import os
 from functools import partial
 from types import ModuleType
 from typing import Any
@@ -91,6 +92,8 @@ class ActionModule(Action):
 
     def _require_files(self, variables: dict[str, Any]) -> None:
         require_loadable(self, "rolling_upgrade", [variables[name] for name in _TASK_FILES])
+        if variables["save_versions"] and os.environ.get("PVE_MOBILITY_REHEARSAL"):
+            raise Invalid("A rehearsal tests no packages, so it has no versions to save. Leave out save_versions.")
         if variables["save_versions"]:
             write_versions_file(variables["save_versions"], None)
         for path in filter(None, (variables["plan_report"], *variables["reports"])):

@@ -36,8 +36,9 @@ def read_versions_file(path: str) -> dict[str, str]:
         # Only nodes keep 9.10 as it was typed, and show a key that is there twice.
         top = _entries(yaml.compose(text, yaml.SafeLoader), where)
     except yaml.YAMLError as problem:
-        mark = getattr(problem, "problem_mark", None)
-        raise Invalid(f"{where} is not valid YAML. Correct {f'line {mark.line + 1}' if mark else 'it'}.") from None
+        mark, reason = getattr(problem, "problem_mark", None), getattr(problem, "problem", "an invalid character")
+        place = f"line {mark.line + 1}" if mark else "it"
+        raise Invalid(f"{where} is not valid YAML ({reason}). Correct {place}; only plain blanks separate.") from None
     except RecursionError:
         raise Invalid(f"{where} is nested too deeply. {_SAVE_AGAIN}") from None
     if "format" not in top:

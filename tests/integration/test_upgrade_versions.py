@@ -94,6 +94,21 @@ def test_production_gets_what_staging_has_saved(start, tmp_path):
     assert versions(production) == [TESTED] * 3
 
 
+def test_the_step_to_9_gets_the_versions_of_a_file_and_keeps_what_is_left_of_8(start):
+    lab = start(
+        nodes=["pve1", "pve2", "pve3"],
+        node_defaults={"release": "8.4", "packages": {"proxmox-kernel-6.8": "6.8.12-15"}},
+        ceph=None,
+        ha=None,
+        guests={100: VM},
+    )
+    tested = dict(zip(("pve-manager", "pve-qemu-kvm", "kernel"), TESTED, strict=True))
+    assert "do not say which packages belong to 9.2.11" in job(lab, major=True, goal="9.2").run().error
+    done = job(lab, major=True, versions=tested | {"proxmox-kernel-6.8": "6.8.12-16"}).succeed()
+    assert versions(lab) == [TESTED] * 3
+    assert "It does not get proxmox-kernel-6.8 6.8.12-16" in done.text
+
+
 @pytest.mark.parametrize("goal", ["9.2.11", "9.2"])
 def test_a_goal_is_not_passed(start, goal):
     lab = cluster(start, upgrade="9.3")

@@ -85,12 +85,15 @@ def test_what_the_tasks_before_break_counts_and_giving_up_does_not_hide_it(start
 def test_no_restart_into_a_kernel_without_a_module(start, remedy):
     lab = cluster(start, down=["dkms:r8125"])
     node = lab.cluster.nodes["pve1"]
-    error = job(lab).run().error
+    failed = job(lab).run()
+    assert "DKMS cannot build nvidia, r8125 for kernel 7.0.2-1-pve without its headers" in failed.text
+    error = failed.error
     assert "pve1 is not restarted, because kernel 7.0.2-1-pve lacks the DKMS module r8125." in error
     assert node.daemon_starts == 1
     if remedy == "build":
         set_state(lab.cluster, node, "dkms:r8125", "up")
     if remedy == "pin":
         node.pinned_kernel = node.kernel
-    job(lab, accept_checks=["dkms:r8125"] if remedy == "accept" else []).succeed()
+    done = job(lab, accept_checks=["dkms:r8125"] if remedy == "accept" else []).succeed()
+    assert ("It has not tried kernel 7.0.2-1-pve" in done.text) == (remedy == "pin")
     assert node.kernel == ("6.17.4-1-pve" if remedy == "pin" else "7.0.2-1-pve")

@@ -38,7 +38,7 @@ def test_it_is_read_as_it_was_typed(tmp_path, content):
         (TEXT.replace("6.10", r"6\nPin-Priority: 1001"), "is not a version of lxcfs"),
         (TEXT.replace("  qemu", "qemu"), "unknown key 'qemu-server' in line 7"),
         (TEXT.replace("pve-manager", "pve-cluster"), "has no version of pve-manager"),
-        (TEXT.replace("  lxcfs", "<<<<<<< HEAD\n  lxcfs"), "not valid YAML. Correct line"),
+        (TEXT.replace("  lxcfs", "<<<<<<< HEAD\n  lxcfs"), "not valid YAML .*Correct line"),
     ],
 )
 def test_what_is_wrong_is_named(tmp_path, content, message):

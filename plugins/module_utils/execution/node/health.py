@@ -110,7 +110,7 @@ def _pools(text: str) -> Iterator[tuple[str, str]]:
 def losses(before: Health, now: Health, peers: Mapping[str, str], accept: Collection[str] = ()) -> list[LostPart]:
     """Return what works less than before. Members are counted, because a port can get another name.
 
-    :param peers: the names of the other nodes that are in service, by their ID in corosync.
+    :param peers: the names of the nodes that are online, by their ID in corosync.
     """
     found = []
     for part, members in before.items():

@@ -14,9 +14,11 @@ from dataclasses import dataclass, field
 from ...api.errors import Blocked
 from ...model.hypervisor import KERNEL, MANAGER, Versions, hypervisor_versions, is_newer, listed, newest
 from ...model.kernel import kernels_in, listed_kernels
+from ...model.old_code import QEMU_PACKAGE
 from .apt import Apt, InstalledPackages, PendingUpgrade
 
-NEWEST = "To go on with the newest packages, add versions=newest."
+NEWEST = "To continue with the newest packages, add versions=newest."
+_NEEDED = frozenset({MANAGER, KERNEL, QEMU_PACKAGE})
 
 
 def read_versions(apt: Apt, installed: InstalledPackages) -> dict[str, str]:
@@ -62,6 +64,13 @@ class Selection:
     def require_offered(self, *, lists_are_fresh: bool = True) -> None:
         """:raises Blocked: the repositories lack a wanted version."""
         missing = {name: version for name, version in self._updates().items() if version not in self.versions_of(name)}
+        # Nodes keep packages of earlier releases, such as their kernels, which no source has any more.
+        obsolete = {}
+        for name in sorted(missing.keys() - _NEEDED):
+            if not self.versions_of(name):
+                obsolete[name] = missing.pop(name)
+        if obsolete:
+            self.notes.append(f"It does not get {listed(obsolete)}: its package sources have no such package.")
         if not missing:
             return
         replaced = any(is_newer(newest(self.versions_of(name)), version) for name, version in missing.items())

@@ -7,6 +7,7 @@ from __future__ import annotations
 from typing import Any
 
 from ...api.errors import ApiError, Invalid, NodeUnreachable, TaskFailed, TimedOut
+from ...model.hypervisor import KERNEL
 from ...model.quantity import duration
 from ...planning.upgrade.next_step import next_step
 from ...planning.upgrade.progress import NodeStep
@@ -165,5 +166,10 @@ def wait_until_back(run: UpgradeRun, name: str) -> None:
             " pin the running kernel (proxmox-boot-tool kernel pin)."
         )
     require_whole(run, name)
+    newest = node.versions.get(KERNEL, back["kernel"])
+    if node.restarted_at and newest != back["kernel"] and progress.at(NodeStep.WAITING):
+        run.warn(
+            name, f"It has not tried kernel {newest}. The nodes that are left boot that one, unless you pin theirs."
+        )
     node.kernel, node.after = "", back["version"]
     run.advance([name], NodeStep.VERIFY, "reboot" if node.restarted_at else "checks")

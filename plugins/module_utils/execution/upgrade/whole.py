@@ -20,10 +20,7 @@ _SSH_FAILED = 255
 
 
 def remember_health(run: UpgradeRun, name: str) -> None:
-    """Read the node before anything is done to it. The host is that node, and the caller saves the record.
-
-    :raises Blocked: something cannot be read, so that its loss would go unnoticed.
-    """
+    """Read the node before anything is done to it. The host is that node, and the caller saves the record."""
     node, accept = run.progress.nodes[name], run.request.accept_checks
     if node.health is not None or node.modified:
         return
@@ -85,6 +82,6 @@ def require_whole(run: UpgradeRun, name: str) -> None:
 
 
 def _peers(run: UpgradeRun) -> dict[str, str]:
-    """Return the nodes by their ID in corosync. Those of the round count once they are online again."""
+    """Return the nodes by their ID in corosync. One that is offline has no links, whatever its peers have."""
     rows = (row for row in run.session.get("/cluster/status") or () if row.get("type") == "node")
     return {str(row["nodeid"]): str(row["name"]) for row in rows if row.get("online")}
