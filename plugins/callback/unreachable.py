@@ -25,8 +25,7 @@ from typing import Any
 
 from ansible.plugins.callback import CallbackBase
 
-VARIABLE = "PVE_MOBILITY_UNREACHABLE"
-"""Counts the losses. The process of each later task inherits it."""
+from ..plugin_utils.internals import LOSSES
 
 
 class CallbackModule(CallbackBase):
@@ -40,7 +39,7 @@ class CallbackModule(CallbackBase):
     def __init__(self) -> None:
         super().__init__()
         self._exempt: set[str] = set()
-        os.environ[VARIABLE] = "0"
+        os.environ[LOSSES] = "0"
 
     def v2_playbook_on_task_start(self, task: Any, is_conditional: bool) -> None:
         if _handles_its_loss(task):
@@ -48,7 +47,7 @@ class CallbackModule(CallbackBase):
 
     def v2_runner_on_unreachable(self, result: Any) -> None:
         if result.task._uuid not in self._exempt:
-            os.environ[VARIABLE] = str(int(os.environ[VARIABLE]) + 1)
+            os.environ[LOSSES] = str(int(os.environ[LOSSES]) + 1)
 
 
 def _handles_its_loss(task: Any) -> bool:
@@ -56,6 +55,6 @@ def _handles_its_loss(task: Any) -> bool:
     while task is not None:
         written = getattr(task, "_ds", None)
         if isinstance(written, dict) and "ignore_unreachable" in written:
-            return VARIABLE not in str(written.get("when")) and bool(written["ignore_unreachable"])
+            return LOSSES not in str(written.get("when")) and bool(written["ignore_unreachable"])
         task = getattr(task, "_parent", None)
     return False

@@ -43,6 +43,7 @@ from ..module_utils.surface import (
 )
 from ..module_utils.work.report import SILENT, Report
 from .extra_vars import cut_message, uncut
+from .internals import require_internals
 from .reports import lists as list_report
 from .reports import maintenance as work_report
 from .reports import page
@@ -96,6 +97,7 @@ class Action(ActionBase):
         gc.set_threshold(50_000)
         super().run(tmp, task_vars)
         try:
+            require_internals(self)
             self.check_extra_vars()
             result = self.act()
         except MobilityError as error:

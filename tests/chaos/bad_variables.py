@@ -41,6 +41,7 @@ GOOD: dict[str, dict[str, Any]] = {
     "migration_network": {"network": "10.10.10.0/24"},
     "offsite_copies": {"host": "pve3", "dataset": "tank/offsite", "guests": {"vmids": [101]}},
     "offsite_restore": {"guest": 101, "node": "pve2", "storage": "tank", "host": "pve3", "dataset": "tank/offsite"},
+    "replicate": {"guest": "101", "replicas": "pve1,pve2"},
     "replication": {"rules": [{"guests": {"names": ["db"]}, "replicas": ["pve1", "pve2"]}]},
     "zfs_storage": {"standard": {"tank": {"pool": "tank"}}},
 }

@@ -57,6 +57,21 @@ def test_disks_move(lab: Lab) -> None:
     assert lab.api("/nodes/pve1/qemu/101/config")["scsi0"].startswith("tank:")
 
 
+def test_a_guest_is_replicated() -> None:
+    tank = {"type": "zfspool", "pool": "tank", "content": "images"}
+    guests = {100: {"node": "pve1", "name": "db", "disk": "tank:1G"}}
+    with running_lab({"nodes": ["pve1", "pve2", "pve3"], "storages": {"tank": tank}, "guests": guests}) as own:
+        typed = ("-e", "guest=db", "-e", "replicas=pve1,pve2")
+        assert "100 db is on pve1, and would be replicated to" in play("pve.mobility.replicate", own, *typed, "--check")
+        assert own.api("/cluster/replication") == []
+        first, again = (play("pve.mobility.replicate", own, *typed) for _run in "12")
+        assert "pve2  */15  the copy is " in first, first.text
+        assert "changed=1" in first and "changed=0" in again
+        moved = play("pve.mobility.replicate", own, "-e", "guest=db replicas=pve1,pve3 rate=0 schedule=*/5")
+        assert "Job 100-0 is removed, with its copy" in moved, moved.text
+        assert [(job["target"], job["schedule"]) for job in own.api("/cluster/replication")] == [("pve3", "*/5")]
+
+
 def test_the_name_of_a_time_of_day_is_not_reserved(lab: Lab) -> None:
     old, new = ({"storage": "tank", name: "x"} for name in ("until", "start_until"))
     assert "FAILED! => drain_storage_until is x:" in play("pve.mobility.drain_storage", lab, variables=old)

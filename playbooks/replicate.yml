@@ -1,0 +1,53 @@
+---
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+#
+# Keep the data of a guest on a set of nodes, and wait until each of them has a complete copy.
+#
+#   ansible-playbook pve.mobility.replicate -e guest=billing-db -e replicas=pve1,pve2 --check
+#   ansible-playbook pve.mobility.replicate -e guest=billing-db -e replicas=pve1,pve2
+#   ansible-playbook pve.mobility.replicate -e guest=billing-db -e replicas=pve1,pve2,pve3 -e schedule=*/5 -e rate=80
+#
+# The token needs the feature replication. Jobs to other nodes are removed, with their copies.
+#
+# Set the connection in PROXMOX_HOST, PROXMOX_USER, PROXMOX_TOKEN_ID, PROXMOX_TOKEN_SECRET and PROXMOX_CA_PATH, or
+# in the variables pve_api_host, pve_api_user, pve_api_token_id, pve_api_token_secret and pve_ca_path, for example in
+# an inventory with one host per cluster.
+#
+# Variables, with defaults in parentheses (lists can be separated by commas):
+#   guest: ID or name of the guest
+#   replicas: the nodes that should have its data, including the one that it is on (list)
+#   schedule (unchanged, or */15): when the jobs run, such as */5 or 22:30
+#   rate (unchanged): limit in MB/s; 0 means no limit
+#   wait_for_sync (true): wait for the first copies
+#   sync_timeout (1h): how long to wait; 0 means no limit. The copies continue after that.
+#   pve_hosts (localhost): inventory hosts that represent clusters
+- name: Replicate a guest
+  hosts: >-
+    {{ pve_hosts | default('localhost')
+       if query('ansible.builtin.inventory_hostnames', [pve_hosts | default('localhost')] | flatten | join(',')) else 'localhost' }}
+  gather_facts: false
+  tasks:
+    - name: Read the variables
+      pve.mobility.variables:
+        needs: [guest, replicas]
+        takes:
+          schedule: ""
+          rate: ""
+          wait_for_sync: true
+          sync_timeout: 1h
+      register: variables
+
+    - name: Replicate the guest
+      pve.mobility.replication_job:
+        guest: "{{ variables.given.guest }}"
+        replicas: "{{ variables.given.replicas }}"
+        schedule: "{{ variables.given.schedule or omit }}"
+        rate: "{{ variables.given.rate | string or omit }}"
+        wait_for_sync: "{{ variables.given.wait_for_sync }}"
+        timeout: "{{ variables.given.sync_timeout }}"
+      register: replicated
+
+    - name: Show the copies
+      ansible.builtin.debug:
+        msg: "{{ lookup('ansible.builtin.template', 'replicate.txt.j2').splitlines() }}"
