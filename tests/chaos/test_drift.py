@@ -19,7 +19,7 @@ def test_drift_is_found_and_repaired(seed):
         assert one(seed) is None
 
 
-@pytest.mark.parametrize("seed", [*range(12), 52, 135, 1148])
+@pytest.mark.parametrize("seed", [*range(12), 52, 135, 593, 1148])
 def test_a_bad_file_destroys_nothing(seed):
     with scratch():
         assert drift_operator.one(random.Random(seed)) is None

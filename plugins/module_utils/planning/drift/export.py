@@ -42,7 +42,7 @@ class Section:
 
 
 def sections(found: FoundCluster) -> list[Section]:
-    """``pve_exact`` comes last: a file that is cut short then says nothing about the rest."""
+    """A file that is cut short has no rule without ``pve_guests``, and lacks ``pve_exact``, which comes last."""
     state = found.state
     cluster = Section("Remove this to use the file for other clusters too.")
     identity = {"name": state.name, "ca_fingerprint": state.ca_fingerprint}
@@ -55,7 +55,7 @@ def sections(found: FoundCluster) -> list[Section]:
     for section in (replication, placement):
         for rules in section.variables.values():
             section.notes.extend(selector_notes(state.guests, rules if isinstance(rules, list) else []))
-    return [cluster, _storages(found), _network(found), replication, placement, guests, exact]
+    return [cluster, _storages(found), _network(found), guests, replication, placement, exact]
 
 
 def selector_notes(guests: Sequence[Guest], rules: Iterable[Mapping[str, Any]]) -> Iterator[str]:
