@@ -168,9 +168,12 @@ def zfs_set(cluster: Cluster, node: Node, words: list[str]) -> None:
 
 @shell_command("zfs destroy")
 def zfs_destroy(cluster: Cluster, node: Node, words: list[str]) -> None:
-    """``zfs destroy [-r] VOLUME[@SNAPSHOT]``."""
+    """``zfs destroy [-r] DATASET[@SNAPSHOT]``."""
     given = arguments(node, words, least=1)
     path, at, name = given.names[0].partition("@")
+    if "/" in path and not at and zfs.find(cluster, node, path) is None and exists(cluster, node, path):
+        _destroy_filesystem(cluster, node, path, recursive="r" in given)
+        return
     dataset = zfs.open_dataset(cluster, node, path)
     if not at:
         dataset.destroy(recursive="r" in given)
@@ -178,6 +181,24 @@ def zfs_destroy(cluster: Cluster, node: Node, words: list[str]) -> None:
         dataset.destroy_snapshot(snapshot)
     else:
         raise zfs.refusal("could not find any snapshots to destroy; check snapshot names.")
+
+
+def _destroy_filesystem(cluster: Cluster, node: Node, name: str, *, recursive: bool) -> None:
+    """Destroy a filesystem that is no volume of a guest."""
+    pool = name.partition("/")[0]
+    names = [item for item in zpools(cluster, node.name)[pool].datasets if f"{item}/".startswith(f"{name}/")]
+    places = [place for item in names if (place := zfs.place_of(cluster, node, item)) is not None]
+    volumes = [zfs.Dataset(cluster, node, place, volume) for place in places for volume in place.volumes.values()]
+    children = [*(item for item in names if item != name), *(volume.name for volume in volumes)]
+    if children and not recursive:
+        advice = "use '-r' to destroy the following datasets:"
+        raise zfs.refusal(f"cannot destroy '{name}': filesystem has children", advice, *children)
+    # The parent may only have been known as a part of this name.
+    zfs.place_of(cluster, node, name.rpartition("/")[0])
+    for volume in sorted(volumes, key=lambda item: item.origin is None):
+        volume.destroy(recursive=True)
+    for place in places:
+        cluster.storages.remove_backing(place, node.name)
 
 
 @shell_command("zfs snapshot")

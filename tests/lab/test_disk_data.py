@@ -58,3 +58,10 @@ def test_a_linked_clone_starts_with_the_data_of_its_template(lab):
     assert lab.get("/nodes/pve1/qemu/101/config")["scsi0"].startswith("tank:base-100-disk-0/vm-101-disk-0,")
     assert run(lab, "pve1", "dd", "if=/dev/zvol/tank/vm-101-disk-0") == "first"
     assert "dependent clones" in run(lab, "pve1", "zfs", "destroy", "-r", "tank/base-100-disk-0")
+
+
+def test_a_filesystem_is_destroyed_with_its_children_only_on_request(lab):
+    run(lab, "pve1", "zfs", "create", "-p", "-V", "1M", "tank/a/b/vm-200-disk-0")
+    assert "filesystem has children" in run(lab, "pve1", "zfs", "destroy", "tank/a")
+    assert run(lab, "pve1", "zfs", "destroy", "-r", "tank/a") == ""
+    assert run(lab, "pve1", "zfs", "list", "-H", "-r", "-o", "name", "tank").split() == ["tank", "tank/vm-100-disk-0"]

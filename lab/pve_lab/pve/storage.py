@@ -321,6 +321,11 @@ class Storages:
         else:
             self._local[node, key] = backing
 
+    def remove_backing(self, backing: Backing, node: str) -> None:
+        del self._local[node, backing.name]
+        for other in backing.siblings:
+            other.siblings = [item for item in other.siblings if item is not backing]
+
     def local(self, node: str, key: str) -> Backing | None:
         """The place of that name on a node itself."""
         return self._local.get((node, key))
