@@ -10,17 +10,23 @@ PYTHON  ?=
 CLUSTER ?= three-nodes
 PORT    ?= 8006
 SPEED   ?= 1
+INVENTORY   ?=
+COLLECTIONS ?=
+OPTIONS     ?=
 PAIRS   ?= 3.11 core 3.12 core-2.20 3.12 core 3.13 core 3.13 core-2.22
 
 ENTER = @PYTHON='$(PYTHON)' sh tools/enter.sh
+ACCEPTANCE = env ACCEPTANCE_INVENTORY="$(INVENTORY)" ACCEPTANCE_COLLECTIONS="$(COLLECTIONS)"
 
-.PHONY: help demo lab bench test test-all test-rest oldest matrix lint unit integration real zfs sanity molecule docs picture package format pins clean
+.PHONY: help demo lab acceptance acceptance-bench bench test test-all test-rest oldest matrix lint unit integration real zfs sanity molecule docs picture package format pins clean
 
 help:  ## list the targets
 	@echo "make demo      show the upgrade of a simulated cluster with five nodes"
 	@echo "make lab       run a simulated cluster   CLUSTER=$(CLUSTER) PORT=$(PORT) SPEED=$(SPEED)"
 	@echo "make test      run linters, types, unit tests and the main path of each feature"
 	@echo "make test-all  run make test, and then all other tests (make test-rest)"
+	@echo "make acceptance        run each playbook on the lab, or on a test cluster   INVENTORY=test-cluster.yml"
+	@echo "make acceptance-bench  compare drains with the tools of Proxmox VE   INVENTORY=test-cluster.yml"
 	@echo "make oldest    test the modules with Python 3.11 and ansible-core 2.19"
 	@echo "make matrix    run module and sanity tests with each supported ansible-core   PAIRS='3.12 core-2.20'"
 	@echo "make bench     run the benchmarks and write build/bench.json   SECTIONS='drain upgrade'"
@@ -40,6 +46,12 @@ demo:
 lab:
 	$(ENTER) demo pve-lab serve --cluster "$(CLUSTER)" --port "$(PORT)" --speed "$(SPEED)" --folder build/lab
 
+acceptance:
+	$(ENTER) dev $(ACCEPTANCE) python -m pytest tests/acceptance -v --tb=short $(OPTIONS)
+
+acceptance-bench:
+	$(ENTER) dev $(ACCEPTANCE) python -m tests.acceptance.benchmark $(OPTIONS)
+
 bench:
 	$(ENTER) dev python -m tests.bench $(SECTIONS)
 
@@ -47,7 +59,7 @@ test:
 	$(ENTER) dev python -m tools.check lint unit
 
 test-rest:
-	$(ENTER) dev python -m tools.check integration real zfs sanity molecule package
+	$(ENTER) dev python -m tools.check integration acceptance real zfs sanity molecule package
 
 test-all:
 	$(ENTER) dev python -m tools.check

@@ -218,11 +218,17 @@ def _integration() -> Iterator[Step]:
 
 def _spread(title: str, marks: str) -> Step:
     """Run tests of all folders that have no step of their own. conftest.py marks and orders them."""
-    others = (f"--ignore=tests/{name}" for name in ("lint", "package", "real", "rulebooks", "zfs"))
+    others = (f"--ignore=tests/{name}" for name in ("acceptance", "lint", "package", "real", "rulebooks", "zfs"))
     # Tests wait for labs as much as they compute.
     spread = ("--numprocesses", "4", "--dist", "loadfile", "--no-loadscope-reorder")
     report = ("--durations", "15", f"--junitxml={REPORTS}/{marks}.xml")
     return Step(title, (sys.executable, "-m", "pytest", "-q", "-m", marks, *spread, *report, *others), folder=CHECKOUT)
+
+
+def _acceptance() -> Iterator[Step]:
+    step = _pytest("each playbook on the lab: pytest tests/acceptance", "acceptance")
+    # Only make acceptance may choose a genuine cluster.
+    yield replace(step, environment={"ACCEPTANCE_INVENTORY": "", "ACCEPTANCE_COLLECTIONS": ""}, beside=400)
 
 
 def _real() -> Iterator[Step]:
@@ -283,6 +289,7 @@ _STEPS: dict[str, Callable[[], Iterator[Step]]] = {
     "lint": _lint,
     "unit": _unit,
     "integration": _integration,
+    "acceptance": _acceptance,
     "real": _real,
     "zfs": _zfs,
     "sanity": _sanity,

@@ -56,5 +56,6 @@ sections:
       - updating
       - by_hand
       - from_community
+      - acceptance
       - how_it_is_tested
       - architecture

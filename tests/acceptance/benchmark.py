@@ -1,0 +1,183 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""``make acceptance-bench INVENTORY=FILE``: compare the duration of a drain with that of Proxmox VE's own tools.
+
+Both move the same VMs with the same parallelism, in turns. Our time is that of the whole ``ansible-playbook``.
+"""
+
+from __future__ import annotations
+
+import argparse
+import os
+import re
+import statistics
+import sys
+import tempfile
+import time
+from collections.abc import Callable
+from contextlib import redirect_stdout
+from dataclasses import dataclass
+from pathlib import Path
+
+from tests.acceptance.cluster import ClusterError
+from tests.acceptance.site import collections_to_test, open_site
+from tests.acceptance.stage import IDS, NAME, Stage, Unsuitable
+from tests.acceptance.user import User
+from tools.area import BUILD
+
+LOG = BUILD / "acceptance-bench.log"
+HA_WORKERS = 4
+"""How many guests an LRM moves at a time, unless ``max_workers`` is set."""
+_UNITS_S = {"h": 3600, "min": 60, "s": 1}
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Timing:
+    """:ivar before_s: until the first migration started. :ivar after_s: since the last one ended."""
+
+    seconds: float
+    before_s: float
+    after_s: float
+    estimate_s: int | None
+
+    def __str__(self) -> str:
+        idle = f"{self.before_s:.0f} s before the first move, {self.after_s:.0f} s after the last"
+        return f"{self.seconds:5.1f} s ({idle})"
+
+
+def estimate_in(output: str) -> int | None:
+    """Return the seconds that the first line of a drain announces."""
+    announced = re.search(r"Draining .*, about (.*)", output)
+    if announced is None:
+        return None
+    return sum(int(count) * _UNITS_S[unit] for count, unit in re.findall(r"(\d+) (h|min|s)\b", announced[1]))
+
+
+class Benchmark:
+    def __init__(self, stage: Stage, user: User, guests: int) -> None:
+        self.stage, self.cluster, self.user = stage, stage.cluster, user
+        self.vmids = IDS[:guests]
+
+    def create_guests(self) -> None:
+        storage = self.stage.shared
+        if storage is None:
+            storage = NAME
+            self.stage.add_storage(NAME, "usual")
+        self.stage.start(*(self.stage.create_vm(vmid, f"vm{vmid}", storage) for vmid in self.vmids))
+
+    def play(self, command: str) -> str:
+        with LOG.open("a", encoding="utf-8") as log, redirect_stdout(log):
+            return self.user.run(command, admin=True)
+
+    def guests_on(self, node: str) -> int:
+        return sum(place.split("/")[2] == node for place in self.stage.judge.places().values())
+
+    def measure(self, node: str, drain: Callable[[], str]) -> Timing:
+        """:raises ClusterError: not every guest has left with one successful migration."""
+        cluster_start, start = self.cluster.get(f"/nodes/{node}/time")["time"], time.monotonic()
+        output = drain()
+        seconds = time.monotonic() - start
+        tasks = self.cluster.get(f"/nodes/{node}/tasks", typefilter="qmigrate", since=cluster_start, limit=1000)
+        if self.guests_on(node) or [task["status"] for task in tasks] != ["OK"] * len(self.vmids):
+            raise ClusterError(f"Not all guests have left {node} with one successful migration. See its tasks.")
+        return Timing(
+            seconds=seconds,
+            before_s=min(task["starttime"] for task in tasks) - cluster_start,
+            after_s=max(0, cluster_start + seconds - max(task["endtime"] for task in tasks)),
+            estimate_s=estimate_in(output),
+        )
+
+    def drain(self, source: str, target: str, parallel: int) -> Timing:
+        command = f"evacuate_node -e node={source}"
+        timing = self.measure(source, lambda: self.play(f"{command} -e targets={target} -e parallel={parallel}"))
+        self.play(f"{command} -e state=abandoned")
+        return timing
+
+    def migrateall(self, source: str, target: str, parallel: int) -> Timing:
+        words = ("pvenode", "migrateall", target, "--maxworkers", str(parallel), "--with-local-disks", "1")
+        return self.measure(source, lambda: self.cluster.run(source, *words).decode())
+
+    def plain_round(self, number: int, parallel: int) -> tuple[Timing, Timing]:
+        """One tool moves the guests away, and the other one back. They swap these parts in each round."""
+        first, second = self.cluster.nodes[:2]
+        if number % 2:
+            return self.drain(first, second, parallel), self.migrateall(second, first, parallel)
+        theirs = self.migrateall(first, second, parallel)
+        return self.drain(second, first, parallel), theirs
+
+    def maintenance(self, node: str, action: str, guests: int) -> str:
+        """Switch the mode, and wait until the node has so many guests and all of them run."""
+        self.cluster.run(node, "ha-manager", "crm-command", "node-maintenance", action, node)
+        self.wait_for_guests(node, guests)
+        return ""
+
+    def wait_for_guests(self, node: str, guests: int) -> None:
+        def settled() -> bool:
+            services = self.cluster.get("/cluster/ha/status/manager_status")["manager_status"]["service_status"]
+            started = [service["node"] for service in services.values() if service["state"] == "started"]
+            return len(started) == len(self.vmids) and started.count(node) == guests
+
+        self.cluster.wait(f"{guests} guests on {node}", settled)
+
+    def ha_round(self) -> tuple[Timing, Timing]:
+        node = self.cluster.nodes[0]
+        command = f"evacuate_node -e node={node} -e maintenance=true -e parallel={HA_WORKERS}"
+        ours = self.measure(node, lambda: self.play(command))
+        self.play(f"{command} -e state=returned")
+        self.wait_for_guests(node, len(self.vmids))
+        theirs = self.measure(node, lambda: self.maintenance(node, "enable", 0))
+        self.maintenance(node, "disable", len(self.vmids))
+        return ours, theirs
+
+
+def compare(rival: str, rounds: int, one_round: Callable[[int], tuple[Timing, Timing]]) -> None:
+    ratios = []
+    for number in range(1, rounds + 1):
+        ours, theirs = one_round(number)
+        ratios.append(ours.seconds / theirs.seconds)
+        estimate = "no estimate"
+        if ours.estimate_s is not None:
+            estimate = f"estimated {ours.estimate_s} s ({ours.estimate_s / ours.seconds - 1:+.0%})"
+        print(f"{number}  {'evacuate_node':19} {ours}, {estimate}\n   {rival:19} {theirs}", flush=True)
+    print(f"Median ratio to {rival}: {statistics.median(ratios):.2f}\n", flush=True)
+
+
+def run(options: argparse.Namespace, folder: Path) -> None:
+    with open_site(folder) as site:
+        stage, user = Stage(site.cluster), User(site.cluster, site.inventory, folder, collections_to_test())
+        benchmark = Benchmark(stage, user, options.guests)
+        print(f"{site.cluster.version}, {options.guests} VMs on {stage.shared or 'local ZFS'}. Log: {LOG}", flush=True)
+        stage.clear()
+        try:
+            with user.account():
+                benchmark.create_guests()
+                if options.only != "ha":
+                    compare("pvenode migrateall", options.rounds, lambda n: benchmark.plain_round(n, options.parallel))
+                if options.only != "plain" and stage.shared and stage.survives_a_node:
+                    stage.add_to_ha(*benchmark.vmids)
+                    compare("maintenance mode", options.rounds, lambda _number: benchmark.ha_round())
+                elif options.only != "plain":
+                    print("Skipped HA: it needs a shared storage with files, and three votes.")
+        finally:
+            stage.clear()
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(prog="python -m tests.acceptance.benchmark", description=__doc__)
+    parser.add_argument("--guests", type=int, default=10, choices=range(1, len(IDS) + 1), metavar="N")
+    parser.add_argument("--rounds", type=int, default=3, choices=range(1, 100), metavar="N")
+    parser.add_argument("--parallel", type=int, default=2, help="moves at a time, without HA")
+    parser.add_argument("--only", choices=("plain", "ha"))
+    options = parser.parse_args()
+    if not os.environ.get("ACCEPTANCE_INVENTORY"):
+        sys.exit("The benchmark needs a genuine cluster: set INVENTORY.")
+    LOG.write_text("", encoding="utf-8")
+    with tempfile.TemporaryDirectory() as folder:
+        try:
+            run(options, Path(folder))
+        except (Unsuitable, ClusterError) as problem:
+            sys.exit(str(problem))
+
+
+if __name__ == "__main__":
+    main()

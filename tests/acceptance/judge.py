@@ -1,0 +1,162 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Read what is true on the cluster, including the content of disks. The judge uses nothing of plugins/."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import asdict, dataclass
+from typing import Any
+
+from tests.acceptance.cluster import Cluster, ClusterError
+
+BLOCK = 4096
+_DISK = re.compile(r"(ide|sata|scsi|virtio|mp|efidisk|tpmstate)\d+|rootfs")
+_MARK = re.compile(rb"mark: (.*)\n")
+_NOT_COMPARED = frozenset({"digest", "meta", "uid"})
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Guest:
+    """What a playbook must leave as it was, unless it is meant to change it.
+
+    :ivar settings: the configuration with its pending changes, without the names of volumes.
+    :ivar storages: the storage ID of each disk.
+    :ivar marks: what the suite has written to each disk.
+    :ivar replicas: the nodes that hold the guest or a replica of it; empty without a job.
+    """
+
+    node: str
+    status: str
+    settings: dict[str, Any]
+    storages: dict[str, str]
+    marks: dict[str, str]
+    snapshots: list[str]
+    replicas: list[str]
+    ha: str | None
+
+
+def block_with(mark: str) -> bytes:
+    return f"mark: {mark}\n".encode().ljust(BLOCK)
+
+
+def disks_of(config: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
+    """Return the key and volume ID of each disk."""
+    for key, value in config.items():
+        if _DISK.fullmatch(key):
+            yield key, value.partition(",")[0]
+
+
+def holds_a_mark(key: str, volid: str) -> bool:
+    """Proxmox VE writes the others itself."""
+    return "cloudinit" not in volid and key != "tpmstate0"
+
+
+class Judge:
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster = cluster
+
+    def places(self) -> dict[int, str]:
+        """Return the API path of each guest."""
+        rows = self.cluster.get("/cluster/resources", type="vm")
+        return {row["vmid"]: f"/nodes/{row['node']}/{row['type']}/{row['vmid']}" for row in rows}
+
+    def guests(self) -> dict[int, Guest]:
+        """Return all guests except those of nodes that are off."""
+        members = {row["name"] for row in self.cluster.get("/cluster/status") if row.get("online")}
+        jobs = self.cluster.get("/cluster/replication")
+        ha = {row["sid"].partition(":")[2]: row.get("state") for row in self.cluster.get("/cluster/ha/resources")}
+        found = {}
+        for vmid, place in self.places().items():
+            if place.split("/")[2] in members:
+                found[vmid] = self._guest(vmid, place, jobs, ha.get(str(vmid)))
+        return found
+
+    def _guest(self, vmid: int, place: str, jobs: list[dict[str, Any]], ha: str | None) -> Guest:
+        node = place.split("/")[2]
+        config = self.cluster.get(f"{place}/config")
+        disks = dict(disks_of(config))
+        settings = {key: value for key, value in config.items() if key not in _NOT_COMPARED}
+        for key in disks:
+            options = config[key].split(",")[1:]
+            # A move rounds the size up, and may name the format.
+            settings[key] = sorted(item for item in options if not item.startswith(("size=", "format=")))
+        targets = {job["target"] for job in jobs if job["guest"] == vmid and not job.get("disable")}
+        return Guest(
+            node=node,
+            status=self.cluster.get(f"{place}/status/current")["status"],
+            settings=settings,
+            storages={key: volid.partition(":")[0] for key, volid in disks.items()},
+            marks={key: self.mark(node, self.path(volid)) for key, volid in disks.items() if holds_a_mark(key, volid)},
+            snapshots=sorted(row["name"] for row in self.cluster.get(f"{place}/snapshot")),
+            replicas=sorted({node, *targets}) if targets else [],
+            ha=ha,
+        )
+
+    def path(self, volid: str) -> str:
+        """Return the file or device that has the mark of a volume."""
+        storage, _colon, name = volid.partition(":")
+        definition = next((row for row in self.cluster.get("/storage") if row["storage"] == storage), None)
+        if definition is None:
+            return f"/undefined-storage/{volid}"
+        if definition["type"] != "zfspool":
+            return f"{definition['path']}/images/{name}"
+        return dataset_path(f"{definition['pool']}/{name.rpartition('/')[2]}")
+
+    def mark(self, host: str, path: str) -> str:
+        # The page cache of a zvol does not notice a receive or a rollback.
+        direct = ["iflag=direct"] if path.startswith("/dev/") else []
+        try:
+            data = self.cluster.run(host, "dd", f"if={path}", f"bs={BLOCK}", "count=1", "status=none", *direct)
+        except ClusterError as error:
+            return f"unreadable: {error}"
+        found = _MARK.search(data)
+        return found[1].decode() if found else "no mark"
+
+    def marks_on(self, host: str, vmid: int) -> dict[str, str]:
+        """Return the marks in a host's copies of a guest's disks, which have the names of the originals."""
+        disks = disks_of(self.cluster.get(f"{self.places()[vmid]}/config"))
+        return {key: self.mark(host, self.path(volid)) for key, volid in disks if holds_a_mark(key, volid)}
+
+    def datasets(self, host: str, below: str) -> list[str]:
+        return self.cluster.run(host, "zfs", "list", "-H", "-r", "-o", "name", below).decode().split()
+
+    def settings(self) -> dict[str, Any]:
+        """Return what the cluster has besides its guests."""
+        get = self.cluster.get
+        return {
+            "storages": {row["storage"]: _normalize(row) for row in get("/storage")},
+            "options": get("/cluster/options"),
+            "jobs": {row["id"]: (row["guest"], row.get("schedule")) for row in get("/cluster/replication")},
+            "rules": {row["rule"]: _normalize(row) for row in get("/cluster/ha/rules")},
+            "users": sorted(row["userid"] for row in get("/access/users")),
+            "acl": sorted(sorted(row.items()) for row in get("/access/acl")),
+        }
+
+    def in_maintenance(self, node: str) -> bool:
+        rows = self.cluster.get("/cluster/ha/status/current")
+        return any(row["type"] == "lrm" and row["node"] == node and "maintenance" in row["status"] for row in rows)
+
+    def boot_id(self, node: str) -> str:
+        return self.cluster.run(node, "cat", "/proc/sys/kernel/random/boot_id").decode()
+
+
+def differences(found: Any, expected: Any, place: str = "") -> Iterator[str]:
+    """Return one line for each value that differs."""
+    if isinstance(found, Guest) and isinstance(expected, Guest):
+        found, expected = asdict(found), asdict(expected)
+    if isinstance(found, dict) and isinstance(expected, dict):
+        for key in found | expected:
+            yield from differences(found.get(key), expected.get(key), f"{place} {key}")
+    elif found != expected:
+        yield f"{place.strip()}: {found!r}, expected {expected!r}"
+
+
+def dataset_path(dataset: str) -> str:
+    return f"/{dataset}/mark" if "subvol-" in dataset.rpartition("/")[2] else f"/dev/zvol/{dataset}"
+
+
+def _normalize(row: Mapping[str, Any]) -> dict[str, list[str]]:
+    """Proxmox VE prints lists in any order, and the digest is that of the whole file."""
+    return {key: sorted(str(value).split(",")) for key, value in row.items() if key != "digest"}

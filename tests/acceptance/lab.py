@@ -1,0 +1,50 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The lab as a test cluster. Only the shell, the power and the container template differ from a genuine one."""
+
+from __future__ import annotations
+
+from pve_lab.handout import environment
+from tests.acceptance.cluster import Cluster, ClusterError
+from tests.integration.harness import Lab
+
+_STORAGES = {
+    "local": {"type": "dir", "path": "/var/lib/vz", "content": "iso,vztmpl,backup"},
+    "tank": {"type": "zfspool", "pool": "tank/vm", "sparse": True},
+    "shared": {"type": "dir", "path": "/mnt/shared", "content": "images", "shared": True},
+}
+CLUSTER_FILE = {
+    "node_defaults": {"updates": {"pve-manager": "9.2.12"}},
+    "nodes": ["pve1", "pve2", "pve3"],
+    "storages": _STORAGES,
+    "others": {"backup": {"address": "192.0.2.9", "pools": {"tank": "1T"}}},
+    "remote": {"name": "far", "nodes": ["far1"], "storages": _STORAGES},
+}
+
+
+class LabCluster(Cluster):
+    def __init__(self, lab: Lab) -> None:
+        super().__init__(environment(lab.info, lab.speed), {node: {} for node in lab.info["nodes"]})
+        self.lab = lab
+        self.speed = lab.speed
+
+    @property
+    def version(self) -> str:
+        return f"the lab as {super().version}"
+
+    def run(self, host: str, *words: str, data: bytes = b"") -> bytes:
+        # The lab takes the input of a program as its last argument.
+        argv = [*words, data.decode("latin-1")] if data else list(words)
+        done = self.lab.control("POST", "/shell", {"node": host, "argv": argv})
+        if done["exit"]:
+            raise ClusterError(f"{' '.join(words)} failed on {host}: {done['output']}")
+        return str(done["output"]).encode("latin-1")
+
+    def build_template(self, node: str, path: str) -> None:
+        self.run(node, "dd", f"of={path}", data=b"template")
+
+    def has_power_switch(self, node: str) -> bool:
+        return True
+
+    def power(self, node: str, state: str) -> None:
+        self.lab.control("POST", "/node", {"node": node, "action": f"power-{state}"})

@@ -1,0 +1,244 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The storages and guests that the suite creates, and their removal."""
+
+from __future__ import annotations
+
+import secrets
+from contextlib import suppress
+from functools import cached_property
+from typing import Any
+
+from tests.acceptance.cluster import Cluster, ClusterError
+from tests.acceptance.judge import BLOCK, Judge, block_with, disks_of, holds_a_mark
+
+IDS = range(9100, 9200)
+DRILL_IDS = range(9_009_100, 9_009_200)
+NAME = "acceptance"
+"""The tag of the suite's guests. Its storages, datasets, rules and accounts have names that start with it."""
+FILES = f"{NAME}-files"
+FILES_PATH = f"/var/lib/pve-{NAME}"
+DISK_GIB = 0.0078125
+
+# The whole operating system of a VM. It reads and writes its disk, as a boot does. Then it sleeps until the ACPI power
+# button is pressed, and powers off.
+_SYSTEM = bytes.fromhex(
+    "31c0 8ec0 bb0080"  # the buffer is at 0:8000
+    "be2c01 b82002 b90100 b600 cd13 4e 75f3"  # int 0x13, 300 times: read 16 KiB
+    "b80103 b111 cd13"  # int 0x13: write sector 17, after the mark
+    "fb"  # sti
+    "ba0206 b80001 ef"  # out 0x602, 0x100: enable the power button
+    "f4"  # hlt
+    "ba0006 ed f6c401 74f6"  # in 0x600: back to hlt unless it was pressed
+    "ba0406 b80020 ef"  # out 0x604, 0x2000: power off
+)
+_BOOT_SECTOR = _SYSTEM.ljust(510, b"\0") + b"\x55\xaa"
+_BOOT_S = 8
+"""A VM misses the power button until its firmware has started that system."""
+_VM = {"memory": 64, "kvm": 0, "cpu": "qemu64", "vga": "none", "tablet": 0, "boot": "order=virtio0"}
+
+
+class Unsuitable(Exception):
+    """The suite must not or cannot run on this cluster."""
+
+
+class Stage:
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster = cluster
+        self.judge = Judge(cluster)
+        self.nodes = cluster.nodes
+
+    def refuse_other_guests(self) -> None:
+        """:raises Unsuitable: the cluster has a guest that the suite has not created, or is not complete."""
+        # Without it, the list of guests would be incomplete.
+        if "VM.Audit" not in self.cluster.get("/access/permissions", path="/vms").get("/vms", {}):
+            raise Unsuitable("The token cannot see all guests. Use one of root@pam without privilege separation.")
+        for row in self.cluster.get("/nodes"):
+            if row["status"] != "online":
+                raise Unsuitable(f"Node {row['node']} is {row['status']}. Start it.")
+            if row["node"] not in self.cluster.hosts:
+                raise Unsuitable(f"Node {row['node']} is not in the inventory. Add it to the group pve_nodes.")
+        others = [vmid for vmid, place in self.judge.places().items() if not self._is_own(vmid, place)]
+        if others:
+            raise Unsuitable(
+                f"The cluster has guests that the suite has not created: {', '.join(map(str, sorted(others)))}."
+                " The suite restarts nodes and cuts their power, so use a test cluster without guests."
+            )
+
+    def _is_own(self, vmid: int, place: str) -> bool:
+        if vmid not in IDS and vmid not in DRILL_IDS:
+            return False
+        config = self.cluster.get(f"{place}/config")
+        on_own_storage = any(volid.startswith(NAME) for _key, volid in disks_of(config))
+        return on_own_storage or NAME in config.get("tags", "").split(";")
+
+    def pools_of(self, host: str) -> set[str]:
+        with suppress(ClusterError):
+            return set(self.cluster.run(host, "zpool", "list", "-H", "-o", "name").decode().split())
+        return set()
+
+    @cached_property
+    def dataset(self) -> str | None:
+        """The parent of the suite's datasets; None if no ZFS pool is on all nodes."""
+        pools = set.intersection(*map(self.pools_of, self.nodes))
+        return f"{max(pools)}/{NAME}" if pools else None
+
+    @cached_property
+    def shared(self) -> str | None:
+        """A shared storage that keeps disks in files, if the cluster has one."""
+        for row in sorted(self.cluster.get("/storage"), key=lambda row: row["storage"]):
+            usable = not row.get("disable") and not row.get("nodes") and "images" in row["content"]
+            if usable and row.get("shared") and "path" in row:
+                return str(row["storage"])
+        return None
+
+    @cached_property
+    def survives_a_node(self) -> bool:
+        """Whether the others keep their quorum without one node. Otherwise HA would fence them."""
+        return len(self.nodes) > 2 or bool(self.cluster.get("/cluster/config/qdevice"))
+
+    def add_storage(self, storage: str, dataset: str) -> None:
+        """:param dataset: below :attr:`dataset`. It may have another storage ID already."""
+        pool = f"{self.dataset}/{dataset}"
+        for node in self.nodes:
+            self.cluster.run(node, "zfs", "create", "-p", pool)
+        options = {"type": "zfspool", "pool": pool, "sparse": 1, "content": "images,rootdir"}
+        self.cluster.change("POST", "/storage", storage=storage, **options)
+
+    def add_files(self) -> None:
+        """Add a storage with a container template on the first node."""
+        options = {"type": "dir", "path": FILES_PATH, "content": "vztmpl,import", "nodes": self.nodes[0]}
+        self.cluster.change("POST", "/storage", storage=FILES, **options)
+        # Proxmox VE creates the folders when it activates the storage.
+        self.cluster.get(f"/nodes/{self.nodes[0]}/storage/{FILES}/content")
+        self.cluster.build_template(self.nodes[0], f"{FILES_PATH}/template/cache/{NAME}.tar.gz")
+
+    @cached_property
+    def bridge(self) -> str:
+        rows = self.cluster.get(f"/nodes/{self.nodes[0]}/network", type="any_bridge")
+        return str(min(row["iface"] for row in rows))
+
+    def create_vm(self, vmid: int, name: str, storage: str, **options: Any) -> str:
+        """Create a stopped VM, by default on the first node, and return its API path."""
+        config = _VM | {"virtio0": f"{storage}:{DISK_GIB},format=raw", "net0": f"virtio,bridge={self.bridge}"}
+        return self._create("qemu", vmid, name=name, **config | options)
+
+    def create_container(self, vmid: int, name: str, storage: str, **options: Any) -> str:
+        """Create a stopped container with a mount point on the first node, and return its API path."""
+        config = {
+            "ostemplate": f"{FILES}:vztmpl/{NAME}.tar.gz",
+            "ostype": "unmanaged",
+            "unprivileged": 1,
+            "memory": 32,
+            "rootfs": f"{storage}:0.125",
+            "mp0": f"{storage}:0.125,mp=/data,backup=1",
+            "net0": f"name=eth0,bridge={self.bridge}",
+        }
+        return self._create("lxc", vmid, hostname=name, **config | options)
+
+    def _create(self, kind: str, vmid: int, node: str | None = None, **config: Any) -> str:
+        collection = f"/nodes/{node or self.nodes[0]}/{kind}"
+        self.cluster.change("POST", collection, vmid=vmid, tags=NAME, **config)
+        self.write_marks(vmid)
+        return f"{collection}/{vmid}"
+
+    def write_marks(self, vmid: int) -> None:
+        """Write a new mark to each disk, which no other disk has."""
+        place = self.judge.places()[vmid]
+        for key, volid in disks_of(self.cluster.get(f"{place}/config")):
+            if holds_a_mark(key, volid):
+                self.write_mark(place.split("/")[2], self.judge.path(volid), f"{vmid} {key} {secrets.token_hex(4)}")
+
+    def write_mark(self, node: str, path: str, mark: str) -> None:
+        data = block_with(mark)
+        if not path.endswith("/mark"):
+            data = (_BOOT_SECTOR + data)[:BLOCK]
+        self.cluster.run(node, "dd", f"of={path}", "conv=notrunc,fsync", "status=none", data=data)
+
+    def start(self, *places: str) -> None:
+        for place in places:
+            self.cluster.change("POST", f"{place}/status/start")
+        for place in places:
+            if "/qemu/" in place:
+                self.wait_for_boot(place)
+
+    def wait_for_boot(self, place: str) -> None:
+        self.cluster.wait(
+            f"the boot of {place}", lambda: self.cluster.get(f"{place}/status/current")["uptime"] > _BOOT_S
+        )
+
+    def replicate(self, vmid: int, target: str) -> None:
+        # Runs that nobody has asked for would change the replicas while they are judged.
+        job = {"id": f"{vmid}-0", "type": "local", "target": target, "schedule": "*-01-01 00:00"}
+        self.cluster.change("POST", "/cluster/replication", **job)
+
+    def wait_for_replicas(self) -> None:
+        def done() -> bool:
+            jobs = [job for node in self.nodes for job in self.cluster.get(f"/nodes/{node}/replication")]
+            return all(job.get("last_sync") and not job.get("pid") for job in jobs)
+
+        self.cluster.wait("the first run of the replication jobs", done)
+
+    def add_to_ha(self, *vmids: int) -> None:
+        for vmid in vmids:
+            self.cluster.change("POST", "/cluster/ha/resources", sid=f"vm:{vmid}", state="started")
+        self.wait_for_ha()
+
+    def wait_for_ha(self) -> None:
+        def settled() -> bool:
+            rows = self.cluster.get("/cluster/ha/status/current")
+            services = [row for row in rows if row["type"] == "service"]
+            active = {row["node"] for row in rows if row["type"] == "lrm" and "active" in row["status"]}
+            return all(row.get("crm_state") == row["state"] == "started" and row["node"] in active for row in services)
+
+        self.cluster.wait("the HA manager", settled)
+
+    def remove_guests(self, *vmids: int) -> None:
+        """Remove guests with their HA rules, replication jobs and replicas."""
+        change, get = self.cluster.change, self.cluster.get
+        places = {vmid: place for vmid, place in self.judge.places().items() if vmid in vmids}
+        for rule in get("/cluster/ha/rules"):
+            if any(int(sid.partition(":")[2]) in places for sid in rule["resources"].split(",")):
+                change("DELETE", f"/cluster/ha/rules/{rule['rule']}")
+        for row in get("/cluster/ha/resources"):
+            if int(row["sid"].partition(":")[2]) in places:
+                change("DELETE", f"/cluster/ha/resources/{row['sid']}")
+        for job in get("/cluster/replication"):
+            if job["guest"] in places:
+                change("DELETE", f"/cluster/replication/{job['id']}", force=1)
+        # Linked clones have higher IDs than their templates.
+        for vmid in sorted(places, reverse=True):
+            self._remove_guest(vmid, places[vmid])
+        for node in self.nodes if self.dataset else ():
+            for dataset in self._own_datasets(node):
+                if any(f"-{vmid}-" in dataset for vmid in vmids):
+                    self.cluster.run(node, "zfs", "destroy", "-r", dataset)
+
+    def _remove_guest(self, vmid: int, place: str) -> None:
+        config = self.cluster.get(f"{place}/config")
+        if "lock" in config:
+            self.cluster.run(place.split("/")[2], "qm" if "/qemu/" in place else "pct", "unlock", str(vmid))
+        if config.get("protection"):
+            self.cluster.change("PUT", f"{place}/config", protection=0)
+        if self.cluster.get(f"{place}/status/current")["status"] != "stopped":
+            self.cluster.change("POST", f"{place}/status/stop")
+        self.cluster.change("DELETE", place, purge=1)
+
+    def _own_datasets(self, node: str) -> list[str]:
+        with suppress(ClusterError):
+            return self.judge.datasets(node, str(self.dataset))
+        return []
+
+    def remove_storages(self, prefix: str) -> None:
+        for row in self.cluster.get("/storage"):
+            if row["storage"].startswith(prefix):
+                self.cluster.change("DELETE", f"/storage/{row['storage']}")
+
+    def clear(self) -> None:
+        """Remove all guests, storages and datasets of the suite, also those of a run that was interrupted."""
+        self.remove_guests(*(vmid for vmid, place in self.judge.places().items() if self._is_own(vmid, place)))
+        self.remove_storages(NAME)
+        self.cluster.run(self.nodes[0], "rm", "-rf", FILES_PATH)
+        for node in self.nodes:
+            if self.dataset and self._own_datasets(node):
+                self.cluster.run(node, "zfs", "destroy", "-r", self.dataset)

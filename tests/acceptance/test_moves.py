@@ -1,0 +1,59 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Guests move between nodes."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from tests.acceptance.stage import NAME
+from tests.acceptance.user import role_example
+from tests.acceptance.usual_guests import WEB
+
+EXTRA = 9110
+
+
+@pytest.mark.covers("migrate")
+def test_migrate_moves_a_running_vm_with_its_newest_data(cluster, stage, user, judge):
+    target = cluster.nodes[-1]
+    stage.start(stage.create_vm(EXTRA, "billing-db", NAME))
+    before = judge.guests()
+    user.playbook(f"migrate -e guest=billing-db -e target={target}", "migrate")
+    assert judge.guests() == before | {EXTRA: replace(before[EXTRA], node=target)}
+    assert not [name for name in judge.datasets(cluster.nodes[0], stage.dataset) if f"-{EXTRA}-" in name]
+
+
+@pytest.mark.covers("evacuate_node", "status")
+def test_evacuate_node_empties_a_node_and_brings_the_guests_back(cluster, guests, user, judge):
+    node = cluster.nodes[0]
+    user.playbook(f"evacuate_node -e node={node}", "drain")
+    drained = judge.guests()
+    assert {vmid: replace(guest, node=node) for vmid, guest in drained.items()} == guests
+    assert node not in {guest.node for guest in drained.values()}
+    assert drained[WEB].node in guests[WEB].replicas
+    assert "state=returned" in user.playbook("status", "audit")
+
+    user.playbook(f"evacuate_node -e node={node} -e state=returned", "drain")
+    assert judge.guests() == guests
+    assert "state=returned" not in user.run("status")
+
+
+@pytest.mark.covers("role drain_node")
+def test_the_role_drain_node(cluster, stage, guests, user, judge):
+    node, maintenance = cluster.nodes[-1], stage.survives_a_node
+    stage.start(stage.create_vm(EXTRA, "extra", stage.shared or NAME, node=node))
+    before = judge.guests()
+    user.grant("drain", "stop", *(["maintenance"] if maintenance else []))
+    user.thrice(user.role("drain_node", name=node, maintenance=maintenance, report=None))
+    drained = judge.guests()
+    assert drained[EXTRA].node != node
+    assert drained == before | {EXTRA: replace(before[EXTRA], node=drained[EXTRA].node)}
+    assert judge.in_maintenance(node) == maintenance
+
+    tasks = role_example("drain_node", 1)
+    tasks[0]["vars"]["drain_node_name"] = node
+    user.thrice(user.write("return.yml", [{"hosts": "localhost", "gather_facts": False, "tasks": tasks}]))
+    assert judge.guests() == before
+    assert not judge.in_maintenance(node)

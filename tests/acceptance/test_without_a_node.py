@@ -1,0 +1,60 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A node loses its power. This file comes last, because an unfinished recovery would block other work."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from tests.acceptance.judge import dataset_path
+from tests.acceptance.usual_guests import FILES, SHOP, UEFI, WEB
+
+
+@pytest.fixture
+def doomed(cluster):
+    """The node that loses its power. It is on again after the test."""
+    node = cluster.nodes[0]
+    if not cluster.has_power_switch(node):
+        pytest.skip(f"the inventory has no acceptance_power_off and acceptance_power_on for {node}")
+    yield node
+    if not is_online(cluster, node):
+        power_on(cluster, node)
+
+
+def is_online(cluster, node):
+    return any(row["name"] == node and row.get("online") for row in cluster.get("/cluster/status"))
+
+
+def power_on(cluster, node):
+    cluster.power(node, "on")
+    cluster.wait(f"the API of {node}", lambda: cluster.get(f"/nodes/{node}/status"))
+    cluster.wait(f"the status of {node}", lambda: {row["status"] for row in cluster.get("/nodes")} == {"online"})
+
+
+@pytest.mark.covers("recover_node")
+def test_recover_node_starts_the_replicas_and_keeps_what_the_dead_node_wrote(
+    cluster, stage, guests, doomed, user, judge
+):
+    survivor = cluster.nodes[1]
+    user.grant("recovery")
+    stage.write_marks(WEB)
+    not_replicated = judge.guests()[WEB].marks["virtio0"]
+    cluster.power(doomed, "off")
+    cluster.wait(f"{doomed} to be offline", lambda: not is_online(cluster, doomed))
+    if stage.survives_a_node:
+        cluster.wait("HA to start its guest", lambda: getattr(judge.guests().get(SHOP), "status", "") == "running")
+    command = f"recover_node -e node={doomed} -e exclude={UEFI}"
+    votes = "" if stage.survives_a_node else "-e lower_expected_votes=true"
+    user.playbook(f"{command} -e powered_off={doomed} {votes}", "recovery")
+    assert judge.guests() == {vmid: replace(guests[vmid], node=survivor, replicas=[]) for vmid in (WEB, FILES, SHOP)}
+
+    power_on(cluster, doomed)
+    user.playbook(f"recover_node -e node={doomed} -e state=returned", "recovery")
+    after = judge.guests()
+    assert after == guests | {SHOP: replace(guests[SHOP], node=after[SHOP].node)}
+    kept = [name for name in judge.datasets(doomed, stage.dataset) if "/kept-" in name]
+    assert not_replicated in [judge.mark(doomed, dataset_path(name)) for name in kept]
+    stage.wait_for_replicas()
+    assert judge.marks_on(survivor, WEB) == guests[WEB].marks
