@@ -232,7 +232,7 @@ def _acceptance() -> Iterator[Step]:
 
 
 def _real() -> Iterator[Step]:
-    yield replace(_pytest("real programs: pytest tests/real", "real"), beside=600)
+    yield replace(_pytest("real programs: pytest tests/real", "real"), beside=900)
 
 
 def _pytest(title: str, name: str) -> Step:
