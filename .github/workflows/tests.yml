@@ -68,3 +68,19 @@ jobs:
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: make bench
+
+  chaos:
+    name: Chaos with new seeds, ${{ matrix.options }}
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix:
+        options: [--others, --safeguards]
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-python@v5
+        with:
+          python-version: "3.13"
+      - run: sh tools/enter.sh dev python -m tests.chaos --runs 5000 --new-seeds ${{ matrix.options }}

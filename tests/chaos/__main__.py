@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 import argparse
+import random
 import sys
 import time
 from collections import Counter
@@ -20,11 +21,15 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m tests.chaos", description=__doc__)
     parser.add_argument("--runs", type=int, default=1000)
     parser.add_argument("--seed", type=int, default=0, help="the first seed")
+    parser.add_argument("--new-seeds", action="store_true", help="draw the first seed, and print it")
     parser.add_argument("--show", action="store_true", help="print what happened in each run")
     parser.add_argument("--calm", action="store_true", help="without any fault")
     parser.add_argument("--safeguards", action="store_true", help="with strict placement rules and backup jobs")
     parser.add_argument("--others", action="store_true", help="with HA that balances, and people who shut nodes down")
     options = parser.parse_args()
+    if options.new_seeds:
+        options.seed = random.randrange(10**8, 10**9)
+        print(f"To repeat this: --runs {options.runs} --seed {options.seed}", flush=True)
     began, found = time.process_time(), Counter[str]()
     for seed in range(options.seed, options.seed + options.runs):
         case = with_safeguards(draw(seed)) if options.safeguards else draw(seed)

@@ -219,9 +219,11 @@ def vm_resume(call: Call) -> str:
     return _command(call, "resume")
 
 
-@route("POST", "/nodes/{node}/qemu/{vmid}/status/suspend", NODE, VMID, opt("skiplock", "boolean"), permission=POWER,
-       protected=True)  # fmt: skip
+@route("POST", "/nodes/{node}/qemu/{vmid}/status/suspend", NODE, VMID, opt("skiplock", "boolean"),
+       opt("todisk", "boolean"), opt("statestorage"), permission=POWER, protected=True)  # fmt: skip
 def vm_pause(call: Call) -> str:
+    if call.get("todisk"):
+        raise Die("the lab does not simulate hibernation")
     return _command(call, "pause")
 
 

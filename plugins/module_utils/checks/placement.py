@@ -13,13 +13,12 @@ from ..model.placement import APART, PlacementRule
 from ..model.propstring import natural
 from ..model.quantity import few
 from ..model.state import ClusterState
-from .finding import Finding, Kind, Severity
+from .finding import Finding, Kind, Severity, finding
 from .scope import Scope
 
 STRICT = Kind("placement-strict", Severity.BLOCK, "choose another node, move the other guests too, or change the rule")
 YIELDS = Kind("placement-preferred", Severity.WARN, "a return, or the end of an upgrade, makes it hold again")
 BROKEN = Kind("placement-broken", Severity.WARN, "make the moves that preflight returns as repair")
-AWAY = Kind("placement-away", Severity.WARN)
 GONE = Kind("placement-guest-gone", Severity.WARN, "correct the rule; the playbook export does that with update=true")
 
 
@@ -76,7 +75,9 @@ def _guests(rule: PlacementRule, state: ClusterState) -> list[Guest]:
 
 
 def away_from_home(guest: Guest, home: str) -> Finding:
-    return AWAY.found(
+    return finding(
+        Severity.WARN,
+        "placement-away",
         f"{guest.label} is on {guest.node}, although a rule keeps it at home on {home}",
         f"do not run Terraform before it is back: finish the work, or migrate it to {home}",
         guest=guest.vmid,

@@ -9,6 +9,7 @@ its lock is respected, and records stay in their nested pools until it has gone.
 
 from __future__ import annotations
 
+import random
 from collections.abc import Mapping
 
 from ..model.record import (
@@ -35,14 +36,14 @@ TRIES = 4
 
 def put_to_rest(store: PoolStore, mine: Revision, comments: Mapping[str, str], now: int) -> None:
     """Move a revision that this run has just written and read back. :param comments: as they were read then."""
-    for _attempt in range(TRIES):
+    for attempt in range(TRIES):
         others = locks(comments, now)
         if any(now - lock.updated > BUSY_S for lock in others.values()):
             return
         if not others and _move_under_lock(store, mine, now):
             return
         # Two runs that have seen each other's locks must not try again at the same moment.
-        store.session.clock.sleep(0.5 + sum(mine.text.encode()) % 16 / 8)
+        store.session.clock.sleep(random.Random(f"{attempt} {mine.text}").uniform(0.5, 2.5))
         comments = store.read()
 
 
