@@ -112,8 +112,7 @@ releases:
         A running container with a device of its node no longer moves, unless you
         accept ``container-device``.
       - Playbooks and roles find the host of a node by its name with any domain, by
-        its address, or by its certificate (new module ``node_hosts``). A playbook
-        that matches no host fails.
+        its address, or by its certificate. A playbook that matches no host fails.
       - Playbooks refuse a variable that should limit their work and would be ignored,
         such as ``guests`` for ``evacuate_node``.
       - The headline of a report is one sentence, also after a long error.
@@ -402,9 +401,6 @@ releases:
     - description: Move disks of a virtual machine or container to another storage
       name: move_disk
       namespace: ''
-    - description: Find the inventory hosts of the nodes
-      name: node_hosts
-      namespace: ''
     - description: Internal \- find the inventory hosts of the nodes
       name: node_hosts_info
       namespace: ''
@@ -539,4 +535,76 @@ releases:
       - description: Return the kernel that a node will boot
         name: next_kernel
         namespace: null
+    release_date: '2026-12-26'
+  1.1.0:
+    changes:
+      bugfixes:
+      - A VM that stays paused after its move is resumed. If that fails, so does each
+        later run, and ``status`` names it.
+      - A node that is being shut down is no target, and guests are found again after
+        HA has started them elsewhere.
+      - A password works with proxmoxer 1.2, and ``ANSIBLE_DISPLAY_TRACEBACK=error``
+        works in the playbooks.
+      - Checks know pending changes, mapped devices that other guests hold, fleecing
+        storages, and EFI disks that cannot move live.
+      - If ansible-core lacks a private part that the collection needs, the first
+        task says so, before any change.
+      - Offsite copies that a moved disk ends are reported, and an added disk is copied
+        at once.
+      - 'apply - a storage that the file leaves out is no longer emptied and removed;
+        that needs ``state: absent``. Backup jobs and ``vmstatestorage`` follow a
+        new storage ID.'
+      - apply, drift - refuse the file of another cluster, and one with a repeated
+        key. A deleted guest is one drifted item.
+      - apply, replication_job - the last replica of a guest whose node is offline
+        is not removed.
+      - evacuate_node, drain_node - without ``maintenance``, refuse at the start if
+        an HA rule would bring a guest back.
+      - move_disk, drain_storage, apply - a new storage ID is refused before the shutdown
+        if a privilege is missing, a container has ``protection``, or HA rebalances
+        guests. After a failed write, the error says what the configuration has.
+      - move_disk, drain_storage, migrate, apply - an encrypted disk only moves to
+        a place without encryption if ``disk-decrypted`` is accepted. This needs the
+        node in the inventory.
+      - recover_node, audit - no longer crash when they list the processes of a node
+        over SSH.
+      - rolling_upgrade - installs the version in ``goal``, finds nodes with another
+        name in the inventory, and changes no role while nodes of 8 and 9 are mixed.
+      deprecated_features:
+      - export_info - the options ``dest`` and ``overwrite``. Use the module ``export``.
+      minor_changes:
+      - Live migrations leave out connection tracking where the firewall is off, and
+        estimates learn from earlier moves.
+      - 'Placement rules - ``keep: home`` brings guests back after any work, and ``ha``
+        also keeps a rule in HA. Plans warn before they leave a guest of Terraform
+        on another node.'
+      - The playbook ``replicate`` keeps the data of a guest on a set of nodes.
+      - '``make acceptance`` tries each playbook on your own test cluster.'
+      - apply - plans all steps before the first. With ``plan`` it takes no other
+        steps. It has ``report`` and the webhook, and in a terminal it asks before
+        it stops or removes something.
+      - export - ``update=true`` takes the changes of a cluster into an existing file,
+        and keeps its comments. It needs ruamel.yaml.
+      - rolling_upgrade - a node is only back with the links, ports, paths and ZFS
+        devices that it had, and does not restart into a kernel without its DKMS modules.
+      - rolling_upgrade - later nodes get the first node's versions of the hypervisor.
+        ``save_versions`` and ``versions`` carry them to another cluster.
+      - rolling_upgrade, evacuate_node - unfinished work only continues with its proofs,
+        rules, ``max_pause`` and own tasks, unless ``drop_safeguards`` names them.
+      release_summary: Fixes for what genuine clusters have shown. Update all controllers
+        of a cluster together, because 1.0.0 cannot read the new record, and run ``api_access``
+        again for existing tokens.
+      security_fixes:
+      - A rehearsal refuses ``rsync``, ``scp`` and ``sftp`` on the controller, and
+        so ``ansible.posix.synchronize``.
+      - No redirect to another host is followed. It would get the ticket.
+      - offsite_copies - copies have no device on the offsite server, which would
+        activate the LVM and RAID inside them.
+    fragments:
+    - 1.1.0.yml
+    modules:
+    - description: Write a cluster to a file of variables, or take its changes into
+        that file
+      name: export
+      namespace: ''
     release_date: '2026-12-26'

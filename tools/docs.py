@@ -10,9 +10,11 @@ import shutil
 import subprocess
 import sys
 from collections.abc import Callable, Iterable, Iterator
+from functools import partial
 from pathlib import Path
 
 from tools.area import AREA, CHECKOUT, COLLECTIONS, link
+from tools.links import for_sphinx, labels
 from tools.privileges import table
 from tools.tree import sync
 
@@ -54,6 +56,9 @@ def main() -> int:
     (FOLDER / "rst").mkdir(mode=0o755, exist_ok=True)
     if not _run("antsibull-docs", "--config-file", "antsibull-docs.cfg", "collection", *pages, "pve.mobility"):
         return 1
+    to_references = partial(for_sphinx, known=labels())
+    for guide in (FOLDER / "rst" / "docsite").glob("*.rst"):
+        _change(guide, to_references)
     _change(FOLDER / "rst" / "index.rst", _start_page)
     _change(FOLDER / "rst" / "docsite" / "findings.rst", _list_findings)
     noted = FOLDER / "warnings.txt"

@@ -35,16 +35,16 @@ Run a playbook by its name, and set its variables with ``-e``. All playbooks sup
 * In the inventory, put the name of the playbook in front: ``migrate_parallel``. ``evacuate_node`` takes the variables
   of its role, ``drain_node``. A name without a prefix works there too, with a warning: other playbooks would read it.
 * The connection comes from the environment, as on the page
-  :ref:`Install <ansible_collections.pve.mobility.docsite.install>`, or from the variables ``pve_api_host``,
+  `Install <install.rst>`__, or from the variables ``pve_api_host``,
   ``pve_api_user``, ``pve_api_token_id``, ``pve_api_token_secret`` and ``pve_ca_path``.
 * Each playbook names the features that its token needs. ``api_access`` grants them.
 * ``pve_hosts`` selects the inventory hosts that represent clusters, by default ``localhost``. See
-  :ref:`Many clusters <ansible_collections.pve.mobility.docsite.scale>`.
+  `Many clusters <scale.rst>`__.
 * Lists can be separated by commas. Singular and plural are the same variable: ``target=pve2``, ``targets=pve2,pve3``.
   ``to`` is another name for ``targets``.
 * A variable that should limit the work, such as ``guests`` or ``max_down``, is obeyed or refused, never ignored.
 * A misspelt variable is refused with a suggestion. If it is really for something else, set the suggested one too.
-* For ``pve_notify_url``, see :ref:`Notifications <ansible_collections.pve.mobility.docsite.notifications>`.
+* For ``pve_notify_url``, see `Notifications <notifications.rst>`__.
 
 .. contents::
    :local:
@@ -105,7 +105,7 @@ def _entries(listed: str) -> dict[str, tuple[str, str]]:
     for line in re.sub(r"\n {4,}", " ", listed).splitlines():
         if entry := _ENTRY.fullmatch(line):
             default = ""
-            text = re.sub(r"(?<=as in )the module (\w+)", r":ansplugin:`\1 <pve.mobility.\1#module>`", entry[2])
+            text = re.sub(r"(?<=as in )the module (\w+)", r"`\1 <../../../plugins/modules/\1.py>`__", entry[2])
             for name, own in reversed(re.findall(r"(\w+)(?: \(([^()]*)\))?", entry[1])):
                 default = own or default
                 found[name] = (default.strip("[]"), text.removesuffix(" (list)"))

@@ -43,7 +43,7 @@ def page() -> str:
         "",
         "``zfs_info`` runs on a node as root, over SSH, and does not use the API.",
         "``upgrade_report`` only uses files on the controller. See",
-        ":ref:`Security <ansible_collections.pve.mobility.docsite.security>`.",
+        "`Security <security.rst>`__.",
         "",
     ]
     return features + "\n".join(parts).rstrip() + "\n"

@@ -14,11 +14,13 @@ import pytest
 import yaml
 
 from tools.area import CHECKOUT
+from tools.links import for_sphinx, labels, targets
 
 MODULES = sorted((CHECKOUT / "plugins" / "modules").glob("*.py"))
 FRAGMENTS = CHECKOUT / "plugins" / "doc_fragments"
 SITE = CHECKOUT / "docs" / "docsite"
 PAGES = sorted((SITE / "rst").glob("*.rst"))
+LABELS = labels()
 # Words in the name of an option that say that it is a quantity, and those that say in what.
 QUANTITY = re.compile(r"(?<!on_)timeout|bwlimit|^rate$|max_age|_after$|start_for|^rpo$")
 UNIT = re.compile(r"seconds?|Unix time|KiB/s|MB/s|MiB|per cent|minutes", re.IGNORECASE)
@@ -102,10 +104,22 @@ def test_the_site_lists_each_page() -> None:
     assert sorted(listed) == [page.stem for page in PAGES]
 
 
-def test_each_reference_has_a_title_for_readers_of_the_repository() -> None:
-    """Only Sphinx replaces a bare label by the title of its page."""
-    bare = re.compile(r":(?:ref|ansplugin):`[^<`]*`")
-    assert [(page.name, found) for page in PAGES for found in bare.findall(page.read_text(encoding="utf-8"))] == []
+@pytest.mark.parametrize("page", PAGES, ids=lambda path: path.stem)
+def test_each_link_works_in_the_repository_and_on_the_site(page: Path) -> None:
+    text = page.read_text(encoding="utf-8")
+    assert re.findall(r":(?:ref|doc|ans\w+):`.*", text) == [], "only Sphinx knows these: see CONTRIBUTING.md"
+    assert [target for target in targets(text) if not (page.parent / target.partition("#")[0]).is_file()] == []
+    assert list(targets(for_sphinx(text, LABELS))) == []
+
+
+def test_links_become_references() -> None:
+    text = "`keys <security.rst#the-offsite-server>`__, `drain <../../../plugins/modules/drain.py>`__"
+    assert for_sphinx(text, LABELS) == (
+        ":ref:`keys <ansible_collections.pve.mobility.docsite.security.offsite>`,"
+        " :ansplugin:`drain <pve.mobility.drain#module>`"
+    )
+    with pytest.raises(KeyError):
+        for_sphinx("`gone <security.rst#no-such-heading>`__", LABELS)
 
 
 @pytest.mark.parametrize("module", MODULES, ids=lambda path: path.stem)
