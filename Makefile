@@ -18,7 +18,7 @@ PAIRS   ?= 3.11 core 3.12 core-2.20 3.12 core 3.13 core 3.13 core-2.22
 ENTER = @PYTHON='$(PYTHON)' sh tools/enter.sh
 ACCEPTANCE = env ACCEPTANCE_INVENTORY="$(INVENTORY)" ACCEPTANCE_COLLECTIONS="$(COLLECTIONS)"
 
-.PHONY: help demo lab acceptance acceptance-bench bench test test-all test-rest oldest matrix lint unit integration real zfs sanity molecule docs picture package format pins clean
+.PHONY: help demo lab acceptance acceptance-bench bench mutants test test-all test-rest oldest matrix lint unit integration real zfs sanity molecule docs picture package format pins clean
 
 help:  ## list the targets
 	@echo "make demo      show the upgrade of a simulated cluster with five nodes"
@@ -30,6 +30,7 @@ help:  ## list the targets
 	@echo "make oldest    test the modules with Python 3.11 and ansible-core 2.19"
 	@echo "make matrix    run module and sanity tests with each supported ansible-core   PAIRS='3.12 core-2.20'"
 	@echo "make bench     run the benchmarks and write build/bench.json   SECTIONS='drain upgrade'"
+	@echo "make mutants   change each guard of an irreversible step, and expect a test to fail   FILES=recovery"
 	@echo "make docs      build the documentation as HTML in build/docs"
 	@echo "make lint | unit   run a part of make test"
 	@echo "make integration | real | zfs | sanity | molecule | package   run a part of make test-rest"
@@ -54,6 +55,9 @@ acceptance-bench:
 
 bench:
 	$(ENTER) dev python -m tests.bench $(SECTIONS)
+
+mutants:
+	$(ENTER) mutants python -m tests.mutants $(FILES)
 
 test:
 	$(ENTER) dev python -m tools.check lint unit

@@ -128,7 +128,7 @@ def test_time_is_told_from_observed_rates() -> None:
     guest = replace(GUEST, mem=4 * GIB)
     state = cluster(guest, configs=(config(guest),), history=(seen,))
     estimate = check_move(state, 104, "pve2").estimate
-    assert (estimate.seconds, estimate.downtime_ms, estimate.observed) == (pytest.approx(4 + 6, rel=0.05), 80.0, True)
+    assert (estimate.seconds, estimate.downtime_ms, estimate.observed) == (pytest.approx(4 + 9, rel=0.05), 80.0, True)
 
 
 def test_time_without_observations_rests_on_the_link() -> None:

@@ -61,31 +61,42 @@ def make_way(run: Recovery, guest: Guest, *, old: NodeDisks, live: NodeDisks, di
     """
     if guest.lock == "migrate" or guest.hastate in MOVING:
         raise TaskFailed("It is migrating, perhaps onto these disks. Run this again afterwards.")
-    sources, now = live.disks_of(guest.vmid), run.records.now()
-    disks = old.disks_of(guest.vmid) if guest.vmid in old.unsaved else []
-    _require_pools(old, [*disks, *sources])
-    plans = [set_aside(disk, live.datasets.get(disk.name), discard=discard, now=now) for disk in disks]
+    live_disks = live.disks_of(guest.vmid)
+    old_disks = old.disks_of(guest.vmid) if guest.vmid in old.unsaved else []
+    _require_pools(old, [*old_disks, *live_disks])
+    now = run.records.now()
+    plans = [set_aside(disk, live.datasets.get(disk.name), discard=discard, now=now) for disk in old_disks]
+    needs = _require_space(run, guest, old, plans, live_disks if replicated else [])
     # An interrupted run may have left the reservation of a kept volume.
-    kept = old.kept_of(guest.vmid)
-    freed = [(plan.dataset, -plan.freed) for plan in plans] + [(item.name, -item.unused_reservation) for item in kept]
-    gone = {plan.dataset for plan in plans if plan.commands}
-    whole = [disk for disk in sources if replicated and (disk.name in gone or disk.name not in old.datasets)]
-    if old.room.lacking(_needs(whole, freed)):
-        whole = _replicable(run, guest, whole)
-    if lack := old.room.lacking(_needs(whole, freed)):
-        raise TaskFailed(f"{old.node} lacks {gib(lack)} for a new copy. {_ways_to_space(guest, old, plans)}")
-    for item in kept:
+    for item in old.kept_of(guest.vmid):
         _execute(run, old.node, unreserve(item))
     for plan in plans:
         _execute(run, old.node, plan.commands)
         if not plan.generated:
             run.result.add_disk(guest.vmid, old.node, plan)
             run.result.notes += _why_kept(plan, old.node, discard=discard)
-    old.room.take(_needs(whole, freed))
+    old.room.take(needs)
 
 
-def _needs(whole: Sequence[Dataset], freed: Sequence[SpaceNeed]) -> list[SpaceNeed]:
-    return [*((disk.name, disk.replica_size) for disk in whole), *freed]
+def _require_space(
+    run: Recovery, guest: Guest, old: NodeDisks, plans: Sequence[OldDisk], replicated: Sequence[Dataset]
+) -> list[SpaceNeed]:
+    """Return what the plans and the next replication take and free. :raises TaskFailed: it does not fit."""
+    freed = [(plan.dataset, -plan.freed) for plan in plans]
+    freed += [(item.name, -item.unused_reservation) for item in old.kept_of(guest.vmid)]
+    out_of_the_way = {plan.dataset for plan in plans if plan.commands}
+    sent_in_full = [disk for disk in replicated if disk.name in out_of_the_way or disk.name not in old.datasets]
+    needs = _needs(sent_in_full, freed)
+    if old.room.lacking(needs):
+        # That costs a request, so it is only asked now.
+        needs = _needs(_replicable(run, guest, sent_in_full), freed)
+    if lack := old.room.lacking(needs):
+        raise TaskFailed(f"{old.node} lacks {gib(lack)} for a new copy. {_ways_to_space(guest, old, plans)}")
+    return needs
+
+
+def _needs(sent_in_full: Sequence[Dataset], freed: Sequence[SpaceNeed]) -> list[SpaceNeed]:
+    return [*((disk.name, disk.replica_size) for disk in sent_in_full), *freed]
 
 
 def _require_pools(old: NodeDisks, disks: Sequence[Dataset]) -> None:

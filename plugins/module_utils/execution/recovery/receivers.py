@@ -60,12 +60,19 @@ class WaitingReceivers:
             self.found[node] = waiting
 
     def _is_ours(self, item: StreamReceiver) -> bool:
-        return item.vmid in self._guests and (not item.dataset or item.dataset.rpartition("/")[0] in self._pools)
+        if item.vmid not in self._guests:
+            return False
+        if not item.dataset:
+            # Its zfs recv has not started yet, or has ended.
+            return True
+        return item.dataset.rpartition("/")[0] in self._pools
 
     def _has_sender(self, item: StreamReceiver, node: str, processes: Callable[[str], str]) -> bool:
         """Only the guest's own node sends its disks, unless it arrives from another cluster."""
         guest = self._run.state.guest(item.vmid)
-        if guest is None or (guest.node == node and guest.lock == "create"):
+        if guest is None:
+            return True
+        if guest.node == node and guest.lock == "create":
             return True
         if guest.node in self._run.state.offline:
             # Of another node that is offline, it is not known that it is off.
@@ -101,8 +108,8 @@ class WaitingReceivers:
         """Return those that were still there. :raises Lost: one has not gone."""
         run = self._run
         # The plan has taken its time: the IDs of processes are read again.
-        again = [(item, old) for item in receivers(self._processes(node)) for old in waiting if item.disk == old.disk]
-        alive = [item for item, old in again if item.pids[0] in old.pids]
+        judged = {(item.disk, pid) for item in waiting for pid in item.pids}
+        alive = [item for item in receivers(self._processes(node)) if (item.disk, item.pids[0]) in judged]
         pids = [pid for item in alive for pid in item.pids]
         if not pids:
             return []

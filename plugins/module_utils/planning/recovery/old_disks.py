@@ -54,11 +54,17 @@ def set_aside(old: Dataset, live: Dataset | None, *, discard: bool, now: int) ->
     lasting = {item.guid for item in live.snapshots if not item.time}
     pinned = tuple(item for item in old.snapshots if item.pinned and item.guid not in lasting)
     plan = OldDisk(dataset=old.name, beyond=old.beyond(base.name), since=base.time, pinned=pinned)
-    return plan if (discard or plan.beyond == 0) and not pinned else _renamed(old, plan, now)
+    if pinned:
+        return _renamed(old, plan, now)
+    if plan.beyond != 0 and not discard:
+        return _renamed(old, plan, now)
+    return plan
 
 
 def _only_generated(drive: Dataset) -> bool:
-    return drive.referenced <= CLOUDINIT_MOST and not any(item.pinned for item in drive.snapshots)
+    if drive.referenced > CLOUDINIT_MOST:
+        return False
+    return not any(item.pinned for item in drive.snapshots)
 
 
 def _renamed(old: Dataset, plan: OldDisk, now: int) -> OldDisk:

@@ -73,15 +73,20 @@ class SetBack:
         if self.disk.written != 0:
             names.append(f"kept-{now}")
             yield shlex.join(["zfs", "snapshot", f"{self.disk.name}@{names[-1]}"])
-        receive = shlex.join(["zfs", "receive", "-u", target])
-        newest = self.copy.snapshots[-1].name if self.copy else names.pop(0)
         if self.copy is None:
-            yield f"{shlex.join(['zfs', 'send', '-Lc', f'{self.disk.name}@{newest}'])} | {receive}"
+            newest = names.pop(0)
+            yield _stream(target, f"{self.disk.name}@{newest}")
+        else:
+            newest = self.copy.snapshots[-1].name
         if names:
-            changes = ["-I", f"@{newest}", f"{self.disk.name}@{names[-1]}"]
-            yield f"{shlex.join(['zfs', 'send', '-Lc', *changes])} | {receive}"
+            yield _stream(target, "-I", f"@{newest}", f"{self.disk.name}@{names[-1]}")
+            newest = names[-1]
         # A pipe only has the status of its receiver, which is content with a stream that ends between two snapshots.
-        yield shlex.join(["zfs", "list", "-H", "-o", "name", f"{target}@{names[-1] if names else newest}"])
+        yield shlex.join(["zfs", "list", "-H", "-o", "name", f"{target}@{newest}"])
+
+
+def _stream(target: str, *what: str) -> str:
+    return f"{shlex.join(['zfs', 'send', '-Lc', *what])} | {shlex.join(['zfs', 'receive', '-u', target])}"
 
 
 def set_back(disk: Dataset, snapshot: str, there: NodeDatasets, *, discard: bool) -> SetBack:
@@ -98,16 +103,23 @@ def set_back(disk: Dataset, snapshot: str, there: NodeDatasets, *, discard: bool
 
 def _earlier_copy(disk: Dataset, snapshot: str, there: NodeDatasets) -> Dataset | None:
     """Return a kept dataset that has the first of the newer snapshots, by GUID, and can take the rest."""
+    copies = [item for item in there.values() if item.kept_from == disk.name]
+    return next((copy for copy in reversed(copies) if _can_take_the_rest(copy, disk, snapshot)), None)
+
+
+def _can_take_the_rest(copy: Dataset, disk: Dataset, snapshot: str) -> bool:
     wanted = [(item.name, item.guid) for item in disk.after(snapshot)]
-    for copy in reversed([item for item in there.values() if item.kept_from == disk.name]):
-        own = [(item.name, item.guid) for item in copy.snapshots]
-        if not own or own[-1] not in wanted:
-            continue
-        copied = wanted[: wanted.index(own[-1]) + 1]
-        complete = copied == wanted and disk.written == 0
-        if set(copied) <= set(own) and (complete or copy.written == 0):
-            return copy
-    return None
+    own = [(item.name, item.guid) for item in copy.snapshots]
+    if not own or own[-1] not in wanted:
+        return False
+    copied = wanted[: wanted.index(own[-1]) + 1]
+    if not set(copied) <= set(own):
+        return False
+    if copied == wanted and disk.written == 0:
+        # Nothing is left to send.
+        return True
+    # ZFS only receives into a dataset that is unchanged since its last snapshot.
+    return copy.written == 0
 
 
 def align_commands(steps: Sequence[SetBack], now: int) -> list[str]:

@@ -1,0 +1,177 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Before either copy of a guest that moves between clusters is destroyed."""
+
+from functools import partial
+from types import SimpleNamespace
+from unittest.mock import Mock
+
+import pytest
+
+from ansible_collections.pve.mobility.plugins.module_utils.execution.remote import deletion, settle
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
+
+from . import ask, finish
+
+DISK = SimpleNamespace(key="scsi0", volid="tank:vm-100-disk-0", attached=True)
+LATER = {"starttime": 20, "upid": "", "status": "OK"}
+
+
+def scene(monkeypatch, change, module=deletion):
+    """A move that has ended well. :param change: by the path of an attribute."""
+    it = Mock()
+    for copy, node in ((it.old, "pve1"), (it.new, "new1")):
+        copy.configure_mock(raw={"vmgenid": "1"}, volumes=[DISK], **{"config.protection": False})
+        copy.guest.configure_mock(vmid=100, node=node, type="lxc", status="stopped", lock=None)
+        copy.removal.return_value = f"destroy on {node}"
+    it.old.guest.lock = "migrate"
+    it.source.find.return_value, it.target.find.return_value = it.old, it.new
+    it.attempt.configure_mock(switched=True, originals={DISK.volid}, **{"tunnel.id": "100", "log.upid.start": 10})
+    it.received.configure_mock(later=(), started=False, running=False, **{"upid.node": "new1", "upid.start": 10})
+    it.target.session.get.return_value = [{"node": "new1"}, {"node": "new2", "status": "online"}]
+    it.tasks = {}
+    it.configure_mock(**change)
+    monkeypatch.setattr(module, "reception", lambda *_given: it.received)
+    monkeypatch.setattr(deletion.tasks, "listed", lambda _session, node, **_filter: it.tasks.get(node, []))
+    return it
+
+
+@pytest.mark.parametrize(
+    ("change", "objection"),
+    [
+        ({}, ""),
+        ({"source.find.return_value": None}, "belongs to another guest"),
+        ({"old.identity.matches.return_value": False}, "belongs to another guest"),
+        ({"target.find.return_value": None}, "no longer in cluster"),
+        ({"new.identity.matches.return_value": False}, "no longer in cluster"),
+        ({"old.guest.lock": None}, "unlocked or started"),
+        ({"old.guest.status": "running"}, "unlocked or started"),
+        ({"new.config.disk.return_value": None}, "has no scsi0"),
+        ({"attempt": None}, "no task log"),
+        ({"attempt.switched": False}, "no task log"),
+        ({"attempt.tunnel": None}, "no task log"),
+        ({"attempt.tunnel.id": "101"}, "no task log"),
+        ({"attempt.originals": set()}, "has not copied"),
+        ({"tasks": {"pve1": [LATER | {"type": "qmstart"}]}}, "was used after"),
+        ({"tasks": {"pve1": [LATER | {"type": "qmstart", "starttime": 5}, LATER | {"type": "vzdump"}]}}, ""),
+        ({"tasks": {"pve1": [LATER | {"type": "qmstart", "status": "failed", "endtime": 21}]}}, ""),
+        ({"new.raw": {"vmgenid": "2"}}, "another vmgenid"),
+        ({"received": None}, "no longer lists"),
+        ({"received.later": ("qmrestore",)}, "was replaced"),
+        ({"tasks": {"new2": [LATER | {"type": "qmrestore"}]}}, ""),
+        ({"new.guest.node": "new2", "tasks": {"new2": [LATER | {"type": "qmrestore"}]}}, "was replaced"),
+        ({"received.later": ("qmigrate",), "tasks": {"new2": [LATER | {"type": "qmrestore"}]}}, "was replaced"),
+        ({"new.guest.node": "new2", "target.session.get.return_value": [{"node": "new2"}]}, "cannot be read"),
+    ],
+)
+def test_each_objection_keeps_the_source(change, objection, monkeypatch):
+    it = scene(monkeypatch, change)
+    said = deletion.objection(it.source, it.target, it.transfer, it.attempt)
+    assert objection in said and bool(said) == bool(objection)
+
+
+def settling(monkeypatch, change):
+    """The same as a settlement, whose commands are only noted."""
+    it = scene(monkeypatch, {}, settle)
+    it.result = SimpleNamespace(problems=[], notes=[], task="UPID", source_copy="kept", current_disks="target")
+    for side in (it.source, it.target):
+        side.configure_mock(ask=ask, **{"shell_problem.return_value": ""})
+    it.target.read_copy.return_value = it.new
+    it._undo.side_effect = lambda _old: iter(())
+    it.attempt.configure_mock(start_refused=True, snapshot="", volumes={"tank:vm-100-disk-1"})
+    for name in ("may_delete", "_never_ran"):
+        setattr(it, name, partial(getattr(settle.Settlement, name), it))
+    it.configure_mock(**change)
+    return it
+
+
+def sent(it):
+    return [call.args[2] for call in it._command.call_args_list]
+
+
+@pytest.mark.parametrize(
+    ("change", "objection", "left", "commands"),
+    [
+        ({}, "", None, ["destroy on pve1 --purge 1"]),
+        ({}, "", Guest(100, "lxc", "pve1"), ["destroy on pve1 --purge 1", "pct set 100 --lock migrate"]),
+        ({}, "", Guest(100, "lxc", "pve1", lock="migrate"), ["destroy on pve1 --purge 1"]),
+        ({}, "it was used", None, []),
+        ({"old.config.protection": True}, "", None, []),
+    ],
+)
+def test_the_source_is_only_deleted_without_objection_and_protection(change, objection, left, commands, monkeypatch):
+    it = settling(monkeypatch, change | {"source.find.return_value": left and SimpleNamespace(guest=left)})
+    monkeypatch.setattr(deletion, "objection", lambda *_given: objection)
+    monkeypatch.setattr(settle.belongings, "forget", lambda *_given: ask(lambda: ([], {})))
+    finish(settle.Settlement._delete_source(it, it.old))
+    assert (sent(it), bool(it.result.problems)) == (commands, bool(objection))
+    assert (it.result.source_copy == "deleted") == (bool(commands) and left is None)
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        {},
+        {"new.guest.status": "running"},
+        {"new.guest.lock": "migrate"},
+        {"new.guest.type": "qemu"},
+        {"source.shell_problem.return_value": "no shell"},
+        {"target.shell_problem.return_value": "no shell"},
+        {"result.task": None},
+        {"attempt": None},
+        {"attempt.start_refused": False},
+        {"received": None},
+        {"received.later": ("vzrestore",)},
+        {"received.started": True},
+    ],
+    ids=str,
+)
+def test_a_copy_is_only_given_up_if_it_has_certainly_never_run(change, monkeypatch):
+    it = settling(monkeypatch, change | {"target.find.return_value": None})
+    arrival = it.new.guest
+    finish(settle.Settlement._go_back(it, it.old, arrival))
+    assert (sent(it), it._undo.called) == (([], False) if change else (["destroy on new1"], True))
+    assert ("`qm unlock 100`" in str(it.result.notes)) == (arrival.type == "qemu")
+    assert bool(it.result.notes) == (not change.keys() & {"new.guest.status", "new.guest.lock"})
+
+
+@pytest.mark.parametrize(
+    ("change", "commands", "problem"),
+    [
+        ({}, ["destroy on new1"], False),
+        ({"attempt.snapshot": "tank/a@b"}, ["zfs destroy tank/a@b", "destroy on new1"], False),
+        ({"received.running": True}, ["destroy on new1"], False),
+        ({"_command.return_value": False}, ["destroy on new1"], True),
+        ({"attempt.switched": True}, [], False),
+        ({"new.guest.node": "new2"}, [], False),
+        ({"new": None, "stub": None}, [], False),
+        ({"target.find.return_value": None}, [], False),
+        ({"new.guest.lock": None}, [], True),
+        ({"target.find.return_value": Mock(**{"guest.lock": "create"})}, [], True),
+    ],
+)
+def test_only_the_untouched_remains_of_this_attempt_are_removed(change, commands, problem, monkeypatch):
+    it = settling(monkeypatch, {"attempt.switched": False, "new.guest.lock": "migrate"})
+    it.configure_mock(**change)
+    it.target.session.get.return_value = []
+    finish(settle.Settlement._remove_remains(it, it.attempt, it.received))
+    assert (sent(it), bool(it.result.problems), it.target.write.called) == (commands, problem, it.received.running)
+
+
+def test_only_volumes_that_the_log_names_are_freed(monkeypatch):
+    it = settling(monkeypatch, {"attempt.switched": False, "new.guest.lock": "create"})
+    it.stub, it.new = it.new, None
+    it.target.session.get.return_value = [
+        {"storage": "tank", "active": 1, "content": "images"},
+        {"storage": "nas", "active": 1, "content": "images", "shared": 1},
+        {"storage": "off", "content": "images"},
+    ]
+
+    def volumes(_session, _node, storage, _vmid):
+        contents = {"vm-100-disk-0": "images", "vm-100-disk-1": "images", "dump": "backup"}
+        return [SimpleNamespace(volid=f"{storage}:{name}", content=content) for name, content in contents.items()]
+
+    monkeypatch.setattr(settle.read, "volumes", volumes)
+    finish(settle.Settlement._remove_remains(it, it.attempt, it.received))
+    assert sent(it) == ["pvesm free tank:vm-100-disk-1 && destroy on new1"]
+    assert [note.split()[0] for note in it.result.notes] == ["tank:vm-100-disk-0", "nas:vm-100-disk-1"]
