@@ -17,7 +17,7 @@
 # Variables, with defaults in parentheses (lists can be separated by commas):
 #   guest: ID or name of the guest
 #   replicas: the nodes that should have its data, including the one that it is on (list)
-#   schedule (unchanged, or */15): when the jobs run, such as */5 or 22:30
+#   schedule (unchanged, or every 15 minutes): when the jobs run, as a calendar event such as hourly or 22:30
 #   rate (unchanged): limit in MB/s; 0 means no limit
 #   wait_for_sync (true): wait for the first copies
 #   sync_timeout (1h): how long to wait; 0 means no limit. The copies continue after that.
