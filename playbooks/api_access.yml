@@ -22,7 +22,7 @@
 #   expire: when the token expires, as Unix time, or its lifetime, such as 90d
 #   exclusive (false): remove other rights of the account
 #   renew (false): replace the secret of the token
-#   state (present): use absent to remove everything again
+#   state (present): absent removes the token, its permissions and the roles; the user stays
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Manage an account with the least privileges
   hosts: >-
