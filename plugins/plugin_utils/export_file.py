@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import codecs
 import json
+import os
 import shutil
 from pathlib import Path
 from typing import Any
@@ -29,11 +30,11 @@ class ExportAction(WantedAction):
         if options.get("update") and options["overwrite"]:
             raise Invalid("Give either update, which keeps your own rules and comments, or overwrite, not both.")
         path = absolute(options["dest"])
-        if path.is_dir():
+        if os.path.isdir(path):
             path /= f"{self._vars['inventory_hostname']}.yml"
         path = for_host(path, self._vars)
         try:
-            if options.get("update") and path.exists():
+            if options.get("update") and os.path.exists(path):
                 return self._update(path)
             return self._export(path, options["overwrite"])
         except OSError as problem:
@@ -50,7 +51,7 @@ class ExportAction(WantedAction):
         result = self._read()
         if result.get("failed"):
             return result
-        before = path.read_text("utf-8-sig", "replace") if path.exists() else None
+        before = path.read_text("utf-8-sig", "replace") if os.path.exists(path) else None
         if before not in (None, result["text"]) and not overwrite and not self._task.check_mode:
             raise Invalid(
                 f"{path} exists and differs from the cluster, and was left as it is. Take the changes into it with"
@@ -102,7 +103,7 @@ def _replace(path: Path, content: bytes) -> None:
     draft = path.with_name(f".{path.name}.new")
     try:
         draft.write_bytes(content)
-        if path.exists():
+        if os.path.exists(path):
             shutil.copymode(path, draft)
         draft.replace(path)
     finally:

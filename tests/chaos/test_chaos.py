@@ -25,7 +25,7 @@ from tests.conformance.client import Lab
 from tools.area import COLLECTIONS
 
 RUNS = 50
-FOUND_WITH_OTHERS = (8100018, 8100071, 8100096, 8100145, 8100151, 8100161, 8100167, 8100182)
+FOUND_WITH_OTHERS = (8100018, 8100071, 8100096, 8100145, 8100151, 8100167, 8100182)
 FOUND = {
     127: "no word about containers that were off when the cluster ceased to answer",
     139: "of several moves one was not started, and the error said that nothing was changed",

@@ -289,7 +289,7 @@ def cases(folder: Path) -> list[Case]:
         Case("zfs_storage_info.recent", {"storages": {"tank": {"pool": "tank"}}, "recent": 1}),
         Case("zfs_storage_info.datasets", {"storages": {"tank": {"pool": "tank"}}}),
         Case("export_info", {}),
-        Case("drift_info", {"wanted": {"pve_exact": True}}),
+        Case("drift_info", {"wanted": {"pve_exact": True, "migration_network_type": "secure"}}),
         Case("apply", {"wanted": {"migration_network_type": "secure"}}),
         Case(
             "api_access",

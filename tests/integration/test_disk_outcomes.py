@@ -206,7 +206,10 @@ def test_replication_is_left_for_shared_storage_with_a_warning() -> None:
     guest = {"disk": {"storage": "tank", "size": "4G", "used": "1G"}, "replicate": ["pve2"], "running": False}
     lab = start({100: guest})
     result = move(lab, "scsi0")
-    assert result["changed"] and [item["id"] for item in result["findings"]] == ["disk-leaves-replication"]
+    assert result["changed"] and [item["id"] for item in result["findings"]] == [
+        "disk-leaves-replication",
+        "disk-encryption-unknown",
+    ]
 
 
 # ---------------------------------------------------------------- a whole storage

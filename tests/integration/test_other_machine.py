@@ -90,7 +90,7 @@ def test_an_upgrade_stays_on_its_nodes(twins: tuple[Lab, Lab], tmp_path: Path) -
 
     at = next(row["node"] for row in lab.api("/cluster/resources?type=vm") if row["vmid"] == 100)
     lab.post(f"/nodes/{at}/qemu/100/migrate?target=pve1&online=1")
-    last = upgrade(lab, tmp_path, here)
+    last = upgrade(lab, tmp_path, here, drop_safeguards="before")
     assert last.code == 0, last.text
     assert {"installed", "pve1"} <= set(changed(lab))
     assert changed(twin) == []

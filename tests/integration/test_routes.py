@@ -13,7 +13,17 @@ from typing import Any
 from tests.integration.clusters import cluster
 from tests.integration.harness import HERE, Lab, play, running_lab
 
-BY_TIME = {"ansible_job_id", "started", "finished", "results_file", "duration_s", "task", "made_at", "journal"}
+BY_TIME = {
+    "ansible_job_id",
+    "started",
+    "finished",
+    "results_file",
+    "duration_s",
+    "task",
+    "made_at",
+    "journal",
+    "seconds",
+}
 """What no two runs have in common."""
 OF_ANSIBLE = {"ansible_parsed", "failed_when_suppressed_exception"}
 """What some releases of Ansible add to the result of an ordinary module."""

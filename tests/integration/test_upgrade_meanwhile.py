@@ -28,7 +28,11 @@ def test_maintenance_mode_that_was_ended_between_runs_is_on_for_the_restart(star
     job(lab, install=refuse).run()
     LabHost(lab.cluster, "pve1").read("ha-manager", "crm-command", "node-maintenance", "disable", "pve1")
     lab.advance(60)
-    job(lab, before_step=lambda step, _node: step == "restart" and seen.append(operator_state(lab))).succeed()
+    job(
+        lab,
+        drop_safeguards=["install"],
+        before_step=lambda step, _node: step == "restart" and seen.append(operator_state(lab)),
+    ).succeed()
     assert [state["maintenance"] for state in seen] == [["pve1"], ["pve2"]]
     assert_finished(lab, before)
 

@@ -159,7 +159,9 @@ def _of_tags(guests: Sequence[Guest], max_down: Mapping[str, int], nodes: Collec
                 pins.setdefault(vmid, set()).add(node)
         if tag in max_down:
             # The failure of one node should not take down more of them than maintenance may.
-            yield PlacementRule(f"max_down of {tag}", frozenset(vmids), APART, per_node=max(1, max_down[tag]))
+            yield PlacementRule(
+                f"max_down of {tag}", frozenset(vmids), APART, per_node=max(1, max_down[tag]), implied=True
+            )
     for pinned, vmids in grouped((tuple(sorted(names)), vmid) for vmid, names in pins.items()).items():
         tags = ", ".join(_PROXLB_PIN + name for name in pinned)
         yield PlacementRule(f"tag {tags}", frozenset(vmids), nodes=frozenset(pinned))

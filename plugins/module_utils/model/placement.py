@@ -42,7 +42,7 @@ class PlacementRule:
     """A rule for certain guests. One that is not ``strict`` yields if they cannot be placed otherwise.
 
     :ivar nodes: the only nodes for them; empty for all. :ivar per_node: how many may share a node if kept apart.
-    :ivar ha, priorities: see :class:`WantedRule`.
+    :ivar ha, priorities: see :class:`WantedRule`. :ivar implied: it follows from ``max_down``.
     """
 
     name: str
@@ -53,6 +53,7 @@ class PlacementRule:
     per_node: int = 1
     ha: bool = False
     priorities: Mapping[str, int] = field(default_factory=dict)
+    implied: bool = False
 
     def count(self, where: Where, without: int | None = None) -> Counter[str]:
         """Return how many of its guests each node has."""

@@ -14,7 +14,7 @@ from ...api.session import Session
 from ...model.codec import plain
 from ...model.move import Mode
 from ...model.protection import RUNNING, Loss
-from ...model.quantity import count
+from ...model.quantity import count, few
 from ...model.record import EMPTIED, RESTORED, RecordFlag, union
 from ...planning.placement.plan import Fate
 from ...work.engine import wait
@@ -223,6 +223,19 @@ class DrainRun:
         )
         return result | {"empty": None, "warnings": [*result["warnings"], warning]}
 
+    def _require_none_back(self, result: dict[str, Any]) -> None:
+        """:raises TaskFailed: HA's balancer has used the empty node while the record was written."""
+        if not result["empty"] or not self.nodes or not any(guest.managed for guest in self.view.guests()):
+            return
+        moved = {row["vmid"] for row in result["moves"] if row["state"] == "moved"}
+        guests = self.session.insist(lambda: read_resources(self.session)).guests
+        if back := [guest.label for guest in guests if guest.vmid in moved and guest.node in self.nodes]:
+            raise TaskFailed(
+                f"{result['node']} is not empty: HA or someone else has just moved {few(back)} back. Run this again"
+                " with maintenance=true, or turn off ha-auto-rebalance.",
+                **(result | {"empty": False}),
+            )
+
     def _has_running_guests(self) -> bool:
         self.view.forget()
         return any(guest.node in self.nodes and guest.running for guest in self.view.guests())
@@ -299,6 +312,7 @@ class DrainRun:
         if error is not None:
             raise error
         if not work.borrowed:
+            self._require_none_back(result)
             result = self._unless_hidden(result)
             self.report.say(closing_line(result))
         return summarize_plan(state) | result

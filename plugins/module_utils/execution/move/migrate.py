@@ -148,4 +148,4 @@ def _sync(session: Session, request: MoveRequest, decision: MoveDecision, report
     await_quiet(session, facts, deadline)
     if job is not None and request.preflight == "enforce" and MAINTENANCE.id not in request.accept:
         # Minutes have passed since the checks.
-        require_in_service(session, moving.target)
+        session.insist(lambda: require_in_service(session, moving.target))

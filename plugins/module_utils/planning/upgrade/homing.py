@@ -29,7 +29,8 @@ def _first_to_stay(
     placement: Placement, now: Mapping[int, str], returning: Mapping[int, str]
 ) -> tuple[int, PlacementRule] | None:
     after = {**now, **returning}
-    for rule in placement.rules:
+    # Nobody has written the rules that max_down implies, and the user has asked for the return.
+    for rule in (rule for rule in placement.rules if not rule.implied):
         tolerated = max(_excess(rule, now), _excess(rule, returning))
         if _excess(rule, after) > tolerated:
             if_it_stays = {
