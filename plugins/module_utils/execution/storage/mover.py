@@ -345,9 +345,9 @@ class DiskMover:
         values = next(filter(None, writes), None)
         if values is not None and self._write(values, config) is None:
             return
-        assert work.trouble is not None
-        work.trouble.message += whereabouts(config, work.new_ids)
-        disk_outcome.note_undone(work, work.trouble, config)
+        if work.trouble is not None:
+            work.trouble.message += whereabouts(config, work.new_ids)
+            disk_outcome.note_undone(work, work.trouble, config)
         self._moved_all()
 
     def _write(self, values: dict[str, str], config: GuestConfig) -> MobilityError | None:
