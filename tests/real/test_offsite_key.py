@@ -69,7 +69,9 @@ def test_pve_zsync_can_do_its_work(server):
     assert server.sh("ls /var/lib/pve-zsync/offsite") == ""
 
 
-@pytest.mark.parametrize(("kind", "answer"), [(1, f"ran recv -F -- {DISK}\n3000024\n"), (2, "without properties.\n")])
+@pytest.mark.parametrize(
+    ("kind", "answer"), [(1, f"ran recv -o volmode=none -F -- {DISK}\n3000024\n"), (2, "without properties.\n")]
+)
 def test_only_a_stream_without_properties_is_received(server, kind, answer):
     (server.path / "run/stream").write_bytes(struct.pack("<8xQQ", 0x2F5BACBAC, 16 + kind) + bytes(3_000_000))
     assert ssh(server, f"zfs recv -F -- {DISK} </run/stream").text.endswith(answer)
