@@ -71,7 +71,11 @@ _DRAIN_VARIABLES = {
 
 
 def run(session: Session, host_of: HostOf | None = None, rules: Sequence[WantedRule] = ()) -> dict[str, Any]:
-    """Return the module's result. :param host_of: to see whether kept datasets exist. :param rules: of placement."""
+    """Return the module's result.
+
+    :param host_of: to see whether kept datasets still exist.
+    :param rules: the placement rules, to name the guests that are not at home.
+    """
     records = Records(session)
     everything, resources = records.all(), read_resources(session)
     found = [record for record in everything if record.kind not in (LOCK_KIND, REMINDER)]

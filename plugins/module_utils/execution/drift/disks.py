@@ -64,7 +64,7 @@ class Emptying:
         settings = list(reference_steps(run, source, target))
         removal = _removal_step(run, source, target, same, [departure.item for departure in leaving])
 
-        # These are only begun if nothing is known to be in the way of the removal: disabled jobs, and a
+        # These only start if nothing is known to block the removal: disabled jobs, and a
         # second ID of a dataset, are no state to stay in.
         resting = [step for step, departure in zip(moves, leaving, strict=True) if departure.has_to_rest]
         is_new_id = same and target not in found.definitions

@@ -45,7 +45,7 @@ class DiskWork:
     :ivar restart: the guest was running and is started at the end. :ivar power_task: UPID of the shutdown.
     :ivar trouble: a failure to report when the guest is running again.
     :ivar calm_since: clock when a task ended well without the expected change.
-    :ivar new_ids: the changes of storage IDs that were begun, to take all back if one fails.
+    :ivar new_ids: the changes of storage IDs that have started, to undo them all if one fails.
     :ivar writes: how many were sent for the current one.
     :ivar afterwards: completes the change of the ID while the guest is off. If it fails, that is a failure too.
     """

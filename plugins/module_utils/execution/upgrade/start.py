@@ -101,7 +101,7 @@ def resume(task: UpgradeTask, operator: Operator) -> dict[str, Any]:
     if progress.open and task.check:
         task.report.say(f"{joined(progress.open)} would be finished first. The rest can only be planned after that.")
     elif progress.open:
-        # An installation that has begun is finished with the packages that it has begun with.
+        # An interrupted installation continues with the same packages.
         if not any(progress.nodes[name].modified for name in progress.open):
             versions.read_from_finished_nodes(task, progress)
         operator.confirm(f"Finish {joined(progress.open)}?")
