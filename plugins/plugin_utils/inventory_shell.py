@@ -8,7 +8,7 @@ import contextlib
 from collections.abc import Collection, Iterator, Sequence
 from typing import Any
 
-from ansible.context import CLIARGS
+from ansible import context
 from ansible.errors import AnsibleError
 from ansible.module_utils.parsing.convert_bool import boolean
 from ansible.playbook.play_context import PlayContext
@@ -125,7 +125,7 @@ class InventoryShell:
         task.delegate_to, task.environment = None, []
         context = PlayContext()
         context.remote_addr = variables["ansible_host"]
-        transport = variables.get("ansible_connection", CLIARGS.get("connection") or "ssh")
+        transport = variables.get("ansible_connection", context.CLIARGS.get("connection") or "ssh")
         connection: Any = connection_loader.get(transport, context)
         if connection is None:
             raise NotFound(f"{host} has the unknown connection {transport}")

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 import yaml
-from ansible.context import CLIARGS
+from ansible import context
 from ansible.errors import AnsibleError
 from ansible.module_utils.common.validation import check_type_list
 from ansible.template import trust_as_template
@@ -67,7 +67,7 @@ class WantedAction(Action):
 
     def _check_files_of_variables(self) -> None:
         """Look at the files of ``-e @FILE``, and at those of the host and its groups beside the inventory."""
-        files = [Path(item[1:]) for item in CLIARGS.get("extra_vars", ()) if item.startswith("@")]
+        files = [Path(item[1:]) for item in context.CLIARGS.get("extra_vars", ()) if item.startswith("@")]
         owners = [("host_vars", self._vars["inventory_hostname"])]
         owners += [("group_vars", group) for group in ("all", *self._vars.get("group_names", ()))]
         for folder in filter(None, [self._vars.get("inventory_dir")]):

@@ -25,7 +25,13 @@ from tests.conformance.client import Lab
 from tools.area import COLLECTIONS
 
 RUNS = 50
-FOUND_WITH_OTHERS = (8100018, 8100071, 8100096, 8100145, 8100151, 8100167, 8100182)
+FOUND_WITH_OTHERS = {
+    **dict.fromkeys((8100018, 8100071, 8100096, 8100145, 8100151, 8100167, 8100182), "HA moved a guest on, or back"),
+    8100161: "the lab started no LRM after all nodes had been off",
+    8300037: "a guest that was on the target at first was moved away by the balancer, and the result was ok",
+    8300153: "a container was said to run while HA was moving it",
+    8300247: "a container that was stopped for a disk's move stayed off, because HA had recovered it elsewhere",
+}
 FOUND = {
     127: "no word about containers that were off when the cluster ceased to answer",
     139: "of several moves one was not started, and the error said that nothing was changed",

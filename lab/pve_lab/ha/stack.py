@@ -57,6 +57,7 @@ class HaStack:
         self.status = ManagerStatus()
         self.lrm_status: dict[str, LrmStatus] = {}
         self.lrms: dict[str, Lrm] = {}
+        self._begun = False
         self.delayed: list[tuple[float, str]] = []
         self.with_conntrack: set[str] = set()
         self.journal: deque[tuple[float, str, str, str]] = deque(maxlen=2000)
@@ -89,8 +90,9 @@ class HaStack:
 
     def begin(self) -> None:
         """Start the LRMs; before anything is managed they would only write that they wait."""
-        if self.lrms:
+        if self._begun:
             return
+        self._begun = True
         for number, node in enumerate(self.cluster.nodes.values()):
             if node.powered:
                 after = LRM_AFTER_CRM[number] if number < len(LRM_AFTER_CRM) else (number * 6.18) % 10.0
@@ -114,7 +116,7 @@ class HaStack:
                 self.cluster.fs.write(f"nodes/{name}/lrm_status", json.dumps(lrm.as_dict()))
 
     def _membership(self, node: Node) -> None:
-        if node.member and node.powered and self.lrms and node.name not in self.lrms:
+        if node.member and node.powered and self._begun and node.name not in self.lrms:
             self._start_lrm(node, START_SECONDS)
 
     def _power(self, node: Node) -> None:

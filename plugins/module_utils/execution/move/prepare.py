@@ -213,11 +213,14 @@ def _repaired(session: Session, guest: Guest) -> Guest:
 def _adopt(session: Session, request: MoveRequest, guest: Guest, moving: Moving) -> MoveDecision:
     """:raises Conflict: it goes to another node, or nobody knows where to."""
     await_target(session, moving)
+    # A container is off for a part of its move, which the list of guests shows too late.
+    status = "unknown" if guest.type == "lxc" else guest.status
     if not moving.target:
         raise Conflict(
             f"{guest.label} is already being moved, and the target is unknown. Run this again when the move has"
             " finished.",
             task=moving.task,
+            status=status,
         )
     if moving.target not in request.targets:
         raise Conflict(
@@ -226,6 +229,7 @@ def _adopt(session: Session, request: MoveRequest, guest: Guest, moving: Moving)
             source=moving.source,
             target=moving.target,
             task=moving.task,
+            status=status,
         )
     return MoveDecision(guest, target=moving.target, mode=moving.mode, moving=moving)
 

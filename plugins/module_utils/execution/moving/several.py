@@ -80,6 +80,8 @@ def migrate_all(
         guests = list({guest.vmid: guest for guest in pending.values()}.values())
         moved = _Moves(session, request, policy, report=report, seen=seen, guests=guests).run(check)
         rows |= {name: moved[guest.vmid] for name, guest in pending.items()}
+        if not check:
+            _unless_moved_on(session, seen, rows, request.targets)
     result = _result([{"name": name, **rows[name]} for name in typed])
     return result | {"warnings": [*warnings, *result["warnings"]]}
 
@@ -185,24 +187,26 @@ class _Moves:
             unfinished = silence
         for number in list(moves.followers):
             moves.stop_following(state.entries[number], unfinished)
-        return self._unless_moved_on({entry.move.guest: _row(entry, unfinished) for entry in state.entries.values()})
+        return {entry.move.guest: _row(entry, unfinished) for entry in state.entries.values()}
 
-    def _unless_moved_on(self, rows: dict[int, Result]) -> dict[int, Result]:
-        """HA's balancer may have moved the first guests again while the last ones were on their way."""
-        arrived = {guest.vmid for guest in self.guests if guest.managed and not rows.get(guest.vmid, {}).get("failed")}
-        if len(rows) < 2 or not arrived:
-            return rows
-        with suppress(TransientError):
-            for guest in read_resources(self.session).guests:
-                row = rows.get(guest.vmid)
-                if row is not None and guest.vmid in arrived and guest.node not in (row["node"], *self.request.targets):
-                    error = TaskFailed(
-                        f"{guest.label} has reached {row['node']}, and was then moved to {guest.node} by HA or by"
-                        " someone else. Turn off ha-auto-rebalance for it, or give it an HA rule, and run this again.",
-                        node=guest.node,
-                    )
-                    rows[guest.vmid] = _failed_row(row | {"moved": False}, error)
-        return rows
+
+def _unless_moved_on(session: Session, seen: Resources, rows: dict[str, Result], targets: Sequence[str]) -> None:
+    """Fail the rows of guests that HA's balancer has taken off their target while others were on their way."""
+    managed = {guest.vmid for guest in seen.guests if guest.managed}
+    arrived = {name: row for name, row in rows.items() if not row.get("failed") and row["guest"]["vmid"] in managed}
+    if len(rows) < 2 or not arrived:
+        return
+    with suppress(TransientError):
+        now = read_resources(session)
+        for name, row in arrived.items():
+            guest = now.guest(row["guest"]["vmid"])
+            if guest is not None and guest.node not in (row["node"], *targets):
+                error = TaskFailed(
+                    f"{guest.label} was on {row['node']}, and was then moved to {guest.node} by HA or by someone"
+                    " else. Turn off ha-auto-rebalance for it, or give it an HA rule, and run this again.",
+                    node=guest.node,
+                )
+                rows[name] = _failed_row(row | {"moved": False}, error)
 
 
 def _by_node(targets: Mapping[int, str]) -> dict[str, frozenset[int]]:

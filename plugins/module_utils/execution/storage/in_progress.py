@@ -98,6 +98,8 @@ def was_stopped(session: Session, guest: Guest, rows: Sequence[Mapping[str, Any]
     :param rows: the guest's newest tasks, newest first. :param unmoved: volumes have yet to move, so a recent stop
         without a move after it counts too.
     """
+    if guest.managed:
+        rows = _with_earlier_nodes(session, guest, rows)
     moved_at: int | None = None
     for row in rows:
         upid = Upid.parse(str(row["upid"]))
@@ -119,3 +121,10 @@ def was_stopped(session: Session, guest: Guest, rows: Sequence[Mapping[str, Any]
         now = cluster_time(session, guest.node) if unmoved else None
         return now is not None and now - ended <= LATELY
     return False
+
+
+def _with_earlier_nodes(session: Session, guest: Guest, rows: Sequence[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
+    """Add the guest's tasks on other nodes: when a node fails, HA takes its stopped guests elsewhere too."""
+    recent = session.get("/cluster/tasks", fresh=5.0) or ()
+    elsewhere = [row for row in recent if str(row.get("id")) == str(guest.vmid) and row.get("node") != guest.node]
+    return sorted([*rows, *elsewhere], key=lambda row: -Upid.parse(str(row["upid"])).start)
