@@ -8,7 +8,6 @@ import contextlib
 from collections.abc import Collection, Iterator, Sequence
 from typing import Any
 
-from ansible import context
 from ansible.errors import AnsibleError
 from ansible.module_utils.parsing.convert_bool import boolean
 from ansible.playbook.play_context import PlayContext

@@ -23,8 +23,8 @@ from .writes import Writes
 
 RESTART = 20.0
 """Seconds for which hosts that have answered may be silent, as when pveproxy restarts."""
-SLOW = ("/storage", "/cluster/resources")
-"""Answers that other writes do not change, or that show it ten seconds later only."""
+SLOW = ("/storage", "/cluster/resources", "/cluster/firewall/options", "/cluster/tasks")
+"""Answers that outlast a write: it does not change them, they show it late, or they are read for what others do."""
 KNOWS_NOBODY = 5.0
 """Seconds after which a host is asked again that refuses a token which it has accepted before."""
 IDLE = 3.0

@@ -73,7 +73,7 @@ class TaskLog:
 
 def newest(session: Session, node: str) -> list[dict[str, Any]]:
     """Return tasks of a node, all running ones first. Those that ask at the same time share the answer."""
-    rows: list[dict[str, Any]] = session.get(f"/nodes/{node}/tasks", {"source": "all", "limit": NEWEST}, fresh=0.9)
+    rows: list[dict[str, Any]] = session.get(f"/nodes/{node}/tasks", {"source": "all", "limit": NEWEST}, fresh=0.4)
     return rows
 
 

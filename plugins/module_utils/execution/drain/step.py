@@ -61,6 +61,7 @@ class DrainStep:
             request=request.move,
             order=request.order,
             report=report,
+            maintenance_follows=request.maintenance and bool(state.nodes) and not work.borrowed,
         )
         self.moves.resume()
         resumed = state.journal.events[-1]["event"] == "resume"

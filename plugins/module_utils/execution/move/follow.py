@@ -16,12 +16,10 @@ from ...work.steps import ClusterSteps, Lane
 from ..guest.proofs import Inside, Proofs
 from . import outcome
 from .observe import POLL, MoveObserver
+from .rhythm import CLOSELY, ExpectedEnd
 from .verdict import MoveState
 
 __all__ = ["POLL", "Follower"]
-
-CLOSELY = 0.5
-"""Seconds between polls while the allowed pause grows towards ``max_pause``: it can double twice in two seconds."""
 
 
 @dataclass(slots=True)
@@ -32,6 +30,7 @@ class Follower(MoveObserver):
     """
 
     inside: Inside | None = None
+    expected: ExpectedEnd | None = None
     _proving: Lane | None = None
 
     @property
@@ -89,7 +88,12 @@ class Follower(MoveObserver):
         if self._proving is not None:
             return self._proving.pause()
         struggles = self.progress.allowed_pause_ms or self.progress.dirty_rate
-        return CLOSELY if self._limits_pause and struggles else POLL
+        if self._limits_pause and struggles:
+            # The allowed pause can double twice in two seconds.
+            return CLOSELY
+        if self.expected is None or self.moving.ha or self.moving.max_pause_ms:
+            return POLL
+        return self.expected.pause(self.session.clock.monotonic() - self.moving.asked_at)
 
     def rows(self) -> list[Row]:
         moving = self.moving

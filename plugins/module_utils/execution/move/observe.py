@@ -39,6 +39,7 @@ class MoveObserver:
         the HA manager has noticed: nothing is copied any more. :ivar target_lost: the target is offline.
     :ivar log_every: seconds after which the log of a running task is read again. :ivar read_at: when it was read last.
     :ivar cancels: whether it may cancel a task that hangs, so that it lets go of the guest.
+    :ivar awaits_ha: the move is only over when the HA manager has noticed its end.
     :ivar waiting_for: what the move waits for while nothing is copied. :ivar notes: warnings for the result.
     :ivar refusal: the log of a request that the HA manager's command refused.
     :ivar remedy: what the operator has to do because the move has failed.
@@ -51,6 +52,7 @@ class MoveObserver:
     landed: bool = False
     target_lost: bool = False
     cancels: bool = True
+    awaits_ha: bool = True
     exitstatus: str | None = None
     log_every: float = 4.0
     read_at: float = -math.inf
@@ -126,10 +128,12 @@ class MoveObserver:
         if self.landed and service is not None and service.state not in MOVING and service.node != moving.target:
             # This may be older than the move: a short one fits between the reading of it and that of the tasks.
             seen.ha = read.ha_manager(self.session)
-        # While the HA manager has yet to notice the end of a good task, there is nothing to learn from the target.
-        over = (
-            self.landed if seen.ha is None else _at_rest(seen.ha, moving) or (seen.task is not None and seen.task.bad)
-        )
+        if seen.ha is None:
+            over = self.landed
+        else:
+            # After a good task, the target is asked when the HA manager has noticed, or if that is not awaited.
+            failed = seen.task is not None and seen.task.bad
+            over = failed or _at_rest(seen.ha, moving) or (self.landed and not self.awaits_ha)
         if moving.target and over:
             seen.target = self._on_target(seen.task)
         return seen

@@ -169,6 +169,8 @@ def _judge_ha(moving: Moving, seen: Observation) -> MoveVerdict:
         if seen.task is not None and seen.task.bad and not _arrived(moving, seen.target):
             # The HA manager notices up to ten seconds later, and tries no more.
             return _failed()
+        if seen.task is not None and seen.task.good and _arrived(moving, seen.target):
+            return _done(problem=False)
         return GOING
     if service.state == "error":
         return _failed(f"the HA manager has it in state error: {ERROR.remedy}")

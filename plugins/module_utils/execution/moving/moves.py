@@ -36,6 +36,7 @@ from ..move.migrate import foresee_refusal
 from ..move.moving import Moving
 from ..move.prepare import MoveDecision, decide
 from ..move.request import MoveRequest
+from ..move.rhythm import expected_end
 from ..move.start import start
 from ..node.cordon import FRESH_S
 from .move_queue import MoveQueue
@@ -65,6 +66,7 @@ class StepMoves:
     :ivar lease: None for work that leaves no debts.
     :ivar exact: as in a single ``migrate``, a guest goes to a requested target with the requested options, or fails at
         once. Otherwise any other node will do, options that do not suit a guest are left out, and locks are waited for.
+    :ivar maintenance_follows: the caller turns HA maintenance mode on next, and that waits for the HA manager.
     """
 
     session: Session
@@ -77,10 +79,12 @@ class StepMoves:
     report: Report
     order: tuple[int, ...] = ()
     exact: bool = False
+    maintenance_follows: bool = False
     group: Group[int, Follower] = field(init=False)
     queue: MoveQueue = field(init=False)
     replicas: ReplicaUpdates = field(init=False)
     _news: list[Row] = field(default_factory=list)
+    _durations: list[float] = field(default_factory=list)
     _led_since: dict[int, float] = field(default_factory=dict)
     _notices: dict[int, WaitNotice] = field(default_factory=dict)
 
@@ -112,7 +116,15 @@ class StepMoves:
 
     def _follower(self, moving: Moving) -> Follower:
         read_at = self.session.clock.monotonic() - LOG_EVERY + FIRST_LOG
-        return Follower(self.session, moving, log_every=LOG_EVERY, read_at=read_at, inside=self.request.proofs.inside)
+        return Follower(
+            self.session,
+            moving,
+            log_every=LOG_EVERY,
+            read_at=read_at,
+            awaits_ha=not self.maintenance_follows,
+            inside=self.request.proofs.inside,
+            expected=expected_end(self._durations),
+        )
 
     @property
     def over(self) -> bool:
@@ -182,6 +194,7 @@ class StepMoves:
         else:
             row = outcome.moved(follower)
             row.pop("changed")
+            self._durations.append(row["duration_s"])
             self._arrived(entry, {**row, "state": "moved"})
 
     def _note_tasks(self) -> None:

@@ -8,6 +8,7 @@ when others begin meanwhile, whoever came second gives way.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Collection, Container, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
@@ -26,7 +27,7 @@ LOOK_EVERY = 10.0
 RECENT = 60
 """Seconds since which a move of somebody else has ended, who may be about to begin the next one."""
 QUIET = 15.0
-"""Seconds in which that would have happened."""
+"""Seconds after that end in which the next one has usually begun."""
 REQUESTS = "hamigrate"
 
 
@@ -80,9 +81,9 @@ class OtherRuns:
         fresh = [upid for upid in others.values() if upid.text not in self.known]
         if beginning and not first:
             self.holding = running
-            ended = self._just_ended(rows, set(others) - running)
-            self.second = bool(running) or ended
-            self.quiet_at = now + QUIET if ended else 0.0
+            ago = self._ended_ago(rows, set(others) - running)
+            self.second = bool(running) or ago <= RECENT
+            self.quiet_at = now + QUIET - ago
         elif not beginning and fresh and (self.second or not first or self._came_before(fresh, first)):
             raise self._conflict(fresh)
         if self.second:
@@ -114,13 +115,11 @@ class OtherRuns:
                     found.append((upid, int(row["endtime"]) if row.get("endtime") else None))
         return found
 
-    def _just_ended(self, rows: list[tuple[Upid, int | None]], ended: set[str]) -> bool:
-        """Whether somebody who moves one guest after the other may be between two of them."""
+    def _ended_ago(self, rows: list[tuple[Upid, int | None]], ended: set[str]) -> float:
+        """Return the seconds since the last of these moves ended; infinity if there is none, or if that is unknown."""
         ends = [end for upid, end in rows if end is not None and upid.text in ended]
-        if not ends:
-            return False
-        now = cluster_time(self.session, self.sources[0])
-        return now is not None and max(ends) >= now - RECENT
+        now = cluster_time(self.session, self.sources[0]) if ends else None
+        return math.inf if now is None else max(0, now - max(ends))
 
     def _conflict(self, fresh: list[Upid]) -> Conflict:
         guests = ", ".join(sorted({upid.id for upid in fresh}, key=int))
