@@ -99,7 +99,7 @@ class ActionModule(Action):
             **of_policy,
         }
         given = load_extra_vars(self._loader)
-        roles = role_variables(self._loader, ROLES)
+        roles = role_variables(ROLES)
         of_role = roles.get(options["role"], {})
         prefix = options["role"] or self.playbook.stem
         whole = self._checked(given, takes, roles, prefix)

@@ -8,8 +8,8 @@ from collections.abc import Collection, Container, Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
+from ansible.module_utils.common.yaml import yaml_load
 from ansible.module_utils.parsing.convert_bool import BOOLEANS_FALSE
-from ansible.parsing.dataloader import DataLoader
 from ansible.parsing.splitter import parse_kv, split_args
 
 from ..module_utils.execution.move.policy import WHOLE
@@ -107,12 +107,12 @@ def refuse_misspelt(names: Iterable[str], known: Collection[str], there: Collect
             )
 
 
-def role_variables(loader: DataLoader, roles: Path) -> dict[str, dict[str, Any]]:
+def role_variables(roles: Path) -> dict[str, dict[str, Any]]:
     """Return the specification of each variable, by role."""
     return {
         file.parents[1].name: {
             name: row
-            for entry in loader.load_from_file(str(file))["argument_specs"].values()
+            for entry in yaml_load(file.read_bytes())["argument_specs"].values()
             for name, row in entry["options"].items()
         }
         for file in roles.glob("*/meta/argument_specs.yml")

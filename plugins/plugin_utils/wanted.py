@@ -92,7 +92,7 @@ class WantedAction(Action):
         return {}
 
     def _picked(self, variables: Mapping[str, Any]) -> dict[str, Any]:
-        of_roles = set().union(*role_variables(self._loader, ROLES).values())
+        of_roles = set().union(*role_variables(ROLES).values())
         ours = (name for name in map(str, variables) if name.lower().startswith(_BEGINNINGS) and name not in of_roles)
         # The roles set variables such as replication_result.
         typed = [name for name in ours if not name.endswith(("_result", "_run"))]

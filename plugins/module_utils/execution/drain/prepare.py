@@ -40,6 +40,8 @@ from .request import DrainRequest
 from .result import check_mode_result, explain_refusal
 
 MANY_GUESTS = 300
+EARLIER_MOVES = 5
+"""How many of the newest moves of each node the estimate rests on. Each costs a request before the first move."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -158,7 +160,8 @@ def snapshots(work: DrainRecord, may_move: Callable[[Guest], bool]) -> Iterator[
     seen = read_resources(work.session)
     few_configs = frozenset(guest.vmid for guest in seen.guests if may_move(guest))
     for configs in (few_configs, None) if len(seen.guests) > MANY_GUESTS else (None,):
-        state = collect(work.session, SnapshotParts(EVERYTHING | {"history"}, configs=configs), seen)
+        parts = SnapshotParts(EVERYTHING | {"history"}, configs=configs, history=EARLIER_MOVES)
+        state = collect(work.session, parts, seen)
         yield replace(state, nodes=with_cordons(state.nodes, cordons(work.records.all())))
 
 
