@@ -19,6 +19,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+import textwrap
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor, as_completed
@@ -34,6 +35,7 @@ from tools.tree import sync
 
 PACKAGE = "ansible_collections.pve.mobility"
 LANES = 3
+_MESSAGE_LENGTH = 2000
 REPORTS = AREA / "reports"
 HUNG = 4 * 3600
 """Seconds after which a step is taken for hung. A busy machine must not reach them."""
@@ -81,11 +83,12 @@ def main(arguments: list[str]) -> int:
 
 
 def _failed_tests() -> Iterator[str]:
-    """The tests that failed, by the reports that pytest has written."""
+    """The tests that failed and why, by the reports that pytest has written. A long log may be cut in the middle."""
     for report in sorted(REPORTS.glob("*.xml")):
         for case in ElementTree.parse(report).iter("testcase"):
-            if case.find("failure") is not None or case.find("error") is not None:
+            for problem in (*case.findall("failure"), *case.findall("error")):
                 yield f"FAILED {case.get('classname', '').replace('.', '/')}.py::{case.get('name')}"
+                yield textwrap.indent(problem.get("message", "")[:_MESSAGE_LENGTH], "    ")
 
 
 def _head(step: Step) -> None:

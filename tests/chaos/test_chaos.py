@@ -31,6 +31,8 @@ FOUND_WITH_OTHERS = {
     8300037: "a guest that was on the target at first was moved away by the balancer, and the result was ok",
     8300153: "a container was said to run while HA was moving it",
     8300247: "a container that was stopped for a disk's move stayed off, because HA had recovered it elsewhere",
+    8500068: "the same, because HA was moving it when it was asked to stop",
+    8500481: "no remedy was named for a receiver that kept a replication job from running",
 }
 FOUND = {
     127: "no word about containers that were off when the cluster ceased to answer",

@@ -93,3 +93,8 @@ def end_command(disk: str) -> str:
     """Return what the operator can type. The parent goes first, or it would roll the disk back."""
     name = re.escape(disk).replace("\\-", "-")
     return f"pkill -KILL -f '^[^ ]*perl.*import .*[:/]{name} '; pkill -f '^zfs recv .*/{name}$'"
+
+
+def receiver_advice(disk: str, target: str) -> str:
+    """Return sentences to append. The target does not notice that the source of a stream has died."""
+    return f" A receiver of an interrupted copy may still wait on {target}. End it there: {end_command(disk)}"

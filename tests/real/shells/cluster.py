@@ -155,7 +155,7 @@ class ShellCluster:
             command, cwd=self.folder, env=settings, capture_output=True, text=True, timeout=HUNG, check=False
         )
         print(done.stdout, done.stderr)
-        assert bool(done.returncode) == fails
+        assert bool(done.returncode) == fails, (done.stdout + done.stderr)[-1800:]
         assert "Internal error" not in done.stdout
         return Outcome(done.returncode, " ".join((done.stdout + done.stderr).split()))
 

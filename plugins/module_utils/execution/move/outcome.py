@@ -16,7 +16,7 @@ from ...checks.condition import stranded
 from ...model.codec import plain
 from ...model.condition import Condition, condition, guest_status
 from ...model.protection import lost_by_move
-from ...model.streams import busy_disk, end_command
+from ...model.streams import busy_disk, receiver_advice
 from ...work.engine import OUTAGE, wait
 from ..locate import read_resources
 from .observe import POLL, MoveObserver
@@ -137,12 +137,8 @@ def failed(follower: MoveObserver, verdict: MoveVerdict) -> MobilityError:
 
 
 def _about_receiver(follower: MoveObserver) -> str:
-    """The target does not notice that the source of a stream has died, and its receiver keeps the disk busy."""
     disk = busy_disk(tasks.cause(follower.lines, follower.exitstatus))
-    if not disk:
-        return ""
-    target = follower.moving.target
-    return f" A receiver of an interrupted move may still wait on {target}. End it there: {end_command(disk)}"
+    return receiver_advice(disk, follower.moving.target) if disk else ""
 
 
 def refused_by_ha(follower: MoveObserver, task: str, lines: list[str], exitstatus: str | None) -> MobilityError:

@@ -26,7 +26,7 @@ from ...model.move import MoveFacts
 from ...model.replication import ReplicationJob, replication_job
 from ...work.engine import wait
 from ..locate import offline
-from ..replication.log import cause
+from ..replication.log import about_receiver, cause
 from ..replication.writes import run_soon
 from .request import MoveRequest
 
@@ -98,9 +98,11 @@ def synced(session: Session, job: ReplicationJob) -> bool:
     """
     seen = replication_job(session.get(f"/nodes/{job.source}/replication/{job.id}/status"))
     if not seen.running and seen.last_sync <= job.last_sync and seen.fail_count > job.fail_count:
+        why = cause(session, seen)
         raise TaskFailed(
             f"Replication job {job.id} from {job.source} to {job.target} failed before the move:"
-            f" {cause(session, seen)}. The guest was not moved. See the log of the job on {job.source}.",
+            f" {why}. The guest was not moved. See the log of the job on {job.source}."
+            + about_receiver(session, seen, why),
             job=job.id,
             node=job.source,
         )

@@ -12,6 +12,7 @@ from ...api.errors import ApiError
 from ...api.session import Session
 from ...api.tasks import explain_exit_code
 from ...model.replication import ReplicationJob
+from ...model.streams import busy_disk, receiver_advice
 from ...planning.failover.copies import Contents
 
 LINE = re.compile(r"^\S+ \S+ \d+-\d+: (?:\(\S+\) )?(.*)$", re.DOTALL)
@@ -31,6 +32,15 @@ def cause(session: Session, job: ReplicationJob) -> str:
     if why == error:
         why = next((line for line in reversed(lines) if _TROUBLE.search(line)), error)
     return " ".join(why.split()).rstrip(".")
+
+
+def about_receiver(session: Session, job: ReplicationJob, why: str) -> str:
+    """Return the remedy for a run that has found its dataset busy, otherwise nothing. :param why: its cause."""
+    if "dataset is busy" not in why:
+        return ""
+    sent = [line for line in log_of(session, job) if line.startswith(("full sync ", "incremental sync "))]
+    disk = busy_disk(f"{sent[-1]} {why}") if sent else ""
+    return receiver_advice(disk, job.target) if disk else ""
 
 
 def log_of(session: Session, job: ReplicationJob, start: int = 0) -> list[str]:

@@ -21,7 +21,7 @@ from ...model.replication import ReplicationJob
 from ...planning.replication.replica_set import GuestPlan, JobChange, listed, marked
 from ...work.report import Row
 from ..locate import read_resources
-from .log import cause, log_of
+from .log import about_receiver, cause, log_of
 from .read import read_jobs
 from .request import ReplicationRequest
 from .writes import Raced, run_soon, write
@@ -193,7 +193,8 @@ class Replicator:
         # This stays so until somebody removes the volumes.
         later = "" if "No common base snapshot" in why else " Proxmox VE retries it automatically."
         raise TaskFailed(
-            f"Replication job {job.id} {what}: {why}.{later} See the log of the job on {self.guest.node}.",
+            f"Replication job {job.id} {what}: {why}.{later} See the log of the job on {self.guest.node}."
+            + about_receiver(self.session, job, why),
             job=job.id,
             guest=self.guest.vmid,
             node=self.guest.node,

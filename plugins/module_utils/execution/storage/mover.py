@@ -9,10 +9,11 @@ Only reads are repeated: a write whose answer is lost is looked for, and never s
 from __future__ import annotations
 
 import contextlib
+from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from ...api import read, tasks
+from ...api import tasks
 from ...api.errors import (
     ApiError,
     Conflict,
@@ -31,9 +32,11 @@ from ...api.session import Session
 from ...api.upid import Upid
 from ...model.disk import Disk
 from ...model.guest_config import GuestConfig, guest_config
+from ...model.ha import MOVING as HA_MOVING
 from ...work.owner import require_controller
 from ...work.report import Row
 from ...work.steps import ClusterSteps, Lane
+from ..guest.find import find_again
 from ..guest.start import start_guest
 from ..move.start import find_started
 from . import outcome as disk_outcome
@@ -196,9 +199,12 @@ class DiskMover:
 
     def _stop(self) -> None:
         work = self.work
-        if not self._running():
+        path, current = find_again(self.session, work.guest.path)
+        if current.get("status") != "running" and not self._ha_will_start(current):
             work.power_task = work.power_since = None
             work.phase = "move"
+            if path != work.guest.path:
+                self._give_up(Conflict(f"HA has just moved {work.guest.label} to another node. Run this again."))
             return
         limit = work.request.stop_timeout
         failure = self._shut_down(limit)
@@ -208,6 +214,12 @@ class DiskMover:
                 " moved. It is still running. Shut it down by hand, or increase stop_timeout."
             )
             raise failure
+
+    def _ha_will_start(self, current: Mapping[str, Any]) -> bool:
+        """A container that HA moves is off for a while, and is only stopped for good after it has run on its target."""
+        state = (current.get("ha") or {}).get("state")
+        queued = self.work.power_task is not None and Upid.parse(self.work.power_task).type.startswith("ha")
+        return state in HA_MOVING or (queued and state == "started")
 
     def _start(self) -> None:
         work = self.work
@@ -248,7 +260,7 @@ class DiskMover:
         return TimedOut("it takes too long", **details) if now - work.power_since > seconds + STOPPING else None
 
     def _running(self) -> bool:
-        return read.is_running(self.session, self.work.guest)
+        return find_again(self.session, self.work.guest.path)[1].get("status") == "running"
 
     def _end(self) -> None:
         self.work.phase = "over"
