@@ -4,6 +4,7 @@
 
 import pytest
 
+from tests.mutants.guards import BY_STEP
 from tools.area import CHECKOUT
 from tools.irreversible import PAGE, STEPS, listed, page
 from tools.step_search import steps
@@ -63,3 +64,7 @@ def test_a_new_step_in_a_role_is_found(task, sign, tmp_path):
     file.parent.mkdir(parents=True)
     file.write_text(task)
     assert steps(tmp_path) == {f"roles/new/tasks/main.yml {sign}"}
+
+
+def test_each_step_has_guards_that_are_mutated():
+    assert BY_STEP.keys() == STEPS.keys()

@@ -1,28 +1,61 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The functions that prove or permit a step of ``tools/irreversible.py``, and the tests that are to hold them."""
+"""The functions that prove or permit each step of ``tools/irreversible.py``, and the tests that are to hold them."""
 
+BY_STEP = {
+    "migrate": {
+        "execution/changes.py": "refuse_blocking",
+        "execution/node/cordon.py": "require_uncordoned require_in_service require_not_stopping",
+    },
+    "cancel": {
+        "execution/move/follow.py": "_limits_pause _exceeds_pause",
+        "execution/move/observe.py": "_hangs",
+        "execution/move/outcome.py": "out_of_time",
+        "execution/storage/move_disk.py": "_out_of_time",
+    },
+    "shut-down-pinned": {"execution/drain/stop.py": "_budget_excess"},
+    "shut-down-for-disk": {"execution/storage/prepare.py": "_power"},
+    "delete-moved-disk": {"checks/disks.py": "other_users", "execution/storage/prepare.py": "_same_volumes"},
+    "remove-storage": {"execution/storage/zfs_storage.py": "_unseen"},
+    "remove-replica": {
+        "execution/replication/job.py": "_refuse_last_copy",
+        "planning/replication/replica_set.py": "usable missing_for_removal",
+    },
+    "restart": {"execution/node/restart.py": "require_no_guests require_no_processes _require_nothing_hidden restart"},
+    "install": {
+        "execution/node/identity.py": "node_of",
+        "execution/packages/major.py": "checklist is_acceptance require_nine",
+        "execution/packages/space.py": "require_space",
+    },
+    "remove-upgrade-pool": {"execution/upgrade/lock_pool.py": "unlock"},
+    "fence": {"execution/recovery/proof.py": "require_fit_to_fence"},
+    "lower-votes": {"execution/recovery/proof.py": "require_quorum _obstacle"},
+    "take-guest": {"execution/node/life.py": "sign_of_life", "execution/recovery/proof.py": "require_off"},
+    "kill-receiver": {"execution/recovery/receivers.py": "_is_ours _has_sender _end_on", "model/streams.py": "is_fed"},
+    "roll-back": {"planning/recovery/set_back.py": "obstacle copy_commands set_back _can_take_the_rest"},
+    "overwrite-old-disks": {"execution/recovery/old_disks.py": "make_way _require_space _require_pools"},
+    "destroy-cloudinit": {"planning/recovery/old_disks.py": "set_aside _only_generated"},
+    "destroy-drill-guest": {"execution/failover/drill_steps.py": "remove"},
+    "destroy-import": {
+        "execution/imports/existing.py": "may_be_used",
+        "execution/imports/importing.py": "_discard _remove",
+    },
+    "switch-clusters": {"execution/remote/attempt.py": "took_over", "execution/remote/deletion.py": "replacement"},
+    "remove-remains": {"execution/remote/settle.py": "_remove_remains"},
+    "go-back": {"execution/remote/settle.py": "_never_ran _go_back"},
+    "delete-source": {
+        "execution/remote/deletion.py": "objection",
+        "execution/remote/settle.py": "may_delete _delete_source",
+    },
+    "offsite-copy": {"planning/offsite/jobs.py": "_obstacle"},
+    "offsite-replace": {"execution/offsite/restore_guest.py": "require_free_id lost_config _require_dead"},
+    "offsite-clean": {"execution/offsite/restore_guest.py": "require_free_names"},
+    "revoke": {"execution/api_access.py": "_secret_file", "planning/access.py": "_replaced"},
+}
 GUARDS = {
-    "execution/drain/stop.py": "_budget_excess",
-    "execution/failover/drill_steps.py": "remove",
-    "execution/imports/importing.py": "_discard _remove",
-    "execution/node/life.py": "sign_of_life",
-    "execution/node/restart.py": "require_no_guests require_no_processes _require_nothing_hidden restart",
-    "execution/offsite/restore_guest.py": "require_free_id lost_config _require_dead require_free_names",
-    "execution/recovery/old_disks.py": "make_way _require_space _require_pools",
-    "execution/recovery/proof.py": "require_off require_quorum _obstacle require_fit_to_fence",
-    "execution/recovery/receivers.py": "_is_ours _has_sender _end_on",
-    "execution/remote/deletion.py": "objection replacement",
-    "execution/remote/settle.py": "may_delete _delete_source _never_ran _go_back _remove_remains",
-    "execution/replication/job.py": "_refuse_last_copy",
-    "execution/storage/prepare.py": "_same_volumes _power",
-    "execution/storage/zfs_storage.py": "_unseen",
-    "execution/upgrade/lock_pool.py": "unlock",
-    "model/streams.py": "is_fed",
-    "planning/offsite/jobs.py": "_obstacle",
-    "planning/recovery/old_disks.py": "set_aside _only_generated",
-    "planning/recovery/set_back.py": "obstacle copy_commands set_back _can_take_the_rest",
-    "planning/replication/replica_set.py": "usable missing_for_removal",
+    file: " ".join(other[file] for other in BY_STEP.values() if file in other)
+    for files in BY_STEP.values()
+    for file in files
 }
 TESTS = ("tests/unit/guards", "tests/unit/replication/test_replica_set.py")
 """A guard deserves a quick test of its own, in which nothing else can make the same objection."""

@@ -14,3 +14,5 @@ It only shows progress:
   - execution/recovery/receivers.py _end_on LeftOut run.show(())
 A default is no part of the code that is swapped, and this one would restart nothing:
   - "execution/node/restart.py restart FalseWithTrue False) -> None:"
+df prints a line for each path, or fails before this:
+  - "execution/packages/space.py require_space TrueWithFalse True):"

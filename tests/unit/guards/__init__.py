@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Each objection of a guard on its own, with the least that it needs around it. ``make mutants`` tries these first."""
 
+import re
+
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.host import Output
 
 OK, FAILS = Output(0, ""), Output(1, "no")
@@ -19,3 +21,15 @@ def finish(steps):
 def ask(function, *arguments):
     yield 0.0
     return function(*arguments)
+
+
+def refuses(kind, guard, *arguments, saying=""):
+    """Return whether the guard raises such an error. Its message must match ``saying``."""
+    try:
+        guard(*arguments)
+    except kind as error:
+        message = error.message
+    else:
+        return False
+    assert re.search(saying, message), message
+    return True

@@ -17,7 +17,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
     TaskFailed,
 )
 from ansible_collections.pve.mobility.plugins.module_utils.execution.failover import drill_steps
-from ansible_collections.pve.mobility.plugins.module_utils.execution.imports import importing
+from ansible_collections.pve.mobility.plugins.module_utils.execution.imports import existing, importing
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node import restart
 
 from . import ask, finish
@@ -106,3 +106,24 @@ def test_each_way_to_see_a_guest_prevents_a_restart(seen_by, monkeypatch):
     with pytest.raises(Blocked, match={"list": "100", "processes": "101", "permissions": "102"}[seen_by]):
         restart.restart(session, "pve1", host)
     assert not session.post.called
+
+
+CREATED, STARTED = {"type": "qmcreate", "starttime": 20}, {"type": "qmstart", "starttime": 30}
+
+
+@pytest.mark.parametrize(
+    ("keys", "tasks", "used"),
+    [
+        ([], [], False),
+        (["scsi0"], [CREATED], False),
+        (["scsi0"], [CREATED, STARTED | {"starttime": 10}], False),
+        (["scsi0"], [CREATED, STARTED], True),
+        (["scsi0"], [], True),
+        (["scsi0", "scsi1"], [CREATED], True),
+        (["scsi0", "unused0"], [CREATED], True),
+    ],
+)
+def test_an_import_may_be_used_if_it_has_run_or_got_another_disk(keys, tasks, used, monkeypatch):
+    monkeypatch.setattr(existing.tasks, "listed", lambda *_given, **_named: tasks)
+    session = Mock(**{"get.return_value": dict.fromkeys(keys, "tank:vm-100-disk-0,size=1G")})
+    assert existing.may_be_used(session, "pve1", 100, ["scsi0"]) == used

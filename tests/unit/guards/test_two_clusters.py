@@ -8,7 +8,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.execution.remote import deletion, settle
+from ansible_collections.pve.mobility.plugins.module_utils.execution.remote import attempt, deletion, settle
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
 
 from . import ask, finish
@@ -175,3 +175,9 @@ def test_only_volumes_that_the_log_names_are_freed(monkeypatch):
     finish(settle.Settlement._remove_remains(it, it.attempt, it.received))
     assert sent(it) == ["pvesm free tank:vm-100-disk-1 && destroy on new1"]
     assert [note.split()[0] for note in it.result.notes] == ["tank:vm-100-disk-0", "nas:vm-100-disk-1"]
+
+
+@pytest.mark.parametrize(("command", "took_over"), [("disk", False), ("resume", True), ("unlock", True)])
+def test_the_target_has_only_taken_over_when_its_log_says_so(command, took_over, monkeypatch):
+    monkeypatch.setattr(attempt.tasks.TaskLog, "read_on", lambda *_given: [f"received command '{command}'"])
+    assert attempt.Reception.took_over(Mock(), None) == took_over

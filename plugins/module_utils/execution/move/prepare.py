@@ -213,8 +213,8 @@ def _repaired(session: Session, guest: Guest) -> Guest:
 def _adopt(session: Session, request: MoveRequest, guest: Guest, moving: Moving) -> MoveDecision:
     """:raises Conflict: it goes to another node, or nobody knows where to."""
     await_target(session, moving)
-    # A container is off for a part of its move, which the list of guests shows too late.
-    status = "unknown" if guest.type == "lxc" else guest.status
+    # A container, and a VM that HA relocates, are off for a part of the move. The list of guests shows that too late.
+    status = "unknown" if guest.type == "lxc" or moving.ha else guest.status
     if not moving.target:
         raise Conflict(
             f"{guest.label} is already being moved, and the target is unknown. Run this again when the move has"

@@ -1,0 +1,164 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Before a move is started or cancelled, and before the source of a disk is deleted."""
+
+from dataclasses import replace
+from types import SimpleNamespace
+from unittest.mock import Mock
+
+import pytest
+
+from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blocked, TimedOut
+from ansible_collections.pve.mobility.plugins.module_utils.api.progress import Phase
+from ansible_collections.pve.mobility.plugins.module_utils.checks import disks
+from ansible_collections.pve.mobility.plugins.module_utils.checks.finding import Severity
+from ansible_collections.pve.mobility.plugins.module_utils.checks.nodes import cordoned
+from ansible_collections.pve.mobility.plugins.module_utils.execution.changes import refuse_blocking
+from ansible_collections.pve.mobility.plugins.module_utils.execution.move import observe, outcome
+from ansible_collections.pve.mobility.plugins.module_utils.execution.move.follow import Follower
+from ansible_collections.pve.mobility.plugins.module_utils.execution.move.moving import Moving
+from ansible_collections.pve.mobility.plugins.module_utils.execution.node import cordon
+from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import move_disk
+from ansible_collections.pve.mobility.plugins.module_utils.model.disk import DiskKind
+
+from . import refuses
+
+BLOCKS = cordoned("pve2", "drain")
+
+
+@pytest.mark.parametrize(
+    ("findings", "accept", "preflight", "refused"),
+    [
+        ([BLOCKS], (), "enforce", True),
+        ([], (), "enforce", False),
+        ([BLOCKS], (BLOCKS.id,), "enforce", False),
+        ([BLOCKS], (), "warn", False),
+    ],
+)
+def test_only_the_user_can_let_a_blocked_move_pass(findings, accept, preflight, refused):
+    assert refuses(Blocked, refuse_blocking, "No", findings, frozenset(accept), preflight) == refused
+
+
+@pytest.mark.parametrize("node", ["pve2", "pve3"])
+def test_a_node_that_is_emptied_or_in_maintenance_is_no_target(node, monkeypatch):
+    monkeypatch.setattr(cordon, "Records", Mock())
+    monkeypatch.setattr(cordon, "cordons", lambda _records: {"pve2": "drain"})
+    monkeypatch.setattr(cordon, "read_resources", Mock())
+    monkeypatch.setattr(cordon, "find_node", lambda _seen, name: SimpleNamespace(maintenance=name == "pve2"))
+    assert refuses(Blocked, cordon.require_uncordoned, None, node) == (node == "pve2")
+    assert refuses(Blocked, cordon.require_in_service, None, node) == (node == "pve2")
+
+
+@pytest.mark.parametrize(
+    ("change", "refused"), [({}, True), ({"type": "vzdump"}, False), ({"node": "pve3"}, False), ({"endtime": 9}, False)]
+)
+def test_a_node_that_is_stopping_its_guests_is_no_target(change, refused):
+    session = Mock(**{"get.return_value": [{"type": "stopall", "node": "pve2"} | change]})
+    assert refuses(Blocked, cordon.require_not_stopping, session, "pve2") == refused
+
+
+def follower(phase=Phase.MEMORY, **moving):
+    found = Follower(Mock(), replace(Moving(100, "qemu", "db", "pve1", "pve2", "online", True, task="task"), **moving))
+    found.progress.phase = phase
+    return found
+
+
+@pytest.mark.parametrize(
+    ("moving", "seen", "limited"),
+    [
+        ({}, {}, True),
+        ({"max_pause_ms": 0}, {}, False),
+        ({"cancelled_at_ms": 400}, {}, False),
+        ({"phase": Phase.DISKS}, {}, False),
+        ({}, {"landed": True}, False),
+        ({}, {"cancels": False}, False),
+        ({}, {"notes": ["could not be cancelled"]}, False),
+    ],
+)
+def test_the_pause_is_only_limited_while_memory_is_sent(moving, seen, limited):
+    assert replace(follower(**{"max_pause_ms": 200} | moving), **seen)._limits_pause == limited
+
+
+@pytest.mark.parametrize(("allowed_ms", "exceeds"), [(None, False), (200, False), (400, True)])
+def test_a_pause_has_to_exceed_the_limit(allowed_ms, exceeds):
+    move = follower(max_pause_ms=200)
+    move.progress.allowed_pause_ms = allowed_ms
+    assert move._exceeds_pause == exceeds
+
+
+@pytest.mark.parametrize(
+    ("change", "offline", "hangs"),
+    [
+        ({}, True, True),
+        ({}, False, False),
+        ({"still_since": 90.0}, True, False),
+        ({"still_since": None}, True, False),
+        ({"carried": 5}, True, False),
+        ({"phase": Phase.FINISHING}, True, False),
+    ],
+)
+def test_a_move_only_hangs_if_nothing_is_copied_to_a_dead_target(change, offline, hangs, monkeypatch):
+    monkeypatch.setattr(observe, "offline", lambda *_given: offline)
+    move = follower(**{"still_since": 0.0} | change)
+    assert move._hangs(100.0) == hangs
+    assert offline or move.moving.still_since == 100.0
+
+
+@pytest.mark.parametrize(
+    ("cancel", "task", "answer", "over", "said"),
+    [
+        (True, "task", "", False, "was cancelled. Left behind"),
+        (True, "task", "", True, ""),
+        (True, "task", " Refused.", False, "continues.*Refused"),
+        (True, None, None, False, "continues"),
+        (False, "task", None, False, "resume. $"),
+    ],
+)
+def test_a_late_migration_is_only_cancelled_on_request(cancel, task, answer, over, said, monkeypatch):
+    monkeypatch.setattr(outcome, "_cancel", cancelling := Mock(return_value=answer))
+    monkeypatch.setattr(outcome, "_whereabouts", lambda _move, over=True: ("Left behind." if over else "", {}))
+    move = Mock(over=over, lines=[], **{"moving.task": task})
+    assert refuses(TimedOut, outcome.out_of_time, move, 10, cancel, saying=said) == (not over)
+    assert cancelling.called == (answer is not None)
+
+
+@pytest.mark.parametrize(
+    ("change", "answer", "said"),
+    [
+        ({}, "", "was cancelled"),
+        ({}, " Refused.", "continues.*Refused"),
+        ({"work.over": True}, "", ""),
+        ({"work.request.on_timeout": "leave"}, None, "continues"),
+        ({"work.phase": "stop"}, None, "continues"),
+        ({"work.step.adopted": True}, None, "continues"),
+        ({"work.step.task": None}, None, "no other move"),
+    ],
+)
+def test_a_late_move_of_a_disk_is_only_cancelled_on_request_by_its_own_run(change, answer, said, monkeypatch):
+    monkeypatch.setattr(move_disk, "_cancel", cancelling := Mock(return_value=answer))
+    monkeypatch.setattr(move_disk, "_whereabouts", lambda _mover: "")
+    monkeypatch.setattr(move_disk, "disk_outcome", Mock(**{"facts.return_value": {}}))
+    mover = Mock()
+    mover.work.configure_mock(phase="move", over=False, **{"request.on_timeout": "cancel", "request.timeout": 10})
+    mover.work.step.adopted = False
+    mover.configure_mock(**change)
+    assert refuses(TimedOut, move_disk._out_of_time, mover, saying=said) == bool(said)
+    assert cancelling.called == (answer is not None)
+
+
+@pytest.mark.parametrize(
+    ("change", "found"),
+    [
+        ({}, []),
+        ({"disk.volid": "tank:vm-101-disk-0"}, [Severity.BLOCK]),
+        ({"disk.volid": "tank:vm-101-disk-0", "delete": False}, [Severity.WARN]),
+        ({"disk.volid": "tank:vm-101-disk-0", "renamed": True}, [Severity.WARN]),
+        ({"disk.volid": "tank:vm-101-cloudinit", "disk.kind": DiskKind.CLOUDINIT}, []),
+        ({"aliases": ["scsi1"]}, [Severity.BLOCK]),
+        ({"aliases": ["scsi1"], "delete": False}, []),
+    ],
+)
+def test_a_volume_that_others_use_is_not_deleted(change, found):
+    move = Mock(delete=True, renamed=False, aliases=[], **{"guest.vmid": 100, "disk.volid": "tank:vm-100-disk-0"})
+    move.configure_mock(**change)
+    assert [item.severity for item in disks.other_users(move)] == found
