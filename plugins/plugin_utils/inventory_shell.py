@@ -8,6 +8,7 @@ import contextlib
 from collections.abc import Collection, Iterator, Sequence
 from typing import Any
 
+from ansible import context
 from ansible.errors import AnsibleError
 from ansible.module_utils.parsing.convert_bool import boolean
 from ansible.playbook.play_context import PlayContext
@@ -122,10 +123,10 @@ class InventoryShell:
         variables["ansible_facts"] = dict(variables.get("ansible_facts", {}))
         task = parent._task.copy()
         task.delegate_to, task.environment = None, []
-        context = PlayContext()
-        context.remote_addr = variables["ansible_host"]
+        play_context = PlayContext()
+        play_context.remote_addr = variables["ansible_host"]
         transport = variables.get("ansible_connection", context.CLIARGS.get("connection") or "ssh")
-        connection: Any = connection_loader.get(transport, context)
+        connection: Any = connection_loader.get(transport, play_context)
         if connection is None:
             raise NotFound(f"{host} has the unknown connection {transport}")
         keywords = {"remote_user": task.remote_user, "password": parent._play_context.password}
@@ -136,7 +137,7 @@ class InventoryShell:
             become.set_options(task_keys={"become_pass": parent._play_context.become_pass}, var_options=variables)
             connection.set_become_plugin(become)
         templar = parent._templar.copy_with_new_env(available_variables=variables)
-        action = Action(task, connection, context, loader=parent._loader, templar=templar)
+        action = Action(task, connection, play_context, loader=parent._loader, templar=templar)
         action._vars = variables
         self._connected.append(action)
         return host_of(action)

@@ -33,6 +33,7 @@ FOUND_WITH_OTHERS = {
     8300247: "a container that was stopped for a disk's move stayed off, because HA had recovered it elsewhere",
     8500068: "the same, because HA was moving it when it was asked to stop",
     8501269: "a VM was said to run while HA was relocating it",
+    8501511: "a node was said to be empty, although the balancer had just used it for a guest that we had not moved",
     8500481: "no remedy was named for a receiver that kept a replication job from running",
 }
 FOUND = {

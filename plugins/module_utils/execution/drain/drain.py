@@ -227,11 +227,11 @@ class DrainRun:
         """:raises TaskFailed: HA's balancer has used the empty node while the record was written."""
         if not result["empty"] or not self.nodes or not any(guest.managed for guest in self.view.guests()):
             return
-        moved = {row["vmid"] for row in result["moves"] if row["state"] == "moved"}
+        stayed = {row["vmid"] for row in result["left"]}
         guests = self.session.insist(lambda: read_resources(self.session)).guests
-        if back := [guest.label for guest in guests if guest.vmid in moved and guest.node in self.nodes]:
+        if back := [guest.label for guest in guests if guest.node in self.nodes and guest.vmid not in stayed]:
             raise TaskFailed(
-                f"{result['node']} is not empty: HA or someone else has just moved {few(back)} back. Run this again"
+                f"{result['node']} is not empty: HA or someone else has just moved {few(back)} there. Run this again"
                 " with maintenance=true, or turn off ha-auto-rebalance.",
                 **(result | {"empty": False}),
             )
