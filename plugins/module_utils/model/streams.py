@@ -89,12 +89,18 @@ def busy_disk(cause: str) -> str:
     return match[1] if match else ""
 
 
-def end_command(disk: str) -> str:
-    """Return what the operator can type. The parent goes first, or it would roll the disk back."""
+def end_command(disk: str, *, any_number: bool = False) -> str:
+    """Return what the operator can type. The parent goes first, or it would roll the disk back.
+
+    :param any_number: for all disks of that guest.
+    """
     name = re.escape(disk).replace("\\-", "-")
+    if any_number:
+        name = re.sub(r"\d+$", "[0-9]+", name)
     return f"pkill -KILL -f '^[^ ]*perl.*import .*[:/]{name} '; pkill -f '^zfs recv .*/{name}$'"
 
 
-def receiver_advice(disk: str, target: str) -> str:
+def receiver_advice(disk: str, target: str, *, any_number: bool = False) -> str:
     """Return sentences to append. The target does not notice that the source of a stream has died."""
-    return f" A receiver of an interrupted copy may still wait on {target}. End it there: {end_command(disk)}"
+    command = end_command(disk, any_number=any_number)
+    return f" A receiver of an interrupted copy may still wait on {target}. End it there: {command}"

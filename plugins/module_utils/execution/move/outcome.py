@@ -138,7 +138,9 @@ def failed(follower: MoveObserver, verdict: MoveVerdict) -> MobilityError:
 
 def _about_receiver(follower: MoveObserver) -> str:
     disk = busy_disk(tasks.cause(follower.lines, follower.exitstatus))
-    return receiver_advice(disk, follower.moving.target) if disk else ""
+    # The log does not say which name the disk has got instead.
+    renamed = any("importing with a different name" in line for line in follower.lines)
+    return receiver_advice(disk, follower.moving.target, any_number=renamed) if disk else ""
 
 
 def refused_by_ha(follower: MoveObserver, task: str, lines: list[str], exitstatus: str | None) -> MobilityError:
