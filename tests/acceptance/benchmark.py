@@ -14,6 +14,7 @@ import statistics
 import sys
 import tempfile
 import time
+from collections import defaultdict
 from collections.abc import Callable
 from contextlib import redirect_stdout
 from dataclasses import dataclass
@@ -42,7 +43,14 @@ class Timing:
 
     def __str__(self) -> str:
         idle = f"{self.before_s:.0f} s before the first move, {self.after_s:.0f} s after the last"
-        return f"{self.seconds:5.1f} s ({idle})"
+        if self.estimate_s is None:
+            return f"{self.seconds:5.1f} s ({idle})"
+        error = self.estimate_s / self.seconds - 1
+        return f"{self.seconds:5.1f} s ({idle}), estimated {self.estimate_s} s ({error:+.0%})"
+
+
+Round = tuple[dict[str, Timing], Timing]
+"""Our drains by name, and the tool of Proxmox VE."""
 
 
 def estimate_in(output: str) -> int | None:
@@ -87,8 +95,8 @@ class Benchmark:
             estimate_s=estimate_in(output),
         )
 
-    def drain(self, source: str, target: str, parallel: int) -> Timing:
-        command = f"evacuate_node -e node={source}"
+    def drain(self, source: str, target: str, parallel: int, *, maintenance: bool = False) -> Timing:
+        command = f"evacuate_node -e node={source} -e maintenance={maintenance}"
         timing = self.measure(source, lambda: self.play(f"{command} -e targets={target} -e parallel={parallel}"))
         self.play(f"{command} -e state=abandoned")
         return timing
@@ -97,13 +105,16 @@ class Benchmark:
         words = ("pvenode", "migrateall", target, "--maxworkers", str(parallel), "--with-local-disks", "1")
         return self.measure(source, lambda: self.cluster.run(source, *words).decode())
 
-    def plain_round(self, number: int, parallel: int) -> tuple[Timing, Timing]:
+    def plain_round(self, number: int, parallel: int) -> Round:
         """One tool moves the guests away, and the other one back. They swap these parts in each round."""
         first, second = self.cluster.nodes[:2]
         if number % 2:
-            return self.drain(first, second, parallel), self.migrateall(second, first, parallel)
-        theirs = self.migrateall(first, second, parallel)
-        return self.drain(second, first, parallel), theirs
+            ours = self.drain(first, second, parallel)
+            theirs = self.migrateall(second, first, parallel)
+        else:
+            theirs = self.migrateall(first, second, parallel)
+            ours = self.drain(second, first, parallel)
+        return {"evacuate_node": ours}, theirs
 
     def maintenance(self, node: str, action: str, guests: int) -> str:
         """Switch the mode, and wait until the node has so many guests and all of them run."""
@@ -119,27 +130,26 @@ class Benchmark:
 
         self.cluster.wait(f"{guests} guests on {node}", settled)
 
-    def ha_round(self) -> tuple[Timing, Timing]:
-        node = self.cluster.nodes[0]
-        command = f"evacuate_node -e node={node} -e maintenance=true -e parallel={HA_WORKERS}"
-        ours = self.measure(node, lambda: self.play(command))
-        self.play(f"{command} -e state=returned")
-        self.wait_for_guests(node, len(self.vmids))
-        theirs = self.measure(node, lambda: self.maintenance(node, "enable", 0))
-        self.maintenance(node, "disable", len(self.vmids))
-        return ours, theirs
+    def ha_round(self) -> Round:
+        """The HA manager brings back what its maintenance mode has moved, so the guests end where they began."""
+        first, second = self.cluster.nodes[:2]
+        with_mode = self.drain(first, second, HA_WORKERS, maintenance=True)
+        theirs = self.measure(second, lambda: self.maintenance(second, "enable", 0))
+        self.maintenance(second, "disable", len(self.vmids))
+        without_mode = self.drain(second, first, HA_WORKERS)
+        return {"evacuate_node": without_mode, "with maintenance=true": with_mode}, theirs
 
 
-def compare(rival: str, rounds: int, one_round: Callable[[int], tuple[Timing, Timing]]) -> None:
-    ratios = []
+def compare(rival: str, rounds: int, one_round: Callable[[int], Round]) -> None:
+    ratios = defaultdict(list)
     for number in range(1, rounds + 1):
         ours, theirs = one_round(number)
-        ratios.append(ours.seconds / theirs.seconds)
-        estimate = "no estimate"
-        if ours.estimate_s is not None:
-            estimate = f"estimated {ours.estimate_s} s ({ours.estimate_s / ours.seconds - 1:+.0%})"
-        print(f"{number}  {'evacuate_node':19} {ours}, {estimate}\n   {rival:19} {theirs}", flush=True)
-    print(f"Median ratio to {rival}: {statistics.median(ratios):.2f}\n", flush=True)
+        for name, timing in ours.items():
+            ratios[name].append(timing.seconds / theirs.seconds)
+        for name, timing in (ours | {rival: theirs}).items():
+            print(f"{number}  {name:21} {timing}", flush=True)
+    for name, values in ratios.items():
+        print(f"Median ratio of {name} to {rival}: {statistics.median(values):.2f}", flush=True)
 
 
 def run(options: argparse.Namespace, folder: Path) -> None:
