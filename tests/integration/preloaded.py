@@ -19,6 +19,7 @@ for kind in ("action", "modules"):
     for path in sorted((TREE / "plugins" / kind).glob("*.py")):
         import_module(f"ansible_collections.pve.mobility.plugins.{kind}.{path.stem}")
 for _name, plugins in loader.get_all_plugin_loaders():
-    # The playbooks of the collection bring a callback of their own by the name of Ansible's.
-    if plugins.class_name and plugins is not loader.callback_loader:
+    # The playbooks of the collection bring a callback of their own by the name of Ansible's. And Ansible only reads
+    # group_vars and host_vars if it is the first to look for their plugin.
+    if plugins.class_name and plugins not in (loader.callback_loader, loader.vars_loader):
         deque(plugins.all(class_only=True), maxlen=0)

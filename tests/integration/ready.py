@@ -14,8 +14,8 @@ import os
 import subprocess
 import sys
 import tempfile
-from collections.abc import Mapping, Sequence
-from contextlib import ExitStack
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import ExitStack, chdir
 from functools import cache
 from importlib import import_module
 from multiprocessing import forkserver
@@ -66,13 +66,26 @@ def run(
         )
     with tempfile.TemporaryDirectory() as place:
         files = [Path(place, name) for name in ("stdout", "stderr")]
-        process = _processes.Process(target=_play, args=(words, folder, dict(environment), files))
-        process.start()
+        process = _started(_play, words, folder, dict(environment), files)
         process.join(timeout)
         if process.exitcode is None:
             process.kill()
             raise subprocess.TimeoutExpired(words, timeout)
         return subprocess.CompletedProcess(words, process.exitcode, *(file.read_text("utf-8") for file in files))
+
+
+@cache
+def _start_server() -> None:
+    """From another folder, it would not find the tests, and would leave them out without a word."""
+    with chdir(CHECKOUT):
+        forkserver.ensure_running()
+
+
+def _started(target: Callable[..., None], *arguments: object) -> BaseProcess:
+    _start_server()
+    process = _processes.Process(target=target, args=arguments)
+    process.start()
+    return process
 
 
 def _play(words: list[str], folder: Path, environment: Mapping[str, str], files: Sequence[Path]) -> None:
@@ -97,8 +110,7 @@ def start_lab(words: Sequence[str]) -> tuple[BaseProcess, TextIO]:
     """Do what ``pve-lab`` does with these words. Returns its process, and what it prints."""
     _offer_ready_python()
     here, there = _processes.Pipe()
-    process = _processes.Process(target=_serve, args=(words, there))
-    process.start()
+    process = _started(_serve, words, there)
     there.close()
     return process, open(os.dup(here.fileno()), encoding="utf-8")
 
