@@ -36,6 +36,7 @@ FOUND_WITH_OTHERS = {
     8501511: "a node was said to be empty, although the balancer had just used it for a guest that we had not moved",
     8500481: "no remedy was named for a receiver that kept a replication job from running",
     8502265: "the remedy named the wrong disk, because the target had given it another number",
+    8600595: "a guest was said to run on a node that had died while another one was asked for leftovers",
 }
 FOUND = {
     127: "no word about containers that were off when the cluster ceased to answer",

@@ -52,6 +52,7 @@ _OF_THE_LAB = """
     ceph corosync-cfgtool corosync-quorumtool ha-manager ip multipathd proxmox-boot-tool pve8to9 pvesh systemctl
     uname zpool
 """.split()
+PACKAGES = ("debconf", "openssh-client", "openssh-server", "openssl", "procps", "python3", "sudo", "ucf")
 COMPONENT = "pve-no-subscription"
 _PATH = {"PATH": "/usr/local/bin:/usr/sbin:/usr/bin"}
 
@@ -201,7 +202,7 @@ class DebianRoot:
 @contextmanager
 def debian_root(folder, node, control):
     """:param control: address of the control path of the lab that has the node."""
-    require("debconf", "openssh-client", "openssh-server", "openssl", "procps", "python3", "sudo", "ucf")
+    require(*PACKAGES)
     require_namespaces("mount -t proc proc /proc")
     (folder / "mount").mkdir()
     command = ["unshare", "--mount", "--pid", "--fork", "--kill-child", "sh", "-c", _BOOT, "sh", str(folder / "mount")]

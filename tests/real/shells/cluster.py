@@ -21,6 +21,7 @@ from pathlib import Path
 from pve_lab.handout import variables
 from tests.integration.harness import HUNG, Outcome, controller
 from tests.real import require, require_namespaces
+from tests.real.debian_root import PACKAGES as ROOT_PACKAGES
 from tests.real.debian_root import debian_root
 from tests.real.shells.census import programs
 from tests.real.shells.served_lab import served
@@ -50,7 +51,8 @@ SetEnv LANG=de_DE.UTF-8 LANGUAGE=de
 @contextmanager
 def own_network():
     """Put this thread, and what it starts, into a network that leads nowhere."""
-    require(*PACKAGES)
+    # Nothing can be downloaded in there.
+    require(*PACKAGES, *ROOT_PACKAGES)
     require_namespaces("ip link set lo up && test -c /dev/fuse")
     libc = ctypes.CDLL(None, use_errno=True)
     with open("/proc/thread-self/ns/net", "rb") as before:

@@ -14,9 +14,11 @@ from pve_lab.handout import describe
 from pve_lab.http.ca import Authority
 from pve_lab.http.server import Server
 from pve_lab.pve.pmxcfs import Pmxcfs
-from tests.integration.harness import SPEED, Lab
+from tests.integration.harness import Lab
 
 ETC = "/etc/pve/"
+SPEED = 10.0
+"""Real SSH and apt are no faster than ever, and must fit into the time limits of the collection on a busy machine."""
 
 
 class ServedLab(Lab):

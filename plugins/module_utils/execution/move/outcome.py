@@ -241,6 +241,10 @@ def _whereabouts(follower: MoveObserver, over: bool = True) -> tuple[str, dict[s
     """
     moving = follower.moving
     now: Current | None = follower.whereabouts()
+    left = remains(follower.session, moving, follower.lines, now.node) if over and now is not None else None
+    if left is not None and left.unseen:
+        # Waiting for a node in vain takes time, in which more may have failed.
+        now = follower.whereabouts()
     facts: dict[str, Any] = {"guest": moving.vmid, "leftovers": []}
     if now is None:
         facts |= {"node": None, "status": None, "lock": None}
@@ -254,10 +258,9 @@ def _whereabouts(follower: MoveObserver, over: bool = True) -> tuple[str, dict[s
     if is_now is Condition.STRANDED:
         found = stranded(replace(moving.guest, node=now.node, lock=now.lock))
         where = f"{found.message}; {found.remedy}"
-    if not over:
+    if left is None:
         held = f" (lock: {now.lock})" if now.lock else ""
         return f"{where}{held}.", facts
-    left = remains(follower.session, moving, follower.lines, now.node)
     facts["leftovers"] = list(left.volumes)
     return f"{where}; {_rest(now.lock, left)}.", facts
 
