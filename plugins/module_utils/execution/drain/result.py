@@ -102,7 +102,8 @@ def final_result(state: DrainState, view: ClusterView, shutdowns: Shutdowns, sec
             "seconds": round(seconds, 1),
         },
     }
-    result["changed"] = bool(moved or state.off)
+    # After a move that has failed, HA may have taken the guest elsewhere.
+    result["changed"] = bool(moved or state.off or any(entry.started for entry in state.entries.values()))
     return result
 
 
