@@ -15,7 +15,7 @@ from typing import Any
 from ...api import read
 from ...api.errors import Blocked, Conflict, Locked, MobilityError, NotFound, TaskFailed, TimedOut, TransientError
 from ...api.session import Session
-from ...checks.condition import stranded
+from ...checks.condition import left_paused, stranded
 from ...model.cluster import Guest
 from ...model.condition import Condition, guest_status
 from ...model.grouped import grouped
@@ -29,7 +29,7 @@ from ...work.engine import Group, WaitNotice
 from ...work.owner import NotOwner
 from ...work.record import Lease
 from ...work.report import Report, Row
-from ..guest.left_down import resume_left_paused
+from ..guest.left_down import resume, resume_left_paused
 from ..move import outcome
 from ..move.follow import POLL, Follower
 from ..move.migrate import foresee_refusal
@@ -218,14 +218,23 @@ class StepMoves:
             return self._give_up(entry, f"{found.message}; {found.remedy}")
         notes = list(entry.failed.values())[-1:]
         if guest is not None and entry.move.mode is Mode.ONLINE:
-            # The list of guests lags.
-            guest = replace(guest, status=guest_status(read.current(self.session, guest)))
             try:
-                notes += resume_left_paused(self.session, self.view.seen(), [guest], check=False)
+                notes += self._resume_if_left_paused(entry, guest)
             except TaskFailed as error:
                 entry.error = error
                 return self._give_up(entry, error.message)
         self._arrived(entry, {**row, "warnings": notes})
+
+    def _resume_if_left_paused(self, entry: DrainMove, guest: Guest) -> list[str]:
+        """Return a sentence if the VM was resumed. :raises TaskFailed: it stays paused."""
+        # The list of guests lags.
+        guest = replace(guest, status=guest_status(read.current(self.session, guest)))
+        seen_running = entry.handle is not None and not entry.handle.get("was_paused")
+        if guest.status == "paused" and seen_running:
+            # That needs no log of the source, which may be off by now.
+            resume(self.session, guest)
+            return [f"{left_paused(guest).message}, and was resumed."]
+        return resume_left_paused(self.session, self.view.seen(), [guest], check=False)
 
     def _handle_failure(self, entry: DrainMove, error: MobilityError, targets: tuple[str, ...] = ()) -> None:
         """Handle a move that failed. Another target may work."""
