@@ -542,7 +542,9 @@ releases:
       - A VM that stays paused after its move is resumed. If that fails, so does each
         later run, and ``status`` names it.
       - A node that is being shut down is no target, and guests are found again after
-        HA has started them elsewhere.
+        HA has started or moved them elsewhere.
+      - A copy that fails with "dataset is busy" names the command that ends the receiver
+        of an interrupted one.
       - A password works with proxmoxer 1.2, and ``ANSIBLE_DISPLAY_TRACEBACK=error``
         works in the playbooks.
       - Checks know pending changes, mapped devices that other guests hold, fleecing
@@ -574,7 +576,8 @@ releases:
       - export_info - the options ``dest`` and ``overwrite``. Use the module ``export``.
       minor_changes:
       - Live migrations leave out connection tracking where the firewall is off, and
-        estimates learn from earlier moves.
+        estimates learn from earlier moves. Drains lose less time between short moves,
+        and before maintenance mode.
       - 'Placement rules - ``keep: home`` brings guests back after any work, and ``ha``
         also keeps a rule in HA. Plans warn before they leave a guest of Terraform
         on another node.'

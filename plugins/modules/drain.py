@@ -88,6 +88,7 @@ options:
     description:
       - Record that M(pve.mobility.node_maintenance) turns on HA maintenance mode next, so that the role C(drain_node)
         ends it when the node is restored. This module does not change the mode.
+      - The task then ends when the last VM runs on its target, without waiting for the HA manager to notice that.
     type: bool
     default: false
   drop_safeguards:
