@@ -296,12 +296,7 @@ class Run:
                 self.say(f"ha-manager set {sid} --state {state}")
                 self.lab.put(f"/cluster/ha/resources/{sid}", {"state": state})
                 self.lab.advance(60.0)
-        for node in self.cluster.nodes.values():
-            for vmid in [vmid for vmid, process in node.running.items() if process.qmpstatus == "inmigrate"]:
-                for order in ("stop", "start"):
-                    self.say(f"{order} {vmid}")
-                    self.lab.request("POST", f"/nodes/{node.name}/qemu/{vmid}/status/{order}")
-                    self.lab.advance(60.0)
+        self.restart_stranded()
         self.resume_paused()
         stopped = self.judge.running - running(self.cluster) - self._stopped_by_tasks()
         for vmid in sorted(stopped):
@@ -309,6 +304,23 @@ class Run:
             self.say(f"start {vmid}")
             self.lab.request("POST", f"/nodes/{entry.node}/{entry.type}/{vmid}/status/start")
         self.lab.advance(60.0)
+
+    def restart_stranded(self) -> None:
+        """Stop and start VMs that wait for a migration. If HA's balancer is moving one on, that task hangs."""
+        for node in self.cluster.nodes.values():
+            for vmid in [vmid for vmid, process in node.running.items() if process.qmpstatus == "inmigrate"]:
+                for task in list(self.cluster.tasks.running(node.name)):
+                    if (task.type, task.id) == ("qmigrate", str(vmid)):
+                        self.say(f"cancel the migration of {vmid}")
+                        self.lab.delete(f"/nodes/{node.name}/tasks/{task.upid}")
+                        # The HA manager drops a request to stop until it has noticed that.
+                        self.lab.advance(15.0)
+                self.say(f"stop {vmid}")
+                self.lab.request("POST", f"/nodes/{node.name}/qemu/{vmid}/status/stop")
+                self.lab.advance(60.0)
+                self.say(f"start {vmid}")
+                self.lab.request("POST", f"/nodes/{node.name}/qemu/{vmid}/status/start")
+                self.lab.advance(60.0)
 
     def resume_paused(self) -> None:
         """The administrator only learns of a paused VM from ``status``."""

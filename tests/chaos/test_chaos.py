@@ -39,6 +39,7 @@ FOUND_WITH_OTHERS = {
     8600595: "a guest was said to run on a node that had died while another one was asked for leftovers",
     8601411: "a drain that had asked for a move said that nothing had changed, because HA had recovered the guest",
     8601684: "paused VMs were said to have moved, because the logs that showed why were on a node that was off",
+    8604226: "the operator did not cancel the hanging migration of a stranded VM, as its finding advises",
 }
 FOUND = {
     127: "no word about containers that were off when the cluster ceased to answer",
