@@ -127,6 +127,8 @@ class Judge:
                         yield f"{vmid} still has a disk on {options['storage']}."
             case "drain" if options.get("state", "drained") == "drained":
                 there = {vmid for vmid, node in where.items() if node == options["node"]}
+                # A stopped guest that cannot leave fails no drain, but the result must not call the node empty.
+                there -= set() if result["empty"] else left - running(cluster)
                 yield from (f"{vmid} is still on {options['node']}." for vmid in sorted(there - unseen))
             case "drain":
                 for vmid, old in self.stock.items():
