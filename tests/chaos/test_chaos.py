@@ -41,6 +41,7 @@ FOUND_WITH_OTHERS = {
     8601684: "paused VMs were said to have moved, because the logs that showed why were on a node that was off",
     8604226: "the operator did not cancel the hanging migration of a stranded VM, as its finding advises",
     8605329: "the judge missed that the result named a stopped guest that stayed, with its remedy",
+    8605533: "a move that was adopted after its resume had failed took the VM for one that was paused before",
 }
 FOUND = {
     127: "no word about containers that were off when the cluster ceased to answer",

@@ -68,6 +68,11 @@ def _is_to_blame(session: Session, guest: Guest, move: Upid) -> bool:
     if log.exitstatus is None:
         # A worker that was killed has written no last line.
         return guest.node != move.node
+    return resume_failed(lines)
+
+
+def resume_failed(lines: Iterable[str]) -> bool:
+    """Whether the log of a migration says so. Proxmox VE does not try to resume a VM that was paused before."""
     return any("ERROR" in line and "resume" in line for line in lines)
 
 

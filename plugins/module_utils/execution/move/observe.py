@@ -16,7 +16,7 @@ from ...api.upid import Upid
 from ...checks.condition import left_paused
 from ...model.condition import guest_status
 from ...model.ha import MOVING, RECOVERING, HaStatus
-from ..guest.left_down import resume
+from ..guest.left_down import resume, resume_failed
 from ..locate import offline, read_resources
 from .moving import Moving
 from .verdict import GOING, Current, MoveState, MoveVerdict, Observation, judge, waiting_for
@@ -93,6 +93,9 @@ class MoveObserver:
     def _is_left_paused(self, seen: Observation) -> bool:
         """Proxmox VE resumes the VM on the target last, and only logs an error if that fails."""
         moving, failed = self.moving, seen.task is not None and seen.task.bad
+        if failed and resume_failed(self.lines):
+            # A move that was adopted late has only shown the VM paused.
+            moving.was_paused = False
         if not failed or not moving.was_running or moving.was_paused:
             return False
         return seen.target == Current(moving.target, "paused")
