@@ -30,8 +30,8 @@ def test_rolling_upgrade_installs_the_pending_updates(cluster, stage, user, judg
         pytest.skip("no node has updates to install")
     stage.start(stage.create_vm(VM, "service", stage.shared or NAME))
     before = judge.guests()
-    reboot = "auto" if stage.survives_a_node else "never"
-    user.playbook(f"rolling_upgrade -e auto=true -e reboot={reboot}", "upgrade")
+    two_votes = "" if stage.survives_a_node else "-e reboot=never -e accept_checks=quorum"
+    user.playbook(f"rolling_upgrade -e auto=true {two_votes}", "upgrade")
     assert [line for node in cluster.nodes for line in pending_updates(cluster, node)] == []
     assert without_nodes(judge.guests()) == without_nodes(before)
 
