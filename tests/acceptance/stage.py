@@ -140,7 +140,12 @@ class Stage:
         collection = f"/nodes/{node or self.nodes[0]}/{kind}"
         self.cluster.change("POST", collection, vmid=vmid, tags=NAME, **config)
         self.write_marks(vmid)
+        self.cluster.wait(f"the name of {vmid}", lambda: self._is_reported(vmid))
         return f"{collection}/{vmid}"
+
+    def _is_reported(self, vmid: int) -> bool:
+        """Its node does that every ten seconds. Until then, the list of guests has no name for it."""
+        return any(row["vmid"] == vmid and row.get("name") for row in self.cluster.get("/cluster/resources", type="vm"))
 
     def write_marks(self, vmid: int) -> None:
         """Write a new mark to each disk, which no other disk has."""
