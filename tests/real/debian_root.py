@@ -9,8 +9,10 @@ Proxmox VE in it are those of a lab.
 from __future__ import annotations
 
 import hashlib
+import os
 import shutil
 import subprocess
+import time
 from contextlib import contextmanager
 from email.utils import formatdate
 from functools import partial
@@ -65,6 +67,7 @@ class Mirror(ThreadingHTTPServer):
     def __init__(self, folder):
         super().__init__(("127.0.0.1", 0), partial(_Files, directory=str(folder)))
         self.folder, self.url = folder, f"http://127.0.0.1:{self.server_port}"
+        self._date = str(int(time.time()))
 
     def publish(self, suite, *packages):
         """Replace a suite. Each package is name, version, more control fields, and configuration files by path."""
@@ -86,7 +89,9 @@ class Mirror(ThreadingHTTPServer):
             files[f"DEBIAN/{script}"] = f"#!/bin/sh\n[ ! -e /hooks/{name}.{script} ] || . /hooks/{name}.{script}\n"
         for path, text in files.items():
             _write(tree / path.lstrip("/"), text)
-        subprocess.run(["dpkg-deb", "-Zgzip", "--build", tree, deb], check=True, capture_output=True)
+        # A package that is published again has to get the same bytes, or apt finds that it does not match its index.
+        environment = os.environ | {"SOURCE_DATE_EPOCH": self._date}
+        subprocess.run(["dpkg-deb", "-Zgzip", "--build", tree, deb], check=True, capture_output=True, env=environment)
         shutil.rmtree(tree)
         data = deb.read_bytes()
         return f"{control}Filename: {deb.name}\nSize: {len(data)}\nSHA256: {hashlib.sha256(data).hexdigest()}\n\n"
