@@ -140,12 +140,14 @@ class Stage:
         collection = f"/nodes/{node or self.nodes[0]}/{kind}"
         self.cluster.change("POST", collection, vmid=vmid, tags=NAME, **config)
         self.write_marks(vmid)
-        self.cluster.wait(f"the name of {vmid}", lambda: self._is_reported(vmid))
+        name = config["name" if kind == "qemu" else "hostname"]
+        self.cluster.wait(f"the name of {vmid}", lambda: self._reported_name(vmid) == name)
         return f"{collection}/{vmid}"
 
-    def _is_reported(self, vmid: int) -> bool:
-        """Its node does that every ten seconds. Until then, the list of guests has no name for it."""
-        return any(row["vmid"] == vmid and row.get("name") for row in self.cluster.get("/cluster/resources", type="vm"))
+    def _reported_name(self, vmid: int) -> str | None:
+        """Its node reports that every ten seconds. Until then, the list of guests has none, or a placeholder."""
+        rows = self.cluster.get("/cluster/resources", type="vm")
+        return next((row.get("name") for row in rows if row["vmid"] == vmid), None)
 
     def write_marks(self, vmid: int) -> None:
         """Write a new mark to each disk, which no other disk has."""
