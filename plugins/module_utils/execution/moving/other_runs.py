@@ -27,7 +27,7 @@ LOOK_EVERY = 10.0
 RECENT = 60
 """Seconds since which a move of somebody else has ended, who may be about to begin the next one."""
 QUIET = 15.0
-"""Seconds after that end in which the next one has usually begun."""
+"""Someone who moves guests one by one usually starts the next move within this many seconds."""
 REQUESTS = "hamigrate"
 
 
