@@ -540,7 +540,8 @@ releases:
     changes:
       bugfixes:
       - A VM that stays paused after its move is resumed. If that fails, so does each
-        later run, and ``status`` names it.
+        later run, and ``status`` names it. It also names a guest that a move has
+        left off.
       - A node that is being shut down is no target, and guests are found again after
         HA has started or moved them elsewhere.
       - A copy that fails with "dataset is busy" names the command that ends the receiver

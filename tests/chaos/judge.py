@@ -91,6 +91,12 @@ class Judge:
         self.fallen |= node.running.keys()
         self.recovered |= {vmid for vmid in node.running.keys() & self._managed() if self.stock[vmid].node == node.name}
 
+    def left_off(self) -> set[int]:
+        """Guests that are off, although no node has taken them down, and that HA is not about to start."""
+        services = self.cluster.ha.status.services
+        wanted = {int(sid.partition(":")[2]) for sid, service in services.items() if service.state != "stopped"}
+        return self.running - running(self.cluster) - self.fallen - wanted
+
     def lost(self) -> Iterator[str]:
         """What is gone for good: asked when everything is repaired and at rest."""
         yield from losses(self.stock, take_stock(self.cluster))

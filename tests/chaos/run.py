@@ -298,6 +298,7 @@ class Run:
                 self.lab.advance(60.0)
         self.restart_stranded()
         self.resume_paused()
+        self.require_status_to_name_the_stopped()
         stopped = self.judge.running - running(self.cluster) - self._stopped_by_tasks()
         for vmid in sorted(stopped):
             entry = self.cluster.fs.vmlist[vmid]
@@ -326,15 +327,27 @@ class Run:
         """The administrator only learns of a paused VM from ``status``."""
         if not paused(self.cluster):
             return
-        self.lab.advance(30.0)
-        self.deadline = self.lab.now + GRACE
-        status = run_task("status_info", {**ACCESS, "api_host": list(self.cluster.nodes)})
-        told = {row["guest"] for row in status["left_behind"] if row["id"] == "guest-left-paused"}
+        told = {row["guest"] for row in self.status()["left_behind"] if row["id"] == "guest-left-paused"}
         for vmid in sorted(paused(self.cluster)):
             if vmid not in told:
                 self.outcome.untrue.append(f"{vmid} is paused, and status does not say so.")
             self.say(f"resume {vmid}")
             self.lab.request("POST", f"/nodes/{self.cluster.fs.vmlist[vmid].node}/qemu/{vmid}/status/resume")
+
+    def require_status_to_name_the_stopped(self) -> None:
+        if not self.judge.left_off():
+            return
+        status = self.status()
+        told = {row["guest"] for row in status["left_behind"]}
+        told |= {guest["vmid"] for work in status["work"] for guest in work["stopped"]}
+        for vmid in sorted(self.judge.left_off() - told):
+            self.outcome.untrue.append(f"{vmid} is off, and status does not say so.")
+
+    def status(self) -> dict[str, Any]:
+        """Return its result, once the list of guests has caught up."""
+        self.lab.advance(30.0)
+        self.deadline = self.lab.now + GRACE
+        return run_task("status_info", {**ACCESS, "api_host": list(self.cluster.nodes)})
 
     def _stopped_by_tasks(self) -> set[int]:
         """Guests that the collection has shut down, and so must start again itself if it is run soon."""

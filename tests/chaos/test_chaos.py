@@ -42,6 +42,7 @@ FOUND_WITH_OTHERS = {
     8604226: "the operator did not cancel the hanging migration of a stranded VM, as its finding advises",
     8605329: "the judge missed that the result named a stopped guest that stayed, with its remedy",
     8605533: "a move that was adopted after its resume had failed took the VM for one that was paused before",
+    8800373: "a guest was said to have no lock, as before the wait for a node that was shut down",
 }
 FOUND = {
     127: "no word about containers that were off when the cluster ceased to answer",
@@ -77,6 +78,13 @@ def test_nothing_is_lost_and_the_work_is_finished_in_the_end() -> None:
 
 def test_results_stay_true_while_others_act_too() -> None:
     assert {seed: bad for seed in (*range(30), *FOUND_WITH_OTHERS) if (bad := run(with_others(draw(seed))).bad)} == {}
+
+
+def test_the_judge_notices_a_status_that_forgets_a_container_that_is_off() -> None:
+    with mock.patch(
+        f"{MODULES.removesuffix('modules')}module_utils.execution.status.stopped_for_disks", return_value=[]
+    ):
+        assert "is off, and status does not say so" in str(run(with_others(draw(8300247))).untrue)
 
 
 def test_strict_rules_hold_and_lost_backups_are_reported() -> None:

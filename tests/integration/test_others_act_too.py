@@ -75,6 +75,19 @@ def test_status_names_a_container_that_a_failed_move_has_left_off():
     assert left(lab) == []
 
 
+def test_status_names_a_container_that_is_off_since_a_move_of_its_disks():
+    lab = alive({100: VM | {"type": "ct"}}, faults=[{"task": "vzstart", "effect": "fail", "count": 1}])
+    move = ("move_disk", {"guest": 100, "disk": "all", "storage": "tank", "allow_stop": True})
+    assert call(lab, *move).failed
+    lab.advance(3600)
+    assert left(lab) == [(100, "guest-left-off")]
+    assert not call(lab, *move).failed
+    assert left(lab) == []
+    lab.post("/nodes/pve1/lxc/100/status/shutdown")
+    lab.advance(30)
+    assert left(lab) == []
+
+
 @pytest.mark.parametrize(("module", "options"), MOVES)
 def test_a_node_that_shuts_down_is_no_target(module, options):
     lab = alive({100: VM, 101: VM | {"node": "pve2", "shutdown": "never"}})

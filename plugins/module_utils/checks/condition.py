@@ -49,11 +49,12 @@ def left_paused(guest: Guest) -> Finding:
 
 
 def left_off(guest: Guest) -> Finding:
+    tool = "pct" if guest.type == "lxc" else "qm"
     return finding(
         Severity.WARN,
         "guest-left-off",
-        f"{guest.label} was shut down for a move that failed, and is off on {guest.node}",
-        f"start it there (pct start {guest.vmid})",
+        f"{guest.label} was shut down for a move, and is still off on {guest.node}",
+        f"unless that move is still running, start it there ({tool} start {guest.vmid})",
         guest=guest.vmid,
         node=guest.node,
     )

@@ -39,6 +39,7 @@ from .node.host import Host
 from .rights import read_rights
 from .snapshot.collect import SnapshotParts, collect
 from .snapshot.offsite import with_moved_disks
+from .storage.shut_down import stopped_for_disks
 from .upgrade.homes import left_elsewhere
 
 HostOf = Callable[[Session, str], Host]
@@ -150,9 +151,10 @@ def _away_from_home(records: Sequence[WorkRecord], resources: Resources, rules: 
 
 def _left_down(session: Session, records: Sequence[WorkRecord], resources: Resources) -> list[Finding]:
     """Guests that recorded work has to start again are listed with that work."""
-    owed = {item.vmid for record in records for item in record.stopped}
+    owed = {item.vmid for record in records if record.kind != REMINDER for item in record.stopped}
     guests = [guest for guest in resources.guests if guest.vmid not in owed]
     paused, off = paused_by_moves(session, resources, guests), stopped_by_moves(session, resources, guests)
+    off += [guest for guest in stopped_for_disks(session, records, resources) if guest not in off]
     return [*map(left_paused, paused), *map(left_off, off)]
 
 

@@ -5,10 +5,14 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import suppress
+from dataclasses import replace
 from typing import Any
 
-from ...api.errors import NotFound, TransientError
+from ...api.errors import MobilityError, NotFound, TransientError
 from ...api.session import Session
+from ...model.cluster import Guest
+from ...model.condition import guest_status
 from ..locate import read_resources
 
 
@@ -27,3 +31,30 @@ def find_again(session: Session, path: str) -> tuple[str, Mapping[str, Any]]:
         return guest.path, session.get(f"{guest.path}/status/current")
     except NotFound:
         raise TransientError(f"{guest.label} is changing its node.") from None
+
+
+def as_it_is_now(session: Session, vmid: int) -> Guest | None:
+    """Return the guest for the report of a failure, or None if nobody says where it is.
+
+    Its status is unknown unless its node tells it: the list of guests takes minutes to notice that a node is gone.
+    """
+    with suppress(MobilityError):
+        if (guest := read_resources(session).guest(vmid)) is not None:
+            path, current = find_again(session, guest.path)
+            node = path.split("/")[2]
+            return replace(guest, node=node, status=guest_status(current), lock=current.get("lock") or None)
+    with suppress(MobilityError):
+        # Asking in vain takes time, in which the guest may have moved.
+        if (guest := read_resources(session).guest(vmid)) is not None:
+            return replace(guest, status="unknown")
+    return None
+
+
+def update_whereabouts(session: Session, error: MobilityError) -> None:
+    """Correct what an error says about its guest. That is from the list of guests at the start of the work."""
+    if "status" not in error.details or not isinstance(vmid := error.details.get("guest"), int):
+        return
+    if (guest := as_it_is_now(session, vmid)) is None:
+        error.details |= {"node": None, "status": "unknown", "lock": None}
+    else:
+        error.details |= {"node": guest.node, "status": guest.status, "lock": guest.lock}

@@ -16,6 +16,7 @@ from ...planning.placement.budgets import budget_refusals
 from ...planning.placement.policy import Policy
 from ...work.engine import drive
 from ...work.report import SILENT, Report
+from ..guest.find import update_whereabouts
 from ..guest.left_down import resume_left_paused
 from ..locate import find_guest, read_resources
 from ..node.cordon import require_in_service
@@ -52,6 +53,7 @@ def run(
     :raises MobilityError: with where the guest is now.
     """
     warnings: list[str] = []
+    alone = around is None
     if around is None:
         seen = read_resources(session)
         policy = for_cluster(policy or Policy(), seen.guests, seen.nodes)
@@ -60,7 +62,12 @@ def run(
             request, policy, warnings = read_proofs(
                 session, request, policy, guests=seen.guests, moving=[guest.vmid], check=check
             )
-    decision = decide(session, request, around)
+    try:
+        decision = decide(session, request, around)
+    except MobilityError as error:
+        if alone:
+            update_whereabouts(session, error)
+        raise
     if decision.start and policy is not None:
         require_budgets(around.seen, policy, decision.guest, Mode(decision.mode))
     result = outcome.result(decision)

@@ -9,13 +9,14 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 
 from ...api import read, tasks
-from ...api.errors import ApiError, MobilityError, NodeUnreachable, NotFound, TaskFailed, TransientError
+from ...api.errors import ApiError, NodeUnreachable, NotFound, TaskFailed, TransientError
 from ...api.progress import Phase, Progress
 from ...api.session import Session
 from ...api.upid import Upid
 from ...checks.condition import left_paused
 from ...model.condition import guest_status
 from ...model.ha import MOVING, RECOVERING, HaStatus
+from ..guest.find import as_it_is_now
 from ..guest.left_down import resume, resume_failed
 from ..locate import offline, read_resources
 from .moving import Moving
@@ -251,17 +252,9 @@ class MoveObserver:
         Of a node that does not answer, the cluster knows at least what it has: ``status`` is then ``unknown``.
         """
         moving = self.moving
-        try:
-            seen = read_resources(self.session)
-        except MobilityError:
-            return None
-        guest, target = seen.guest(moving.vmid), seen.node(moving.target)
-        self.target_lost = target is not None and target.status == "offline"
-        node = guest.node if guest is not None else moving.source
-        try:
-            return self.current(node) or self.current(moving.target if node == moving.source else moving.source)
-        except MobilityError:
-            return Current(guest.node, "unknown", guest.lock) if guest is not None else None
+        self.target_lost = offline(self.session, moving.target)
+        guest = as_it_is_now(self.session, moving.vmid)
+        return Current(guest.node, guest.status, guest.lock) if guest is not None else None
 
 
 def _at_rest(ha: HaStatus, moving: Moving) -> bool:

@@ -8,17 +8,17 @@ import contextlib
 from dataclasses import replace
 from typing import Any
 
-from ...api import read, tasks
+from ...api import tasks
 from ...api.errors import ApiError, Blocked, Lost, MobilityError, NodeUnreachable, TaskFailed, TimedOut
 from ...api.session import Session
 from ...api.upid import Upid
 from ...checks.condition import stranded
 from ...model.codec import plain
-from ...model.condition import Condition, condition, guest_status
+from ...model.condition import Condition, condition
 from ...model.protection import lost_by_move
 from ...model.streams import busy_disk, receiver_advice
 from ...work.engine import OUTAGE, wait
-from ..locate import read_resources
+from ..guest.find import update_whereabouts
 from .observe import POLL, MoveObserver
 from .prepare import MoveDecision, note_untouched, read_rules
 from .remains import Remains, remains
@@ -155,13 +155,8 @@ def refused_by_ha(follower: MoveObserver, task: str, lines: list[str], exitstatu
 
 def not_started(session: Session, decision: MoveDecision, error: MobilityError) -> MobilityError:
     """Add the location of the guest to the error of a move that was refused."""
-    # Much can change until then, and the list of guests takes minutes to notice that a node is gone.
-    guest = replace(decision.guest, status="unknown")
-    with contextlib.suppress(MobilityError):
-        found = read_resources(session).guest(guest.vmid) or guest
-        now = read.current(session, found)
-        guest = replace(found, status=guest_status(now), lock=now.get("lock"))
-    note_untouched(error, guest)
+    note_untouched(error, decision.guest)
+    update_whereabouts(session, error)
     if error.is_refusal and not isinstance(error, NodeUnreachable):
         error.message += f" {decision.guest.label} is still on {decision.guest.node}."
     return error

@@ -16,6 +16,7 @@ from ...model.disk import DiskKind
 from ...model.guest_config import GuestConfig
 from ...work.engine import drive
 from ...work.report import SILENT, Report
+from ..guest.find import update_whereabouts
 from ..rights import read_rights, require
 from . import new_id
 from . import outcome as disk_outcome
@@ -43,7 +44,11 @@ def run(
     :param check: send no write. :param wait: until all disks have moved; otherwise only start the first move.
     :param afterwards: see :class:`DiskWork`.
     """
-    decision = decide_disks(session, request)
+    try:
+        decision = decide_disks(session, request)
+    except MobilityError as error:
+        update_whereabouts(session, error)
+        raise
     result = _result(decision)
     report.findings(result["findings"])
     work = decision.work

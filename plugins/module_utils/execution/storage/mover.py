@@ -42,6 +42,7 @@ from ..move.start import find_started
 from . import outcome as disk_outcome
 from .in_progress import MOVE_TASKS, running_move, take_up
 from .new_id import NewId, whereabouts
+from .shut_down import note_shutdown, note_start
 from .work import DiskStep, DiskWork
 
 SETTLE = 10.0
@@ -237,12 +238,14 @@ class DiskMover:
         else:
             if not self._starting.over:
                 return
+            note_start(self.session, work.guest)
         self._end()
 
     def _shut_down(self, seconds: int) -> MobilityError | None:
         """Ask for it once, and return why it failed; None while it may still succeed."""
         work, now = self.work, self.session.clock.monotonic()
         if work.power_since is None:
+            note_shutdown(self.session, work.guest)
             # Without an answer, only the state of the guest shows whether it was carried out.
             with contextlib.suppress(MaybeSent):
                 work.power_task = str(self.session.post(f"{work.guest.path}/status/shutdown", {"timeout": seconds}))
