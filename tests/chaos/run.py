@@ -276,6 +276,9 @@ class Run:
                 self.cluster.set_lock(entry, None)
         if receiver := re.search(r"wait on (\w+)\. End it there: (.*\$')", str((failure or {}).get("msg"))):
             self.say(self.order("/lab/shell", {"node": receiver[1], "argv": ["sh", "-c", receiver[2]]}))
+        if "turn off ha-auto-rebalance" in str((failure or {}).get("msg")).lower():
+            self.say("turn off ha-auto-rebalance")
+            self.lab.put("/cluster/options", {"crs": "ha=static,ha-rebalance-on-start=1"})
         for volume in facts.get("leftovers") or ():
             volid, _on, node = volume.partition(" on ")
             self.say(f"delete {volume}")

@@ -43,6 +43,9 @@ FOUND_WITH_OTHERS = {
     8605329: "the judge missed that the result named a stopped guest that stayed, with its remedy",
     8605533: "a move that was adopted after its resume had failed took the VM for one that was paused before",
     8800373: "a guest was said to have no lock, as before the wait for a node that was shut down",
+    8802490: "the same while the API gave foreign answers",
+    8805504: "status forgot a container that had been shut down for a disk's move more than 15 minutes before",
+    8807190: "each run was told to wait for a move, while the balancer kept making new ones",
 }
 FOUND = {
     127: "no word about containers that were off when the cluster ceased to answer",

@@ -172,3 +172,11 @@ def test_a_pool_is_not_called_missing_if_the_list_of_pools_cannot_be_read():
     lab.cluster.faults.add({"match": {"path": "/disks/zfs$"}, "effect": {"status": 500, "reason": "zpool hangs"}})
     said = call(lab, "zfs_storage", {"storage": "more", "pool": "tank/none"}, check=True).result["msg"]
     assert "whether it has the pool is unknown" in said and "has no pool" not in said
+
+
+def test_a_name_that_is_not_found_may_be_that_of_a_guest_which_is_still_being_created():
+    lab = alive({100: VM})
+    del lab.cluster.config(lab.cluster.guest(100)).current["name"]
+    lab.advance(15)
+    said = call(lab, "migrate", {"guest": "web", "target": "pve2"}).result["msg"]
+    assert said.endswith("Guests without a name: 100. That of a new guest shows after ten seconds.")

@@ -12,6 +12,7 @@ from ..api.session import Session
 from ..inputs.guests import single_guests
 from ..model.cluster import Guest, Node, Resources, resources, unnamed
 from ..model.meant import meant, no_node, spelled
+from ..model.quantity import few
 
 _NAMES = {
     "node": re.compile(r"[A-Za-z0-9](?:[A-Za-z0-9-]*[A-Za-z0-9])?"),
@@ -95,6 +96,8 @@ def find_guest(seen: Resources, wanted: str) -> Guest:
         )
     if not found:
         hint = meant(wanted, (guest.name for guest in seen.guests if guest.name))
+        if new := [str(guest.vmid) for guest in seen.guests if guest.name in (f"VM {guest.vmid}", f"CT{guest.vmid}")]:
+            hint += f" Guests without a name: {few(new)}. That of a new guest shows after ten seconds."
         raise NotFound(f"No guest is called {wanted}, or the user may not see it (VM.Audit).{hint}")
     return found[0]
 

@@ -26,6 +26,7 @@ from .verdict import Current, MoveState, MoveVerdict
 
 CANCELLING = 30.0
 """Seconds to wait for the end of a task that was cancelled."""
+_WHY_OVERRULED = "perhaps for ha-auto-rebalance; the journal of pve-ha-crm on the HA master has the reason"
 
 
 def result(decision: MoveDecision) -> dict[str, Any]:
@@ -186,7 +187,7 @@ def _overruled(follower: MoveObserver, node: str) -> str:
     # A rule about nodes says why; one about other resources may be the reason.
     found = [rule for rule in rules if rule.prefers(node, moving.target)] or rules
     names = " and ".join(f"HA {'group' if rule.group else 'rule'} {rule.id}" for rule in found)
-    by = f"because of {names}" if names else "(for the reason, see the journal of pve-ha-crm on the HA master)"
+    by = f"because of {names}" if names else f"({_WHY_OVERRULED})"
     return f"the HA manager moved it {'back' if node == moving.source else 'on'} to {node} {by}"
 
 

@@ -223,9 +223,10 @@ def _adopt(session: Session, request: MoveRequest, guest: Guest, moving: Moving)
             status=status,
         )
     if moving.target not in request.targets:
+        balancer = " If HA's balancer keeps moving it, turn off ha-auto-rebalance." if moving.ha else ""
         raise Conflict(
             f"{guest.label} is already moving from {moving.source} to {moving.target}, not to"
-            f" {' or '.join(request.targets)}: wait until that move has finished.",
+            f" {' or '.join(request.targets)}: wait until that move has finished.{balancer}",
             source=moving.source,
             target=moving.target,
             task=moving.task,
