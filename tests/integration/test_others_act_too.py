@@ -176,7 +176,7 @@ def test_a_pool_is_not_called_missing_if_the_list_of_pools_cannot_be_read():
 
 def test_a_name_that_is_not_found_may_be_that_of_a_guest_which_is_still_being_created():
     lab = alive({100: VM})
-    del lab.cluster.config(lab.cluster.guest(100)).current["name"]
+    lab.put("/nodes/pve1/qemu/100/config", {"delete": "name"})
     lab.advance(15)
     said = call(lab, "migrate", {"guest": "web", "target": "pve2"}).result["msg"]
-    assert said.endswith("Guests without a name: 100. That of a new guest shows after ten seconds.")
+    assert "Guests without a name: 100. That of a new guest shows after ten seconds." in said

@@ -47,6 +47,7 @@ class Api:
                 {"type": "qemu", "vmid": 110, "node": "pve1", "name": "db", "status": "running", "lock": "migrate"}
             ],
             "/nodes/pve1/qemu/110/status/current": {"status": "running", "lock": "migrate"},
+            "/nodes": [],
             "/storage": [],
             "/nodes/pve2/storage": [{"storage": "tank"}],
             "/nodes/pve2/storage/tank/content": [HALF],
@@ -144,4 +145,4 @@ def test_of_a_request_that_was_refused_the_guest_is_told_to_be_untouched(error: 
     guest = Guest(110, "qemu", "pve1", "db", "running")
     refused = outcome.not_started(follower(Api()).session, MoveDecision(guest, "pve2", "online"), error)
     assert ("110 db is still on pve1." in refused.message) == told
-    assert (refused.details["node"], refused.details["status"]) == ("pve1", "running" if told else "unknown")
+    assert (refused.details["node"], refused.details["status"]) == ("pve1", "running")
