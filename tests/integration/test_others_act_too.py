@@ -55,6 +55,15 @@ def test_one_that_cannot_be_resumed_fails_each_run_until_it_can(module, options)
     assert (again.failed, again.result["changed"], state_of(lab)[1], left(lab)) == (False, True, "running", [])
 
 
+def test_status_still_names_it_while_the_source_with_the_log_is_off():
+    lab = alive({100: VM | {"node": "pve3"}}, faults=[NO_RESUME, REFUSED])
+    assert call(lab, *MOVES[0]).failed
+    execute(lab.cluster, lab.cluster.nodes["pve3"], ["poweroff"])
+    lab.advance(120)
+    (found,) = call(lab, "status", {}).result["left_behind"]
+    assert found["message"].endswith("is paused on pve2, perhaps since a move from a node that is now offline")
+
+
 def test_a_vm_that_somebody_has_paused_stays_so():
     lab = alive({100: VM}, faults=[NO_RESUME])
     call(lab, *MOVES[0])

@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from ..model.cluster import Guest
 from ..model.condition import Condition
@@ -45,6 +46,14 @@ def left_paused(guest: Guest) -> Finding:
         f"resume it there (qm resume {guest.vmid})",
         guest=guest.vmid,
         node=guest.node,
+    )
+
+
+def maybe_left_paused(guest: Guest) -> Finding:
+    return replace(
+        left_paused(guest),
+        message=f"{guest.label} is paused on {guest.node}, perhaps since a move from a node that is now offline",
+        remedy=f"unless it is meant to be paused, resume it there (qm resume {guest.vmid})",
     )
 
 

@@ -101,6 +101,7 @@ def test_after_the_arrival_the_source_is_looked_at() -> None:
 def test_a_guest_without_local_disks_costs_no_request() -> None:
     session = Answers()
     assert remains(session, move(), KILLED[:1], "pve1") == Remains((), "pve2")
+    assert remains(session, move(), KILLED[:1], "pve1", whole_log=False).unseen
     assert session.asked == []
 
 

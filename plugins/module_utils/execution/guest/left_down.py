@@ -30,6 +30,14 @@ def paused_by_moves(session: Session, seen: Resources, guests: Iterable[Guest]) 
     return _since_their_move(session, seen, [guest for guest in guests if guest.status == "paused"])
 
 
+def paused_for_unknown_reasons(seen: Resources, guests: Iterable[Guest]) -> list[Guest]:
+    """Return the paused VMs while a node is not online. The log of a move is only on its source."""
+    if all(node.online for node in seen.nodes):
+        return []
+    online = {node.name for node in seen.nodes if node.online}
+    return [guest for guest in guests if guest.status == "paused" and guest.node in online]
+
+
 def stopped_by_moves(session: Session, seen: Resources, guests: Iterable[Guest]) -> list[Guest]:
     """Return those of the containers that are off since their move. HA starts its own."""
     containers = (guest for guest in guests if guest.type == "lxc" and not guest.managed)

@@ -221,9 +221,11 @@ def out_of_time(follower: MoveObserver, timeout: float, cancel: bool) -> None:
         )
     if follower.over:
         return
-    where, facts = _whereabouts(follower)
+    ended = follower.landed or follower.verdict.state is MoveState.FAILED
+    fate = " and was cancelled" if ended else ". It was told to cancel, but its end was not seen: run this again"
+    where, facts = _whereabouts(follower, over=ended)
     raise TimedOut(
-        f"The move of {moving.label} to {moving.target} did not end within {timeout:g} s and was cancelled. {where}",
+        f"The move of {moving.label} to {moving.target} did not end within {timeout:g} s{fate}. {where}",
         task=moving.task,
         log_tail=tasks.tail(follower.lines),
         **facts,
@@ -237,7 +239,10 @@ def _whereabouts(follower: MoveObserver, over: bool = True) -> tuple[str, dict[s
     """
     moving = follower.moving
     now: Current | None = follower.whereabouts()
-    left = remains(follower.session, moving, follower.lines, now.node) if over and now is not None else None
+    left = None
+    if over and now is not None:
+        whole_log = follower.landed or moving.task is None
+        left = remains(follower.session, moving, follower.lines, now.node, whole_log=whole_log)
     if left is not None and left.unseen:
         # Waiting for a node in vain takes time, in which more may have failed.
         now = follower.whereabouts()

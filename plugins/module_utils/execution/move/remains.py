@@ -31,10 +31,11 @@ class Remains:
     unseen: str = ""
 
 
-def remains(session: Session, moving: Moving, lines: list[str], guest_is_on: str) -> Remains:
+def remains(session: Session, moving: Moving, lines: list[str], guest_is_on: str, *, whole_log: bool = True) -> Remains:
     """Look for volumes of the guest on the other node of the move.
 
     :param lines: the log of the move; it names the local disks. :param guest_is_on: the node that has the guest.
+    :param whole_log: it was read after the end of the task.
     """
     node = moving.source if guest_is_on == moving.target else moving.target
     said = set(tasks.leftovers(lines, moving.target))
@@ -43,7 +44,7 @@ def remains(session: Session, moving: Moving, lines: list[str], guest_is_on: str
     if node == moving.target:
         storages = {moving.storage_map.get(name, moving.storage_map.get("", name)) for name in storages}
     if not storages or not node:
-        return Remains(tuple(sorted(said)), node)
+        return Remains(tuple(sorted(said)), node, "" if whole_log else "the end of the log could not be read")
     unseen = ""
     try:
         known = read.storages(session)
