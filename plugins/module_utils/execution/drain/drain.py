@@ -17,7 +17,6 @@ from ...model.protection import RUNNING, Loss
 from ...model.quantity import count, few
 from ...model.record import EMPTIED, RESTORED, RecordFlag, union
 from ...planning.placement.plan import Fate
-from ...work.engine import wait
 from ...work.record import Lease
 from ...work.report import SILENT, Report, label_of
 from ..guest.left_down import resume_left_paused
@@ -29,7 +28,7 @@ from ..moving.other_runs import OtherRuns
 from ..moving.state import DrainState
 from ..moving.view import ClusterView
 from ..rights import hidden_guests_path
-from .earlier_moves import EarlierMoves
+from .earlier_moves import EarlierMoves, await_earlier_moves
 from .prepare import PreparedDrain, prepare, resolve_guests
 from .record import UNPROVEN, DrainRecord, OpenMoves, open_moves
 from .request import DrainRequest
@@ -206,7 +205,7 @@ class DrainRun:
             return not others.waits
 
         if self.nodes and all(map(self.view.seen().node, self.nodes)):
-            wait(quiet, self.session.clock, None, 2.0, "moves in progress")
+            await_earlier_moves(self.session.clock, quiet, self.request.timeout)
         if self.interrupted:
             restart_containers(self.session, work.own(), self.report)
 

@@ -8,14 +8,18 @@ from collections.abc import Callable, Collection
 from contextlib import suppress
 from dataclasses import dataclass, field
 
-from ...api.errors import MobilityError
+from ...api.clock import Clock
+from ...api.errors import MobilityError, TimedOut
 from ...api.session import Session
 from ...api.upid import Upid
 from ...model.cluster import Guest
+from ...work.engine import wait
 from ...work.report import Row
 from ..move.follow import Follower
 from ..move.in_progress import find_move, ha_if_busy
 from ..move.verdict import MoveState
+
+POLL = 2.0
 
 
 @dataclass(slots=True)
@@ -38,3 +42,13 @@ class EarlierMoves:
                 if follower.verdict.state is MoveState.GOING and follower.observe().state is not MoveState.FAILED:
                     rows += follower.rows()
         return rows
+
+
+def await_earlier_moves(clock: Clock, have_ended: Callable[[], bool], timeout: float) -> None:
+    """:param timeout: of the whole run, 0 for none. :raises TimedOut: they go on for longer."""
+    until = clock.monotonic() + timeout if timeout else None
+    if not wait(have_ended, clock, until, POLL, "moves in progress"):
+        raise TimedOut(
+            f"Moves that were already in progress did not end within {timeout:g} s, so no other was started. Look at"
+            " the tasks and at ha-manager status, and run this again."
+        )

@@ -19,7 +19,6 @@ from ...model.quantity import few
 from ...model.record import RESTORED, RecordFlag, WorkRecord
 from ...planning.placement.plan import Plan
 from ...planning.upgrade.planner import plan_return
-from ...work.engine import wait
 from ...work.report import SILENT, Report, label_of
 from ..locate import find_node, read_resources
 from ..move.in_progress import MOVE_TASKS
@@ -27,11 +26,12 @@ from ..moving.arrivals import Arrivals
 from ..moving.journal import Journal
 from ..moving.view import ClusterView
 from .drain import DrainRun, with_resumed
+from .earlier_moves import await_earlier_moves
 from .prepare import resolve_guests, snapshots
 from .record import DrainRecord
 from .request import DrainRequest
 from .result import explain_refusal
-from .stop import POLL, guest_row, restart_containers, start_stopped, status_of
+from .stop import guest_row, restart_containers, start_stopped, status_of
 
 RECENT_S = 7 * 86400
 """A node whose guests have left within this time may have been drained by a run without a record in the cluster."""
@@ -241,7 +241,7 @@ def wait_for_returning(work: DrainRecord, request: DrainRequest, report: Report)
             lease.keep_alive()
         return arrivals.settled()
 
-    wait(settled, work.session.clock, None, POLL, "moves in progress")
+    await_earlier_moves(work.session.clock, settled, request.timeout)
     if lease is not None:
         restart_containers(work.session, lease, report)
 
