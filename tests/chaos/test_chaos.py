@@ -48,6 +48,7 @@ FOUND_WITH_OTHERS = {
     8807190: "each run was told to wait for a move, while the balancer kept making new ones",
     8811614: "a move was said to be cancelled without leftovers, although neither its end nor its log had been read",
     8813915: "a drain waited for an earlier move beyond its timeout",
+    8818526: "disks of a container were moved while HA was relocating it, so that HA could not start it",
 }
 FOUND = {
     127: "no word about containers that were off when the cluster ceased to answer",

@@ -14,6 +14,7 @@ from ...api.read import cluster_time
 from ...api.session import Session
 from ...api.upid import Upid
 from ...model.cluster import Guest
+from ...model.ha import MOVING, RECOVERING
 from ..move.start import is_own
 from .work import DiskWork
 
@@ -27,6 +28,7 @@ KEPT = 2000
 LATELY = 900
 """Seconds after a stop in which a move shows what the stop was for."""
 
+_HA_AT_WORK = frozenset({"started", "request_start", "request_start_balance", *MOVING, *RECOVERING})
 _COPYING = re.compile(r"^copying volume '([^']+)' from current storage '[^']+' to target storage '([^']+)'")
 
 
@@ -57,6 +59,20 @@ def running_stop(session: Session, rows: Sequence[Mapping[str, Any]]) -> str | N
     """
     going = (str(row["upid"]) for row in rows if row.get("type") in STOP_TASKS and not row.get("endtime"))
     return next((upid for upid in going if is_own(session, Upid.parse(upid))), None)
+
+
+def ha_will_start(current: Mapping[str, Any]) -> bool:
+    """Whether the guest is only off for the moment, because HA is moving or starting it. :param current: its status."""
+    state = (current.get("ha") or {}).get("state")
+    return current.get("status") != "running" and state in _HA_AT_WORK
+
+
+def in_the_way_of_ha(guest: Guest) -> Conflict:
+    """A move of disks locks the guest. HA would fail to start it, and give it up."""
+    return Conflict(
+        f"{guest.label} is off, but HA is moving or starting it. Run this again when it runs, or after ha-manager set"
+        f" {guest.sid} --state stopped."
+    )
 
 
 def take_up(session: Session, work: DiskWork, upid: Upid) -> None:

@@ -9,7 +9,6 @@ Only reads are repeated: a write whose answer is lost is looked for, and never s
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -32,7 +31,6 @@ from ...api.session import Session
 from ...api.upid import Upid
 from ...model.disk import Disk
 from ...model.guest_config import GuestConfig, guest_config
-from ...model.ha import MOVING as HA_MOVING
 from ...work.owner import require_controller
 from ...work.report import Row
 from ...work.steps import ClusterSteps, Lane
@@ -40,7 +38,7 @@ from ..guest.find import find_again
 from ..guest.start import start_guest
 from ..move.start import find_started
 from . import outcome as disk_outcome
-from .in_progress import MOVE_TASKS, running_move, take_up
+from .in_progress import MOVE_TASKS, ha_will_start, in_the_way_of_ha, running_move, take_up
 from .new_id import NewId, whereabouts
 from .shut_down import note_shutdown, note_start
 from .work import DiskStep, DiskWork
@@ -201,7 +199,10 @@ class DiskMover:
     def _stop(self) -> None:
         work = self.work
         path, current = find_again(self.session, work.guest.path)
-        if current.get("status") != "running" and not self._ha_will_start(current):
+        if ha_will_start(current) and work.power_since is None:
+            self._give_up(in_the_way_of_ha(work.guest))
+        # A container that HA moves is off for a while, and is only stopped for good after it has run on its target.
+        if current.get("status") != "running" and not ha_will_start(current):
             work.power_task = work.power_since = None
             work.phase = "move"
             if path != work.guest.path:
@@ -215,12 +216,6 @@ class DiskMover:
                 " moved. It is still running. Shut it down by hand, or increase stop_timeout."
             )
             raise failure
-
-    def _ha_will_start(self, current: Mapping[str, Any]) -> bool:
-        """A container that HA moves is off for a while, and is only stopped for good after it has run on its target."""
-        state = (current.get("ha") or {}).get("state")
-        queued = self.work.power_task is not None and Upid.parse(self.work.power_task).type.startswith("ha")
-        return state in HA_MOVING or (queued and state == "started")
 
     def _start(self) -> None:
         work = self.work

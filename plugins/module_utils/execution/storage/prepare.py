@@ -50,7 +50,7 @@ from ..locate import find_guest, read_resources
 from ..move.prepare import note_untouched
 from ..snapshot.layouts import with_layouts
 from ..zfs.encryption import Encryption
-from .in_progress import running_move, running_stop, take_up, was_stopped
+from .in_progress import ha_will_start, in_the_way_of_ha, running_move, running_stop, take_up, was_stopped
 from .inventory import StorageReading
 from .orphans import Orphans, find_orphans, snapshot_configs, volids
 from .request import DiskRequest, wanted_disks
@@ -119,6 +119,8 @@ def _decide(session: Session, request: DiskRequest, guest: Guest, reading: Stora
     if upid is None and config.lock is not None:
         how = remedy(guest, config.lock)
         raise Locked(f"{guest.label} on {guest.node} is locked ({config.lock}): {how}.", lock=config.lock)
+    if upid is None and guest.managed and ha_will_start(read.current(session, guest)):
+        raise in_the_way_of_ha(guest)
     decision.moves = moves = _facts(session, decision, to_move, reading)
     if request.only_new_id and not all(move.renamed for move in moves):
         raise Conflict(f"{request.storage} is not another ID of the storage of these disks of {guest.label}.")
