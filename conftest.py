@@ -7,6 +7,7 @@ from __future__ import annotations
 import os
 import sys
 from typing import Any
+from uuid import uuid4
 
 import hypothesis
 import pytest
@@ -31,6 +32,12 @@ LONGEST = ("upgrade", "_examples.py", "tests/integration/")
 """Parts of paths, in the order in which they start, so that no worker is left alone with a long test at the end."""
 OWN_LABS = ("/test_docs_examples.py", "/test_reference_examples.py", "/test_sections.py")
 """Files in which each test has a lab of its own."""
+
+
+@pytest.fixture(autouse=True)
+def _own_state_folder(tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Journals and notes of a test reach neither the next one nor the user's home."""
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path_factory.getbasetemp() / "state" / uuid4().hex))
 
 
 @pytest.hookimpl(tryfirst=True)

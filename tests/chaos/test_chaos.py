@@ -49,6 +49,7 @@ FOUND_WITH_OTHERS = {
     8811614: "a move was said to be cancelled without leftovers, although neither its end nor its log had been read",
     8813915: "a drain waited for an earlier move beyond its timeout",
     8818526: "disks of a container were moved while HA was relocating it, so that HA could not start it",
+    8900367: "the balancer used the empty node while a container that had been left off was started",
 }
 FOUND = {
     127: "no word about containers that were off when the cluster ceased to answer",

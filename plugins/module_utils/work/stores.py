@@ -131,7 +131,9 @@ class FileStore:
     def read(self, fresh: float = 0.0) -> dict[str, str]:
         found = {}
         with self._explained():
-            for path in self.folder.glob("*-r*") if os.access(self.base, os.R_OK) else ():
+            # Finding the folder of this cluster costs a request.
+            has_records = os.access(self.base, os.R_OK) and any(self.base.glob("*/*-r*"))
+            for path in self.folder.glob("*-r*") if has_records else ():
                 try:
                     found[f"{PARENT_POOL}/{path.name}"] = path.read_text("utf-8", "replace")
                 except FileNotFoundError:

@@ -52,10 +52,13 @@ def run(
         if not work.borrowed and work.record.step != RESTORED:
             request.safeguards.require(work.record.safeguards, work.record.title)
         away = {item.vmid for item in work.record.away}
-        result = DrainRun(work, request, work.path, report=report).run(check)
-        result = with_resumed(work, result, away, check)
-        if work.record.stopped and request.node and not work.borrowed and not check:
-            result = _start_left_off(work, result, report)
+        drain = DrainRun(work, request, work.path, report=report)
+        result = with_resumed(work, drain.run(check), away, check)
+        if not work.borrowed and not check and (away or work.record.stopped):
+            if work.record.stopped and request.node:
+                result = _start_left_off(work, result, report)
+            # Resuming and starting guests takes time.
+            drain.require_none_back(result)
     return {"findings": [], "lost": [], **result, "excluded": sorted(request.policy.exclude)}
 
 
@@ -222,8 +225,8 @@ class DrainRun:
         )
         return result | {"empty": None, "warnings": [*result["warnings"], warning]}
 
-    def _require_none_back(self, result: dict[str, Any]) -> None:
-        """:raises TaskFailed: HA's balancer has used the empty node while the record was written."""
+    def require_none_back(self, result: dict[str, Any]) -> None:
+        """:raises TaskFailed: HA's balancer has used the empty node since the last move."""
         if not result["empty"] or not self.nodes or not any(guest.managed for guest in self.view.guests()):
             return
         stayed = {row["vmid"] for row in result["left"]}
@@ -311,7 +314,7 @@ class DrainRun:
         if error is not None:
             raise error
         if not work.borrowed:
-            self._require_none_back(result)
+            self.require_none_back(result)
             result = self._unless_hidden(result)
             self.report.say(closing_line(result))
         return summarize_plan(state) | result
