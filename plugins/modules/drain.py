@@ -209,6 +209,7 @@ moves:
       C(msg), or V(maintenance) (it leaves when the node enters maintenance mode).
     - C(planned) is the planned target, C(planned_start_s) its planned start in seconds after that of the plan,
       C(planned_s) its planned duration. C(attempts) is the number of targets tried.
+      C(node) is where a moved guest is at the end.
   returned: success
   type: list
   elements: dict

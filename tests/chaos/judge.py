@@ -185,7 +185,7 @@ class Judge:
                 if vmid in self._balanced():
                     # It has moved. Whether it is still there is judged with what the task wanted.
                     continue
-                if node.name != row["target"]:
+                if node.name not in (row["target"], row.get("node")):
                     yield f"{vmid} is said to have moved to {row['target']}, and is on {node.name}."
                 elif vmid in ran - self._managed() and vmid not in node.running and node.powered:
                     yield f"{vmid} is said to have moved to {node.name}, and does not run any more."

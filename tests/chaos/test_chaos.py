@@ -50,6 +50,8 @@ FOUND_WITH_OTHERS = {
     8813915: "a drain waited for an earlier move beyond its timeout",
     8818526: "disks of a container were moved while HA was relocating it, so that HA could not start it",
     8900367: "the balancer used the empty node while a container that had been left off was started",
+    8827127: "status missed a paused VM that HA had moved back to the source, whose worker had been killed",
+    8827832: "a guest that HA had brought back was counted twice, once with a node that it had left",
 }
 FOUND = {
     127: "no word about containers that were off when the cluster ceased to answer",

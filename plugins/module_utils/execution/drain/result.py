@@ -68,7 +68,9 @@ def summarize_plan(state: DrainState) -> dict[str, Any]:
 
 def final_result(state: DrainState, view: ClusterView, shutdowns: Shutdowns, seconds: float) -> dict[str, Any]:
     """After the last move: what is on the node now is what counts."""
-    rows = [entry.row or {**entry.base(), "state": entry.stage} for entry in state.entries.values()]
+    every_move = [entry.row or {**entry.base(), "state": entry.stage} for entry in state.entries.values()]
+    # A guest that HA has brought back has moved twice from the same node. The last move counts.
+    rows = [_with_node(row, view) for row in {(row["vmid"], row["source"]): row for row in every_move}.values()]
     moved = [row for row in rows if row["state"] == "moved"]
     failed = [row for row in rows if row["state"] == "failed"]
     left = _left(state, view, shutdowns)
@@ -86,7 +88,7 @@ def final_result(state: DrainState, view: ClusterView, shutdowns: Shutdowns, sec
         "stopped": state.off,
         "misses": misses(state),
         "maintenance": [entry.move.guest for entry in state.entries.values() if entry.stage == MAINTENANCE],
-        "warnings": [text for row in rows for text in row.get("warnings", ())]
+        "warnings": [text for row in every_move for text in row.get("warnings", ())]
         + [f"{loss.message}." for loss in lost if loss.what != RUNNING]
         + [
             f"A failed move of {entry.move.label} left {', '.join(entry.leftovers)} behind."
@@ -105,6 +107,12 @@ def final_result(state: DrainState, view: ClusterView, shutdowns: Shutdowns, sec
     # After a move that has failed, HA may have taken the guest elsewhere.
     result["changed"] = bool(moved or state.off or any(entry.started for entry in state.entries.values()))
     return result
+
+
+def _with_node(row: Mapping[str, Any], view: ClusterView) -> dict[str, Any]:
+    """HA may have taken a guest on from its target."""
+    guest = view.guest(row["vmid"])
+    return {**row, "node": guest.node} if guest is not None and row["state"] == "moved" else dict(row)
 
 
 def _lost(state: DrainState, view: ClusterView, shutdowns: Shutdowns) -> list[Loss]:

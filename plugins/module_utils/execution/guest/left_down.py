@@ -74,8 +74,8 @@ def _is_to_blame(session: Session, guest: Guest, move: Upid) -> bool:
     if guest.type == "lxc":
         return any("shutdown CT" in line for line in lines)
     if log.exitstatus is None:
-        # A worker that was killed has written no last line.
-        return guest.node != move.node
+        # A worker that was killed has written no last line, and has not resumed the VM that it had handed over.
+        return guest.node != move.node or any("migration status: completed" in line for line in lines)
     return resume_failed(lines)
 
 
