@@ -202,7 +202,7 @@ def failure(state: DrainState, result: Mapping[str, Any], *, borrowed: bool) -> 
     """
     failed = [row for row in result["moves"] if row["state"] == "failed"]
     held = [row for row in result["left"] if row["vmid"] not in {item["vmid"] for item in failed}]
-    held = [row for row in held if row["fate"] == "holds" and row["status"] != "stopped"]
+    held = [row for row in held if row["fate"] == "holds" and (row["status"] != "stopped" or row["moving"])]
     pinned = str(state.options.get("pinned", "fail"))
     if pinned == "skip" or not state.node:
         held = []

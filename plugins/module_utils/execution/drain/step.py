@@ -64,8 +64,8 @@ class DrainStep:
             maintenance_follows=request.maintenance and bool(state.nodes) and not work.borrowed,
         )
         self.moves.resume()
-        resumed = state.journal.events[-1]["event"] == "resume"
-        self.arrivals = Arrivals(view, state.nodes, 0.0 if resumed else self.started + CORDON_LAG_S)
+        self.resumed = state.journal.events[-1]["event"] == "resume"
+        self.arrivals = Arrivals(view, state.nodes, 0.0 if self.resumed else self.started + CORDON_LAG_S)
         self.shutdowns = Shutdowns(self.session, self.lease, state=state, view=view, timeout=request.stop_timeout)
         self.time_left = TimeLeft(state)
         self.over = self._moved = False
@@ -110,6 +110,9 @@ class DrainStep:
             return False
         self.view.forget()
         known = {stay.guest for stay in state.stays if state.judged or stay.fate is not Fate.STOP}
+        if self.resumed and not state.judged:
+            # What held a guest in the earlier run may have been repaired.
+            known -= {stay.guest for stay in state.stays if stay.fate is Fate.HOLDS}
         # A guest that was to stay because it was stopped may have been started since.
         running = {guest.vmid for guest in self.view.guests() if guest.running}
         known -= {stay.guest for stay in state.stays if stay.fate is Fate.STAYS} & running
