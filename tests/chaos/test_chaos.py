@@ -53,6 +53,7 @@ FOUND_WITH_OTHERS = {
     8827127: "status missed a paused VM that HA had moved back to the source, whose worker had been killed",
     8827832: "a guest that HA had brought back was counted twice, once with a node that it had left",
     8834689: "a resumed drain kept an outdated obstacle, and was ok with a guest that HA had just started on the node",
+    8836342: "a node was said to be empty while HA had frozen a guest there for its restart",
 }
 FOUND = {
     127: "no word about containers that were off when the cluster ceased to answer",

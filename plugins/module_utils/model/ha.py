@@ -14,6 +14,8 @@ from .propstring import whole
 
 MOVING = frozenset({"migrate", "relocate"})
 RECOVERING = frozenset({"fence", "recovery"})
+MAY_START = frozenset({"started", "request_start", "request_start_balance", "freeze"}) | MOVING | RECOVERING
+"""States in which a guest that is off may run again in a moment."""
 
 
 @dataclass(frozen=True, slots=True)

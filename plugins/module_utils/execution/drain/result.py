@@ -13,6 +13,7 @@ from ...api import tasks
 from ...api.errors import MobilityError, TaskFailed
 from ...model.cluster import Guest
 from ...model.codec import plain
+from ...model.ha import MAY_START
 from ...model.protection import RUNNING, Loss, losses
 from ...model.quantity import are, count, duration, few
 from ...planning.placement.plan import Fate, Move, Plan, Step
@@ -22,8 +23,6 @@ from ..moving.moves import StepMoves
 from ..moving.state import DONE, FAILED, MAINTENANCE, SYNCING, DrainState, cause
 from ..moving.view import ClusterView
 from .stop import Shutdowns
-
-_UNDER_WAY = ("started", "migrate", "relocate", "request_start", "request_start_balance")
 
 
 def check_mode_result(plan: Plan, step: Step, journal: Path) -> dict[str, Any]:
@@ -130,7 +129,7 @@ def _lost(state: DrainState, view: ClusterView, shutdowns: Shutdowns) -> list[Lo
 
 def _is_moving(view: ClusterView, guest: Guest, fate: str) -> bool:
     """The source that a move to another cluster keeps is locked for ever, so only a task tells them apart."""
-    if guest.hastate in _UNDER_WAY and fate == "holds":
+    if guest.hastate in MAY_START and fate == "holds":
         # HA has brought it back, and starts it in a moment.
         return True
     if not guest.maybe_moved_away or fate != Fate.STAYS.value:

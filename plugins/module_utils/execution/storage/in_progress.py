@@ -14,7 +14,7 @@ from ...api.read import cluster_time
 from ...api.session import Session
 from ...api.upid import Upid
 from ...model.cluster import Guest
-from ...model.ha import MOVING, RECOVERING
+from ...model.ha import MAY_START
 from ..move.start import is_own
 from .work import DiskWork
 
@@ -28,7 +28,6 @@ KEPT = 2000
 LATELY = 900
 """Seconds after a stop in which a move shows what the stop was for."""
 
-_HA_AT_WORK = frozenset({"started", "request_start", "request_start_balance", *MOVING, *RECOVERING})
 _COPYING = re.compile(r"^copying volume '([^']+)' from current storage '[^']+' to target storage '([^']+)'")
 
 
@@ -64,7 +63,7 @@ def running_stop(session: Session, rows: Sequence[Mapping[str, Any]]) -> str | N
 def ha_will_start(current: Mapping[str, Any]) -> bool:
     """Whether the guest is only off for the moment, because HA is moving or starting it. :param current: its status."""
     state = (current.get("ha") or {}).get("state")
-    return current.get("status") != "running" and state in _HA_AT_WORK
+    return current.get("status") != "running" and state in MAY_START
 
 
 def in_the_way_of_ha(guest: Guest) -> Conflict:
