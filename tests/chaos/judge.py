@@ -93,9 +93,7 @@ class Judge:
 
     def left_off(self) -> set[int]:
         """Guests that are off, although no node has taken them down, and that HA is not about to start."""
-        services = self.cluster.ha.status.services
-        wanted = {int(sid.partition(":")[2]) for sid, service in services.items() if service.state != "stopped"}
-        return self.running - running(self.cluster) - self.fallen - wanted
+        return self.running - running(self.cluster) - self.fallen - self._managed(but=("stopped",))
 
     def lost(self) -> Iterator[str]:
         """What is gone for good: asked when everything is repaired and at rest."""
@@ -133,8 +131,9 @@ class Judge:
                         yield f"{vmid} still has a disk on {options['storage']}."
             case "drain" if options.get("state", "drained") == "drained":
                 there = {vmid for vmid, node in where.items() if node == options["node"]}
-                # A stopped guest that cannot leave fails no drain, but the result must not call the node empty.
-                there -= set() if result["empty"] else left - running(cluster)
+                # A stopped guest that cannot leave fails no drain. "Empty" means that none runs, or is about to.
+                off = left - running(cluster)
+                there -= off - self._managed(but=("stopped", "error")) if result["empty"] else off
                 yield from (f"{vmid} is still on {options['node']}." for vmid in sorted(there - unseen))
             case "drain":
                 for vmid, old in self.stock.items():
@@ -149,9 +148,10 @@ class Judge:
                 if set(jobs) != set(options["replicas"]) - {where[vmid]}:
                     yield f"The jobs of {vmid} lead to {jobs}."
 
-    def _managed(self) -> set[int]:
-        """Guests that the HA manager starts in its own time."""
-        return {int(sid.partition(":")[2]) for sid in self.cluster.ha.status.services}
+    def _managed(self, but: tuple[str, ...] = ()) -> set[int]:
+        """Guests that the HA manager starts in its own time. :param but: states that do not count."""
+        services = self.cluster.ha.status.services
+        return {int(sid.partition(":")[2]) for sid, service in services.items() if service.state not in but}
 
     def _storages(self, vmid: int, unused: bool = False) -> dict[str, str | None]:
         entry = self.cluster.fs.vmlist[vmid]

@@ -54,6 +54,7 @@ FOUND_WITH_OTHERS = {
     8827832: "a guest that HA had brought back was counted twice, once with a node that it had left",
     8834689: "a resumed drain kept an outdated obstacle, and was ok with a guest that HA had just started on the node",
     8836342: "a node was said to be empty while HA had frozen a guest there for its restart",
+    8909410: "the judge let a guest count against an empty node that HA had given up, and that the result named",
 }
 FOUND = {
     127: "no word about containers that were off when the cluster ceased to answer",
