@@ -189,3 +189,15 @@ def test_a_name_that_is_not_found_may_be_that_of_a_guest_which_is_still_being_cr
     lab.advance(15)
     said = call(lab, "migrate", {"guest": "web", "target": "pve2"}).result["msg"]
     assert "Guests without a name: 100. That of a new guest shows after ten seconds." in said
+
+
+@pytest.mark.parametrize("options", [{}, {"stopped": False}, {"exclude": [101, 102]}, {"maintenance": True}])
+def test_guests_that_stay_are_not_taken_for_ones_that_ha_has_brought_back(options):
+    off = VM | {"running": False}
+    pinned = VM | {"config": {"hostpci0": "0000:01:00.0"}}
+    guests = {100: VM | {"ha": True}, 101: off, 102: off | {"template": True}, 103: pinned, 104: pinned | off}
+    lab = alive(guests, ha={"settled": True})
+    for _run in range(3):
+        outcome = call(lab, "drain", {"node": "pve1", "pinned": "stop", **options})
+        assert not outcome.failed, outcome.result["msg"]
+        lab.advance(15)
