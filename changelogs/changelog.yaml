@@ -561,11 +561,14 @@ releases:
         key. A deleted guest is one drifted item.
       - apply, replication_job - the last replica of a guest whose node is offline
         is not removed.
+      - drain - ``timeout`` also limits the wait for moves that were already in progress.
       - evacuate_node, drain_node - without ``maintenance``, refuse at the start if
         an HA rule would bring a guest back.
       - move_disk, drain_storage, apply - a new storage ID is refused before the shutdown
         if a privilege is missing, a container has ``protection``, or HA rebalances
         guests. After a failed write, the error says what the configuration has.
+      - move_disk, drain_storage, apply - refuse a guest that is only off because HA
+        is moving or starting it. HA could not start it during the move.
       - move_disk, drain_storage, migrate, apply - an encrypted disk only moves to
         a place without encryption if ``disk-decrypted`` is accepted. This needs the
         node in the inventory.
