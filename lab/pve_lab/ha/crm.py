@@ -132,7 +132,8 @@ class Crm:
             self._stack.log(node.name, "pve-ha-crm", "status change slave => master")
 
     def _eligible(self, node: Node) -> bool:
-        if not node.powered or not self._cluster.quorate(node):
+        """CRM.pm:is_cluster_and_ha_healthy. A master could not fence its own node."""
+        if not node.powered or not self._cluster.quorate(node) or self._stack.status.fenced_on(node.name):
             return False
         return self._engine.now - self._joined.get(node.name, float("-inf")) >= START_SECONDS
 
