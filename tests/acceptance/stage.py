@@ -214,7 +214,8 @@ class Stage:
         if runs_linux(self.cluster.get(f"{place}/config")):
             self.fill_memory(place, secrets.token_hex(4))
         else:
-            self.cluster.wait(f"the boot of {place}", lambda: self.cluster.get(f"{place}/status/current")["diskwrite"])
+            status = f"{place}/status/current"
+            self.cluster.wait(f"the boot of {place}", lambda: self.cluster.get(status).get("diskwrite"))
 
     def fill_memory(self, place: str, value: str) -> None:
         _root, _nodes, node, _type, vmid = place.split("/")
