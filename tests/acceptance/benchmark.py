@@ -20,6 +20,8 @@ from contextlib import redirect_stdout
 from dataclasses import dataclass
 from pathlib import Path
 
+import pytest
+
 from tests.acceptance.cluster import ClusterError
 from tests.acceptance.site import collections_to_test, open_site
 from tests.acceptance.stage import IDS, NAME, Stage, Unsuitable
@@ -186,7 +188,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as folder:
         try:
             run(options, Path(folder))
-        except (Unsuitable, ClusterError) as problem:
+        except (Unsuitable, ClusterError, pytest.fail.Exception) as problem:
             sys.exit(str(problem))
 
 

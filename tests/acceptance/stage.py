@@ -52,6 +52,7 @@ class Stage:
         self.judge = Judge(cluster)
         self.nodes = cluster.nodes
         self._membership: dict[str, str] = {}
+        self._inherited_syncs: dict[str, int] = {}
 
     def refuse_other_guests(self) -> None:
         """:raises Unsuitable: the cluster has a guest that the suite has not created, or is not complete."""
@@ -226,11 +227,16 @@ class Stage:
     def replicate(self, vmid: int, target: str) -> None:
         job = {"id": f"{vmid}-0", "type": "local", "target": target, "schedule": _NEVER}
         self.cluster.change("POST", "/cluster/replication", **job)
+        # Proxmox VE keeps the state of a removed job for up to a minute, and a new one with its ID inherits it.
+        path = f"/nodes/{self.nodes[0]}/replication/{job['id']}"
+        self._inherited_syncs[job["id"]] = self.cluster.get(f"{path}/status").get("last_sync", 0)
+        self.cluster.change("POST", f"{path}/schedule_now")
 
     def wait_for_replicas(self) -> None:
         def done() -> bool:
             jobs = [job for node in self.nodes for job in self.cluster.get(f"/nodes/{node}/replication")]
-            return all(job.get("last_sync") and not job.get("pid") for job in jobs)
+            have_run = all(job.get("last_sync", 0) > self._inherited_syncs.get(job["id"], 0) for job in jobs)
+            return have_run and not any(job.get("pid") for job in jobs)
 
         self.cluster.wait("the first run of the replication jobs", done)
 
