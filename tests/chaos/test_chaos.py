@@ -98,6 +98,11 @@ def test_results_stay_true_while_guests_fail_after_their_move():
     assert {seed: bad for seed in range(20) if (bad := run(with_mishaps(draw(seed))).bad)} == {}
 
 
+@pytest.mark.parametrize("seed", [23004776])
+def test_the_work_of_others_hides_no_failed_guest(seed):
+    assert run(with_mishaps(with_others(draw(seed)))).bad == {}
+
+
 @pytest.mark.parametrize("seed", [22012827, 22013535, 23001848])
 def test_the_repair_is_complete_after_a_fence_and_during_a_move(seed):
     assert run(with_mishaps(with_others(draw(seed)))).bad == {}

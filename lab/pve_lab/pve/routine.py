@@ -75,11 +75,11 @@ def _back_up(cluster: Cluster, node: Node, vmids: list[int], mode: str, task: Ta
             task.warn(f"Backup of VM {vmid} failed")
             continue
         task.log(f"INFO: Starting Backup of VM {vmid} ({entry.type})")
-        yield from _back_up_guest(cluster, node, entry, mode)
+        yield from _back_up_guest(cluster, node, entry, mode, task)
     yield cluster.engine.sleep(PRUNE_S)
 
 
-def _back_up_guest(cluster: Cluster, node: Node, entry: VmEntry, mode: str) -> Sim:
+def _back_up_guest(cluster: Cluster, node: Node, entry: VmEntry, mode: str, task: Task) -> Sim:
     """A VM that is off gets a paused process. In the mode ``stop``, a container is off until its backup ends."""
     ran = entry.vmid in node.running
     borrowed = entry.type == "qemu" and not ran
@@ -91,6 +91,7 @@ def _back_up_guest(cluster: Cluster, node: Node, entry: VmEntry, mode: str) -> S
     if borrowed:
         launch(cluster, node, entry, cluster.config(entry)).qmpstatus = "prelaunch"
     if stopped:
+        task.log("INFO: stopping virtual guest")
         del node.running[entry.vmid]
     yield cluster.engine.sleep(cluster.file["routine"]["backup"])
     cluster.set_lock(entry, None)

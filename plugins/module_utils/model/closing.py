@@ -5,7 +5,7 @@
 from __future__ import annotations
 
 import enum
-from collections.abc import Iterable, Mapping
+from collections.abc import Container, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -18,6 +18,7 @@ from .quantity import count
 
 PAUSED_ON_REQUEST = frozenset({"paused", "suspended"})
 """QEMU has other words for a VM that has halted by itself, such as ``io-error``."""
+HALTED_IN_BACKUP = frozenset({"stopped", "prelaunch", "paused"})
 _STOPPED_IN_HA = frozenset({"stopped", "request_stop", "disabled"})
 
 
@@ -97,12 +98,14 @@ class ClosingLook:
     :ivar halted_by: the user whose task has stopped or paused a guest.
     :ivar time: Unix time in the cluster, None if no node told it.
     :ivar problem: why not even the list of guests could be read.
+    :ivar in_backup: guests that a backup has halted, and will start again.
     """
 
     guests: Mapping[int, Guest]
     halted_by: Mapping[int, str] = field(default_factory=dict)
     time: int | None = None
     problem: str = ""
+    in_backup: Container[int] = ()
 
     def facts(self, vmid: int) -> dict[str, Any]:
         """Return what each row of a result says about its guest now."""
@@ -142,11 +145,11 @@ class ClosingLook:
         user = self.halted_by.get(guest.vmid)
         if guest.status in PAUSED_ON_REQUEST and (user or start.arrived):
             return f"{user or 'somebody'} has paused it"
-        if guest.lock == "backup" and guest.status in ("stopped", "prelaunch", "paused"):
+        if guest.vmid in self.in_backup:
             return "it is being backed up"
         if guest.status in ("stopped", "postmigrate", "finish-migrate") and _is_moving(guest):
             return "it is being moved"
-        if guest.running:
+        if guest.running and guest.status != "prelaunch":
             return ""
         if guest.managed:
             # The HA manager stops guests with tasks too, also for a move.
@@ -155,7 +158,9 @@ class ClosingLook:
 
 
 def _is_moving(guest: Guest) -> bool:
-    return guest.lock == "migrate" or guest.hastate in MOVING
+    """Only HA starts a VM that is moved while it is off."""
+    stays_off = guest.type == "qemu" and guest.status == "stopped"
+    return guest.hastate in MOVING or (guest.lock == "migrate" and not stays_off)
 
 
 def failure_of(ends: Iterable[GuestEnd]) -> str:

@@ -10,7 +10,7 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import NodeUnreachable
 from ansible_collections.pve.mobility.plugins.module_utils.execution.guest import paused
-from ansible_collections.pve.mobility.plugins.module_utils.execution.guest.halted import halted_by
+from ansible_collections.pve.mobility.plugins.module_utils.execution.guest.halted import halted_by, halted_by_backup
 from ansible_collections.pve.mobility.plugins.module_utils.model.closing import ClosingLook, End, GuestStart
 from ansible_collections.pve.mobility.plugins.module_utils.model.record import RecordedGuest, WorkRecord
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.verdict import (
@@ -33,8 +33,13 @@ PAUSED = replace(VM, status="paused")
         ({"status": "stopped"}, {"ran": False}, "", End.AS_BEFORE),
         ({"status": "stopped"}, {}, "", End.DOWN),
         ({"status": "stopped"}, {}, "ops@pve", End.BY_OTHERS),
-        ({"status": "stopped", "lock": "backup"}, {}, "", End.BY_OTHERS),
-        ({"status": "stopped", "lock": "migrate"}, {}, "", End.BY_OTHERS),
+        ({"status": "stopped", "lock": "backup"}, {}, "", End.DOWN),
+        ({"status": "prelaunch", "lock": "backup"}, {}, "", End.DOWN),
+        ({"status": "prelaunch", "lock": "backup"}, {}, "ops@pve", End.BY_OTHERS),
+        ({"status": "stopped", "lock": "migrate"}, {}, "", End.DOWN),
+        ({"status": "stopped", "lock": "migrate", "type": "lxc"}, {}, "", End.BY_OTHERS),
+        ({"status": "postmigrate", "lock": "migrate"}, {}, "", End.BY_OTHERS),
+        ({"status": "stopped", "hastate": "relocate"}, {}, "", End.BY_OTHERS),
         ({"status": "stopped", "hastate": "stopped"}, {}, "", End.BY_OTHERS),
         ({"status": "stopped", "hastate": "error"}, {}, "root@pam", End.DOWN),
         ({"status": "io-error", "lock": "backup"}, {}, "ops@pve", End.DOWN),
@@ -100,6 +105,30 @@ def task(kind, time, status="OK"):
 def test_only_the_newest_request_explains_a_status(status, here, elsewhere, user):
     session = SimpleNamespace(get=lambda path, _params: here if "pve1" in path else elsewhere)
     assert halted_by(session, replace(VM, status=status), ["pve1", "pve2"]) == user
+
+
+@pytest.mark.parametrize(
+    ("kind", "end", "stopped", "expected"),
+    [
+        ("vzdump", None, 104, End.BY_OTHERS),
+        ("vzdump", NOW + 1, 104, End.BY_OTHERS),
+        ("vzdump", NOW - 1, 104, End.DOWN),
+        ("vzdump", None, 103, End.DOWN),
+        ("vzdump", None, 1040, End.DOWN),
+        ("qmrestore", None, 104, End.DOWN),
+    ],
+)
+def test_a_backup_only_excuses_a_guest_that_it_has_halted_itself(kind, end, stopped, expected):
+    row = {"upid": f"UPID:pve1:0000C0DE:00012345:6B03A737:{kind}::root@pam:", "type": kind, "endtime": end}
+    lines = []
+    for vmid in (103, 104, 1040):
+        lines += [f"INFO: Starting Backup of VM {vmid} (qemu)", "INFO: backup mode: stop"]
+        lines += ["INFO: stopping virtual guest"] * (vmid == stopped)
+    log = [{"n": number, "t": line} for number, line in enumerate(lines, 1)]
+    session = SimpleNamespace(get=lambda path, _params: log if path.endswith("/log") else [row])
+    guest = replace(VM, status="stopped", lock="backup")
+    look = ClosingLook({104: guest}, in_backup=[104] * halted_by_backup(session, guest, NOW))
+    assert look.end_of(GuestStart(VM, ran=True)).end is expected
 
 
 def is_resumed(record, *, guest=PAUSED, user="", sees_tasks=True, status="paused"):

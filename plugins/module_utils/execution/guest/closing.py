@@ -17,7 +17,7 @@ from typing import Any
 from ...api import read
 from ...api.errors import ApiError, MobilityError, TaskFailed
 from ...api.session import Session
-from ...model.closing import ClosingLook, GuestEnd, GuestStart, failure_of
+from ...model.closing import HALTED_IN_BACKUP, ClosingLook, GuestEnd, GuestStart, failure_of
 from ...model.cluster import Guest, Resources
 from ...model.condition import Condition, guest_status
 from ...model.grouped import grouped
@@ -25,7 +25,7 @@ from ...model.ha import MAY_START, MOVING
 from ...work.record import Records
 from ..locate import read_resources
 from .down_note import note_failed
-from .halted import halted_by
+from .halted import halted_by, halted_by_backup
 
 _AGAIN_S = 3.0
 _ATTEMPTS = 2
@@ -58,12 +58,15 @@ def closing_look(session: Session, starts: Collection[GuestStart], emptied: Coll
             break
         silent.update(unread)
         clock.sleep(_AGAIN_S)
-    users = {}
+    users, in_backup = {}, set()
     for start in starts:
         if start.ran and (guest := own.get(start.guest.vmid)):
             with suppress(ApiError):
                 users[guest.vmid] = halted_by(session, guest, asked & {guest.node, start.guest.node})
-    return ClosingLook({guest.vmid: guest for guest in seen.guests} | own, users, seen_at)
+                may_be_backup = guest.lock == "backup" and guest.status in HALTED_IN_BACKUP
+                if may_be_backup and halted_by_backup(session, guest, seen_at or 0):
+                    in_backup.add(guest.vmid)
+    return ClosingLook({guest.vmid: guest for guest in seen.guests} | own, users, seen_at, in_backup=in_backup)
 
 
 def close(session: Session, starts: Collection[GuestStart]) -> tuple[dict[int, GuestEnd], list[str]]:

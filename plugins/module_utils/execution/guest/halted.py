@@ -8,12 +8,17 @@ from collections.abc import Iterable
 
 from ...api import tasks
 from ...api.session import Session
+from ...api.upid import Upid
 from ...model.cluster import Guest
 
 STARTS = frozenset({"qmstart", "vzstart"})
 STOPS = frozenset({"qmstop", "qmshutdown", "vzstop", "vzshutdown"})
+_HALTS_OF_VZDUMP = ("INFO: stopping virtual guest", "INFO: suspending guest")
+_TURN_OFF = STOPS | {"qmsuspend", "vzsuspend", "qmdestroy", "vzdestroy"}
 _BY_STATUS = {
-    "stopped": (STOPS | {"qmsuspend", "vzsuspend", "qmdestroy", "vzdestroy"}, STARTS),
+    "stopped": (_TURN_OFF, STARTS),
+    # A backup gives such a process to a VM that is off.
+    "prelaunch": (_TURN_OFF, STARTS),
     # The target of a migration starts a paused VM too.
     "paused": (frozenset({"qmpause", "qmsuspend"}), STOPS | {"qmresume", "qmreboot"}),
 }
@@ -35,3 +40,18 @@ def halted_by(session: Session, guest: Guest, nodes: Iterable[str]) -> str:
         if row["type"] in causes and not tasks.listed_status(row).bad:
             return str(row.get("user") or "somebody")
     return ""
+
+
+def halted_by_backup(session: Session, guest: Guest, since: int) -> bool:
+    """Return whether a backup has halted the guest, and so will start it again. It also locks a guest that has crashed.
+
+    :param since: Unix time at which the guest was seen. :raises ApiError: the tasks cannot be read.
+    """
+    for row in tasks.listed(session, guest.node):
+        if row["type"] == "vzdump" and int(row.get("endtime") or since) >= since:
+            log = "\n".join(tasks.TaskLog(Upid.parse(row["upid"])).read_on(session))
+            from_its_turn = log.partition(f"Starting Backup of VM {guest.vmid} ")[2]
+            its_turn = from_its_turn.partition("Starting Backup of VM ")[0]
+            if any(line in its_turn for line in _HALTS_OF_VZDUMP):
+                return True
+    return False
