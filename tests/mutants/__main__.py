@@ -33,7 +33,8 @@ def inside(code):
 
 
 def function_of(module, name):
-    owners = (module, *(value for value in vars(module).values() if isinstance(value, type)))
+    classes = (value for value in vars(module).values() if isinstance(value, type))
+    owners = (module, *(owner for owner in classes if owner.__module__ == module.__name__))
     (found,) = (vars(owner)[name] for owner in owners if name in vars(owner))
     return getattr(found, "fget", found)
 

@@ -58,7 +58,7 @@ BY_CONCERN = {
         "execution/guest/debts.py": "_why_void",
         "execution/offsite/restore_guest.py": "require_same_guest",
     },
-    "debts": {"model/debts.py": "why_owed homeward", "planning/drift/found.py": "why_unmovable"},
+    "debts": {"model/debts.py": "why_owed homeward return_later", "planning/drift/found.py": "why_unmovable"},
     "versions": {"execution/upgrade/versions.py": "note_installed require_offered"},
     "wholeness": {"execution/upgrade/whole.py": "require_modules require_whole", "execution/node/health.py": "losses"},
     "repair of placement": {"planning/placement/repair.py": "_is_possible _need"},
@@ -87,9 +87,9 @@ BY_CONCERN = {
         " one_place_together room_to_stay_apart",
     },
     "closing look": {
-        "model/closing.py": "_judge _doing_of_others",
+        "model/closing.py": "_judge _doing_of_others _is_moving",
         "planning/placement/verdict.py": "drain_verdict",
-        "execution/guest/halted.py": "halted_by",
+        "execution/guest/halted.py": "halted_by halted_by_backup",
         "execution/guest/paused.py": "_noted_as_running _nobody_has_paused",
     },
 }

@@ -134,3 +134,28 @@ def test_a_copy_replaces_only_its_own_guest():
         target.require_same_guest(100, SimpleNamespace(name="new", marks=f"uuid={A}"))
     with pytest.raises(Conflict, match="may be of another guest"):
         target.require_same_guest(100, SimpleNamespace(name="old", marks=""))
+
+
+@pytest.mark.parametrize(
+    ("guest", "replicas", "goal", "waits"),
+    [
+        ({}, "a", "a", True),
+        ({"node": "0"}, "a", "a", True),
+        ({"type": "lxc", "running": True}, "a", "a", True),
+        ({"running": True}, "a", "a", False),
+        ({"node": "b"}, "a", "a", False),
+        ({}, "ab", "a", False),
+        ({}, "", "a", False),
+        ({}, "a", "b", False),
+        ({}, "a", "0", False),
+    ],
+)
+def test_a_return_waits_only_if_it_would_leave_a_replica_on_a_third_node(guest, replicas, goal, waits):
+    guests = {
+        99: SimpleNamespace(node="c", type="qemu", running=True),
+        100: SimpleNamespace(**{"node": "c", "type": "qemu", "running": False} | guest),
+    }
+    jobs = [SimpleNamespace(guest=100, target=node) for node in replicas]
+    state = SimpleNamespace(guest=guests.get, replication_jobs=jobs)
+    later = WorkRecord("drain", "b", away=tuple(RecordedGuest(vmid, "b", home="a") for vmid in (98, 99, 100)))
+    assert list(debts.return_later(state, {98: "a", 99: "a", 100: goal}, [later])) == [100] * waits
