@@ -33,6 +33,7 @@ def done(lab, **options):
 def test_the_refusal_names_the_option(lab):
     for refusal in (run(lab, "drain", node="pve1")["msg"], job(lab, pinned="fail").run().error):
         assert "Set relax_ha_rules=true to disable the HA rule etcd" in refusal
+        assert "After a drain, undo it with state=returned" in refusal
     assert (disabled(lab), places(lab)) == (False, HOME)
 
 

@@ -125,6 +125,10 @@ class MaybeSent(ApiError):
     is_refusal = False
 
 
+HOW_TO_GRANT = (
+    "Give a role with that privilege to the user, and also to the token if it has privilege separation."
+    " The playbook api_access creates such roles"
+)
 _PERMISSION = re.compile(r"Permission check failed \(([^,]+), ([^)]+)\)")
 _LOCK = re.compile(r"(?:VM|CT) is locked \((\S+)\)")
 _NO_QUORUM = ("no quorum", "cluster not ready")
@@ -158,8 +162,7 @@ def from_answer(
         if match:
             privileges = match[2].replace("|", " or ")
             return PermissionDenied(
-                f"Permission is missing: {privileges} on {match[1]} ({where}). Give a role with it to the user, and to"
-                " the token too when it has privilege separation.",
+                f"Permission is missing: {privileges} on {match[1]} ({where}). {HOW_TO_GRANT}.",
                 path=match[1],
                 privileges=match[2].split("|"),
                 **facts,

@@ -74,7 +74,8 @@ def passthrough(move: MoveFacts) -> Iterator[Finding]:
                 )
         else:
             what = f"{key} is mapped to {name}" if name else f"{key} is a device of {move.guest.node}"
-            mappable = ", or map the device on both nodes" if key.startswith(("hostpci", "usb")) else ""
+            mapping = ", or map the device (Datacenter > Resource Mappings) and move the guest while it is off"
+            mappable = mapping if key.startswith(("hostpci", "usb")) else ""
             yield PASSTHROUGH.found(
                 f"{what}, so the guest cannot be moved{' while it is running' if move.live else ''}",
                 "stop the guest and move it offline" if name else f"remove {key}{mappable}",

@@ -8,10 +8,10 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from ..api.errors import MobilityError, NotFound, PermissionDenied
+from ..api.errors import HOW_TO_GRANT, MobilityError, NotFound, PermissionDenied
 from ..api.session import Session
 from ..model.privileges import GUESTS, Lack, Need, needs_of
-from ..model.quantity import and_more
+from ..model.quantity import few
 
 ALSO = {
     "Datastore.Audit": ("Datastore.AllocateSpace",),
@@ -21,7 +21,6 @@ ALSO = {
 }
 """What lets one see as well."""
 _KINDS = ("/vms", "/storage", "/pool", "/nodes", "/sdn/zones", "/mapping")
-FIX = "Give a role with it to the user, and to the token too when it has privilege separation"
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,8 +98,10 @@ def require(rights: Rights, uses: Iterable[str], why: str, **names: Iterable[Any
     missing = [(path, privilege) for path, privilege in found if path is not None]
     if missing:
         path, privilege = missing[0]
+        others = [f"{name} on {where}" for where, name in missing[1:]]
+        also = f" Also missing: {few(others)}." if others else ""
         raise PermissionDenied(
-            f"Permission is missing: {privilege} on {path}{and_more(len(missing) - 1)} is needed {why}. {FIX}.",
+            f"Permission is missing: {privilege} on {path} is needed {why}.{also} {HOW_TO_GRANT}.",
             path=path,
             privileges=[privilege],
             missing=[{"path": where, "privilege": name} for where, name in missing],
@@ -143,6 +144,7 @@ def explained(session: Session, error: MobilityError) -> MobilityError:
     if rights.may(path, *privileges):
         return error
     return PermissionDenied(
-        f"Permission is missing: {' or '.join(privileges)} on {path} is needed to see whether it exists. {FIX}.",
+        f"Permission is missing: {' or '.join(privileges)} on {path} is needed to see whether it exists."
+        f" {HOW_TO_GRANT}.",
         **error.details,
     )

@@ -11,17 +11,17 @@ import contextlib
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
-from ..api.errors import Invalid, PermissionDenied
+from ..api.errors import HOW_TO_GRANT, Invalid, PermissionDenied
 from ..api.session import Session
 from ..checks.storage_loss import StorageUsers
 from ..inputs.guests import SELECTING, parse_guests
 from ..model.access import access
-from .rights import FIX, Rights, hidden_guests_path, read_rights
+from .rights import Rights, hidden_guests_path, read_rights
 
 _WITH_SELECTORS = ("wanted", "base", "rules", "placement", "replication_rules", "pve_placement")
 
 
-def _denied(privilege: str, path: str, why: str, fix: str = FIX) -> PermissionDenied:
+def _denied(privilege: str, path: str, why: str, fix: str = HOW_TO_GRANT) -> PermissionDenied:
     message = f"Permission is missing: {privilege} on {path} is needed {why}. {fix}."
     return PermissionDenied(message, path=path, privileges=[privilege])
 

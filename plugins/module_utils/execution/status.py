@@ -122,7 +122,7 @@ def run(session: Session, host_of: HostOf | None = None, rules: Sequence[WantedR
     complete = may_read and not records.were_overwritten()
     lines = lines or ["No work is in progress."]
     if left:
-        lines += ["Left to deal with:", *(f"  {item.message}; {item.remedy}" for item in left)]
+        lines += ["Left to deal with:", *(f"  {item.with_remedy}" for item in left)]
     rows = [item.as_dict() for item in left]
     return {"changed": False, "work": work, "left_behind": rows, "complete": complete, "lines": lines}
 

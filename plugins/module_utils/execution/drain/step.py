@@ -96,10 +96,10 @@ class DrainStep:
         """Disable the HA rules that forbid moves which are still to come, also by maintenance mode."""
         moves = [entry.move for entry in self.state.entries.values() if entry.open or entry.stage == MAINTENANCE]
         names = {name for move in moves for name in move.relaxes} - self._relaxed
-        for name in disable_rules(self.session, self.lease, names):
-            self.moves.report.say(f"  The HA rule {name} is disabled until its guests are apart again", "yellow")
-        self._relaxed |= names
         if names:
+            for name in disable_rules(self.session, self.lease, names):
+                self.moves.report.say(f"  The HA rule {name} is disabled until its guests are apart again", "yellow")
+            self._relaxed |= names
             state = self.view.any_state()
             rules = [rule for rule in state.ha_rules if rule.id in self._relaxed]
             self.view.policy = preferring(self.request.policy, state, rules)

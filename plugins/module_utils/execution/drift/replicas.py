@@ -152,7 +152,7 @@ class ReplicaSteps:
             if definition is not None and definition.id in storages and definition.on(str(finding.node)):
                 step.rests_on([storages[definition.id]])
             else:
-                step.why = step.why or f"{finding.message}; {finding.remedy}."
+                step.why = step.why or f"{finding.with_remedy}."
 
     def foresee(self, state: ClusterState) -> ClusterState:
         """Return the cluster after the steps that are possible."""

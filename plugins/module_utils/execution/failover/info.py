@@ -131,7 +131,7 @@ def run(session: Session, request: FailoverRequest) -> dict[str, Any]:
 
 def _warn_of_receivers(state: ClusterState, node_facts: Mapping[str, Any], rows: list[dict[str, Any]]) -> None:
     warnings = grouped(
-        (finding.guest, f"{finding.message}; {finding.remedy}")
+        (finding.guest, finding.with_remedy)
         for node, facts in node_facts.items()
         for finding in waiting_receivers(state, node, reported_receivers(facts))
     )

@@ -76,7 +76,7 @@ def resume_left_paused(records: Records, guests: Iterable[Guest], *, check: bool
             repairs.warnings.append(f"{found.message}, and would be resumed." if check else resume(session, guest))
             repairs.changed = True
         elif paused_by_moves(session, seen, [guest]):
-            repairs.warnings.append(f"{found.message}; {found.remedy}.")
+            repairs.warnings.append(f"{found.with_remedy}.")
     return repairs
 
 

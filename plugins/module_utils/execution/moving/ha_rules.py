@@ -30,7 +30,7 @@ def require_right_to_relax(session: Session, moves: Iterable[Move]) -> None:
 
 def disable_rules(session: Session, lease: Lease, names: Collection[str]) -> list[str]:
     """Return the names of those that were in force. A rule that somebody else has disabled is not ours to enable."""
-    rules = [rule for rule in read.ha_rules(session) if rule.id in names and not rule.disabled] if names else []
+    rules = [rule for rule in read.ha_rules(session) if rule.id in names and not rule.disabled]
     if rules:
         flags = [RecordFlag(RULE_DISABLED, rule.id) for rule in rules]
         lease.save(flags=tuple(dict.fromkeys([*lease.record.flags, *flags])))

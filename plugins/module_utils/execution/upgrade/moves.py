@@ -206,7 +206,7 @@ def name_what_is_not_restored(run: UpgradeRun) -> None:
     if protection in rows:
         homes = _owed_home(run)
         still = [item for item in unprotected(state, homes) if item.guest in homes]
-        _warn(run, protection, [f"{item.message}; {item.remedy}." for item in still])
+        _warn(run, protection, [f"{item.with_remedy}." for item in still])
     if broken:
         texts = [f"The placement rule '{rule.name}' does not hold: {violation(rule, state)}." for rule in broken]
         # The report only shows the rows of steps that took place.

@@ -8,13 +8,12 @@ from collections.abc import Mapping
 from dataclasses import fields, replace
 from typing import Any
 
-from ...api.errors import Invalid, PermissionDenied
+from ...api.errors import HOW_TO_GRANT, Invalid, PermissionDenied
 from ...model.codec import Malformed, built
 from ...model.state import ClusterState
 from ...planning.upgrade.policy import Homing, NodeNeeds, UpgradePolicy
 from ...planning.upgrade.rounds import parse_parallel_nodes
 from ..move.policy import move_policy
-from ..rights import FIX
 
 NEEDS = frozenset(item.name for item in fields(NodeNeeds))
 """What the planner takes from a result of ``node_packages``."""
@@ -61,7 +60,7 @@ def refuse_blind(state: ClusterState) -> None:
         path, privileges = hidden.path or "/", list(hidden.privileges)
         raise PermissionDenied(
             f"Permission is missing: {' or '.join(privileges)} on {path} is needed for a complete plan ({hidden.part}"
-            f" could not be read). {FIX}.",
+            f" could not be read). {HOW_TO_GRANT}.",
             path=path,
             privileges=privileges,
         )

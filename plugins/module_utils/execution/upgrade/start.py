@@ -294,7 +294,7 @@ def _audit(task: UpgradeTask, state: ClusterState, policy: UpgradePolicy) -> Non
         sentences = [f"{item.message}: {item.remedy} ({item.id})" for item in wrong]
         raise Blocked(f"The audit found: {several(sentences, 5)}.")
     for item in [item for item in findings if item.severity is Severity.BLOCK and item.guest is not None][:5]:
-        task.report.say(f"{item.message}; {item.remedy} ({item.id})", "yellow")
+        task.report.say(f"{item.with_remedy} ({item.id})", "yellow")
     if findings:
         kinds = [name for name, _number in Counter(item.id for item in findings).most_common()]
         task.report.say(

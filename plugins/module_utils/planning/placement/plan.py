@@ -276,16 +276,19 @@ class Plan:
 
     @property
     def refusal(self) -> str:
-        """Why it must not be carried out, and how it could be, in a sentence or two."""
+        """Why it must not be carried out, and how it could be."""
         sentences = [f"{self.problems[0].rstrip('.')}{and_more(len(self.problems) - 1)}."]
         held = [stay for stay in self.stays if stay.fate is Fate.HOLDS and _BUSY.isdisjoint(stay.findings)]
+        # A round of an upgrade is planned as a drain too.
+        undoing = "An upgrade undoes that by itself. After a drain, undo it with state=returned."
         if self.relaxable:
             rules = f"{are(self.relaxable, 'rule', 'rules')} {few(self.relaxable)}"
-            sentences.append(f"Set relax_ha_rules=true to disable the HA {rules} until the guests are apart again.")
+            offer = f"Set relax_ha_rules=true to disable the HA {rules}, so that guests can share a node."
+            sentences += [offer, undoing]
         elif held and self.pinned == "fail":
-            sentences.append(
-                "Set pinned=stop to shut down guests that cannot move, or pinned=skip to leave them running."
-            )
+            guests, them = few([stay.label for stay in held]), are(held, "it", "them")
+            offer = f"Set pinned=skip to leave {guests} running, or pinned=stop to shut {them} down without a move."
+            sentences += [offer, undoing]
         return " ".join(sentences)
 
     def moves_of(self, step: Step) -> tuple[Move, ...]:

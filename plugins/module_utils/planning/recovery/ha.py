@@ -18,7 +18,7 @@ def standstills(state: ClusterState) -> Iterator[str]:
         return
     for guest in state.guests:
         if found := stuck(state.ha, guest):
-            yield f"HA recovers nothing, because {found.message}; {found.remedy}."
+            yield f"HA recovers nothing, because {found.with_remedy}."
 
 
 def failbacks(state: ClusterState, node: str, vmids: Iterable[int]) -> list[tuple[Guest, HaRule]]:

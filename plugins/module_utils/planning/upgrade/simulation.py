@@ -397,7 +397,7 @@ class UpgradeSimulation:
             elif vmid in self.affinity.places and name not in self.affinity.lasting(vmid, online):
                 why = f"an HA rule keeps it away from {name}"
             elif judged.blocking:
-                why = f"{judged.blocking[0].message}; {judged.blocking[0].remedy}"
+                why = judged.blocking[0].with_remedy
             else:
                 along = unit[0] if unit[0] != vmid else None
                 how = How.ALONG if along else How.REQUEST
