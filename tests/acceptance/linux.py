@@ -63,6 +63,7 @@ DISK_GIB = 0.03125
 
 # The 16-bit boot protocol of Linux. The firmware reads 32 KiB at a time.
 _LOADER = bytes.fromhex(
+    "31c0 8ec0 bb007c b80103 b91100 b600 cd13"  # write sector 17: a recovery distrusts a boot that writes nothing
     "31c0 8ed8 8ec0 e88e00 680010 0fa1"  # read the setup code to fs:0
     "640fb606f101 058100 a3087d c606077d20"  # go on after its last sector, with the buffer at 2000:0
     "66bf00001000 bde002 e84300"  # copy 23 MiB to 1 MiB: the kernel
