@@ -67,6 +67,14 @@ def test_only_a_simulated_copy_may_have_another_ca(cluster, environment, refused
     assert refuses(Invalid, identity.require_own_cluster, Fake(cluster=cluster), CLUSTER) is refused
 
 
+@pytest.mark.parametrize(
+    ("key", "said"), [("name", "leads to prod"), ("ca_fingerprint", "prod has the fingerprint BB")]
+)
+def test_the_refusal_of_a_file_names_the_cluster_that_was_reached(key, said, monkeypatch):
+    monkeypatch.setattr(identity, "os", Fake(environ={}))
+    assert refuses(Invalid, identity.require_own_cluster, Fake(cluster={key: "other"}), CLUSTER, saying=said)
+
+
 def test_a_step_needs_each_of_its_words():
     steps = [step(needs=["moves"]), step(needs=["moves", "stops"]), step(needs=["stops"], why="no")]
     consent.judge_steps(steps, ["moves"])
@@ -113,6 +121,7 @@ def test_empty_rules_remove_no_replica(jobs, exact, blank, refused):
         (None, "stops", True, 1, True),
         (None, "stops", False, 1, False),
         ("B1 ", "stops", True, 0, False),
+        ("a0", "moves", True, 0, True),
         (None, "moves", True, 0, False),
     ],
 )

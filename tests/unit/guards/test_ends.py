@@ -12,7 +12,10 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Nod
 from ansible_collections.pve.mobility.plugins.module_utils.execution.guest import paused
 from ansible_collections.pve.mobility.plugins.module_utils.execution.guest.halted import halted_by, halted_by_backup
 from ansible_collections.pve.mobility.plugins.module_utils.model.closing import ClosingLook, End, GuestStart
+from ansible_collections.pve.mobility.plugins.module_utils.model.move import Mode
 from ansible_collections.pve.mobility.plugins.module_utils.model.record import RecordedGuest, WorkRecord
+from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.plan import Move
+from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.progress import DONE, DrainMove
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.verdict import (
     DrainGoal,
     DrainHistory,
@@ -77,6 +80,20 @@ def test_when_a_node_is_empty(look, history, empty, fails):
     history = DrainHistory(cluster=cluster(), entries=(), stays=(), not_stopped={}, **history)
     verdict = drain_verdict(DrainGoal(nodes=("pve1",)), history, look)
     assert (verdict.empty, bool(verdict.failure)) == (empty, fails)
+    assert ["NoAccess on /vms/7" in warning for warning in verdict.warnings] == [True] * (empty is None)
+
+
+@pytest.mark.parametrize(
+    ("status", "accepts", "fails", "warnings"),
+    [("running", False, False, 0), ("stopped", False, True, 0), ("stopped", True, False, 1)],
+)
+def test_a_guest_that_fails_after_its_move_is_named_once(status, accepts, fails, warnings):
+    move = Move(1, 1, 104, VM.name, "qemu", "pve1", "pve2", Mode.ONLINE)
+    entry = DrainMove(move, stage=DONE, row={"state": "moved", "ran": True})
+    history = DrainHistory(cluster=cluster(), entries=[entry], stays=(), not_stopped={})
+    goal = DrainGoal(nodes=("pve1",), starts=[entry.start], accepts_failed_guests=accepts)
+    verdict = drain_verdict(goal, history, ClosingLook({104: replace(VM, node="pve2", status=status)}))
+    assert (verdict.empty, bool(verdict.failure), len(verdict.warnings)) == (True, fails, warnings)
 
 
 @pytest.mark.parametrize(("hastate", "fails"), [("started", False), (None, True)])

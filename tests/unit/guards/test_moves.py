@@ -162,3 +162,11 @@ def test_a_volume_that_others_use_is_not_deleted(change, found):
     move = Mock(delete=True, renamed=False, aliases=[], **{"guest.vmid": 100, "disk.volid": "tank:vm-100-disk-0"})
     move.configure_mock(**change)
     assert [item.severity for item in disks.other_users(move)] == found
+
+
+@pytest.mark.parametrize(("state", "said"), [("FAILED", "was cancelled"), ("GOING", "its end was not seen")])
+def test_a_migration_is_only_called_cancelled_after_its_end(state, said, monkeypatch):
+    monkeypatch.setattr(outcome, "_cancel", lambda _move: "")
+    monkeypatch.setattr(outcome, "_whereabouts", lambda _move, over: ("", {}))
+    move = Mock(over=False, landed=False, lines=[], **{"verdict.state": outcome.MoveState[state]})
+    assert refuses(TimedOut, outcome.out_of_time, move, 10, True, saying=said)

@@ -136,3 +136,15 @@ def test_a_hidden_pool_selects_nobody(options, refused):
 def test_hidden_volumes_and_guests_keep_a_storage(storage, strangers, refused):
     session = account({"/storage/old": {"Datastore.Allocate": 1}, "/vms/100": {"VM.Audit": 1}})
     assert refuses(PermissionDenied, sight.require_sight_of_storage, session, storage, strangers) is refused
+
+
+def test_nothing_is_decrypted_towards_a_node_that_is_off():
+    move = with_encryption(pve1=True, pve2=False)
+    nodes = tuple(replace(node, status="offline") if node.name == "pve2" else node for node in move.state.nodes)
+    assert list(encryption.by_replica(replace(move.state, nodes=nodes), move.guest, "pve2")) == []
+
+
+def test_a_replica_is_judged_by_its_own_dataset():
+    move = with_encryption(pve1=True, pve2=True)
+    state = replace(move.state, encrypted=lambda node, _dataset, volid: node == "pve1" or volid is None)
+    assert ["does not encrypt" in item.message for item in encryption.by_replica(state, move.guest, "pve2")] == [True]
