@@ -98,6 +98,11 @@ def test_results_stay_true_while_guests_fail_after_their_move():
     assert {seed: bad for seed in range(20) if (bad := run(with_mishaps(draw(seed))).bad)} == {}
 
 
+@pytest.mark.parametrize("seed", [24006553, 24019219, 24021524, 24021579])
+def test_a_guest_is_started_again_if_its_node_died_during_the_shutdown(seed):
+    assert run(with_mishaps(with_others(draw(seed)))).bad == {}
+
+
 @pytest.mark.parametrize("seed", [23004776])
 def test_the_work_of_others_hides_no_failed_guest(seed):
     assert run(with_mishaps(with_others(draw(seed)))).bad == {}

@@ -4,8 +4,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
+from typing import Any
 
 from ...api import read, tasks
 from ...api.errors import ApiError, MobilityError
@@ -83,10 +84,16 @@ def _is_off_since(session: Session, guest: Guest, node: str, noted_at: int) -> b
     if guest.node != node:
         with suppress(ApiError):
             rows += tasks.listed(session, node, vmid=guest.vmid, limit=KEPT)
-    since = [row for row in rows if int(row["starttime"]) >= noted_at - _SKEW_S and not tasks.listed_status(row).bad]
+    since = [row for row in rows if int(row["starttime"]) >= noted_at - _SKEW_S and _has_effect(row)]
     if any(row["type"] in _STARTS and int(row["starttime"]) >= noted_at for row in since):
         return False
     if guest.node != node:
         # HA, drains and returns move stopped guests too. The node with the task of the shutdown may be off.
         return True
     return any(row["type"] in STOP_TASKS and int(row["starttime"]) <= noted_at + LATELY for row in since)
+
+
+def _has_effect(row: Mapping[str, Any]) -> bool:
+    """A shutdown that has died with its node leaves the guest off too."""
+    task = tasks.listed_status(row)
+    return not task.bad or (row["type"] in STOP_TASKS and task.exitstatus == "unexpected status")
