@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import functools
 import json
 from collections.abc import Mapping
 from pathlib import Path
@@ -21,6 +22,11 @@ class Cut(ConnectionError):
     def __init__(self, fate: Fate) -> None:
         super().__init__(fate.value)
         self.fate = fate
+
+
+@functools.lru_cache(maxsize=16)
+def _secrets(text: str) -> Mapping[str, str]:
+    return cast(Mapping[str, str], json.loads(text))
 
 
 class Lab:
@@ -68,7 +74,7 @@ class Lab:
             case "root-ticket":
                 return self.headers("ticket:root@pam")
             case "token":
-                secret = json.loads(self.cluster.fs.read("priv/token.cfg") or "{}").get(who, "unknown")
+                secret = _secrets(self.cluster.fs.read("priv/token.cfg") or "{}").get(who, "unknown")
                 return {"authorization": f"PVEAPIToken={who}={secret}"}
             case "ticket":
                 return {

@@ -66,11 +66,12 @@ class Usage:
             self._begin()
         assert self._load is not None
         needs = [self._needs(sid) for sid in moving]
+        moved_cpu, moved_memory = sum(need[0] for need in needs), sum(need[1] for need in needs)
         found = []
         for name, (cpu, memory) in self._load.items():
             sign, node = (name == target) - (name == source), self._cluster.nodes[name]
-            busy = (cpu + sign * sum(need[0] for need in needs)) / node.cpu.cpus
-            filled = (memory + sign * sum(need[1] for need in needs)) / node.memory
+            busy = (cpu + sign * moved_cpu) / node.cpu.cpus
+            filled = (memory + sign * moved_memory) / node.memory
             found.append((busy + filled) / 2)
         return found
 
@@ -144,13 +145,14 @@ class Usage:
 
 
 def _configured(cluster: Cluster, entry: VmEntry) -> tuple[float, float]:
-    config = cluster.config(entry).current
+    parsed = cluster.config(entry)
+    config = parsed.current
     cores = float(config.get("cores", 1 if entry.type == "qemu" else cluster.nodes[entry.node].cpu.cpus))
     if entry.type == "qemu":
         cores *= float(config.get("sockets", 1))
         cores = float(config.get("vcpus", cores))
     limit = float(config.get("cpulimit", 0) or 0)
-    return (min(cores, limit) if limit else cores), float(guest_memory(cluster.config(entry), entry.type))
+    return (min(cores, limit) if limit else cores), float(guest_memory(parsed, entry.type))
 
 
 def _mean(values: list[float]) -> float:

@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import functools
 import re
 from urllib.parse import unquote
 
@@ -15,6 +16,7 @@ _OPEN = frozenset({("GET", "/access/domains"), ("GET", "/access/ticket"), ("POST
 """Calls that need no authentication."""
 
 
+@functools.lru_cache(maxsize=256)
 def header_value(header: str, key: str) -> str | None:
     """pve-http-server Formatter.pm:extract_auth_value; a value that is not percent-encoded is fine as well."""
     match = re.search(rf"(?:^|\s){re.escape(key)}(?:=| )([^;]*)", header)

@@ -77,5 +77,5 @@ def one_line(reason: str) -> str:
     """The first line, as it fits into a status line."""
     for line in reason.splitlines():
         if line.strip():
-            return "".join(char if char.isprintable() else " " for char in line)
+            return line if line.isprintable() else "".join(char if char.isprintable() else " " for char in line)
     return "Unknown"

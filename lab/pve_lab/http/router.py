@@ -8,6 +8,7 @@ A handler is a function ``(call) -> data`` or a generator that yields simpy even
 
 from __future__ import annotations
 
+import functools
 import re
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
@@ -165,18 +166,24 @@ class Router:
                 self._index.setdefault((item.method, parts[0], len(parts)), []).append(item)
         for items in self._index.values():
             items.sort(key=lambda item: (item.path.count("{"), tuple(-part for part in item.since)))
+        # Clients poll the same few paths.
+        self._match = functools.lru_cache(maxsize=1024)(self._search)
 
     def find(self, method: str, path: str, release: Release = (99, 0)) -> tuple[Route, dict[str, str]] | None:
         """The route and its URI parameters, or None when ``release`` has no such method.
 
         :param path: below ``/api2/json``, percent-decoded.
         """
+        found = self._match(method, path, release)
+        return None if found is None else (found[0], found[1].groupdict())
+
+    def _search(self, method: str, path: str, release: Release) -> tuple[Route, re.Match[str]] | None:
         parts = path.strip("/").split("/")
         path = "/" + "/".join(parts)
         exact = self._index.get((method, parts[0], len(parts)), ())
         for item in (*exact, *self._open_ended.get((method, parts[0]), ())):
             if item.since <= release and (match := item.pattern.match(path)):
-                return item, match.groupdict()
+                return item, match
         return None
 
 

@@ -12,6 +12,8 @@ from urllib.parse import quote, unquote
 
 from pve_lab.errors import Die
 
+_LIST_ITEM = re.compile(r"[^,;\s\0]+")
+
 # ---------------------------------------------------------------- property strings
 
 
@@ -36,7 +38,7 @@ def print_property_string(values: Mapping[str, Any], default_key: str | None = N
 
 def split_list(text: str | None) -> list[str]:
     """Proxmox VE's list syntax: separated by comma, semicolon, white space or NUL."""
-    return [item for item in re.split(r"[,;\s\0]+", text or "") if item]
+    return _LIST_ITEM.findall(text) if text else []
 
 
 # ---------------------------------------------------------------- guest configurations

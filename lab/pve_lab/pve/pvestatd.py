@@ -114,13 +114,10 @@ class Pvestatd:
                 told = self._guest(view, node, type, vmid, f"{path}/{vmid}.conf", now)
                 memory += told.values["mem"] if told.running is not None else 0
         storages = {}
-        for storage in cluster.storages.definitions():
-            if cluster.storages.active(storage, node.name):
-                backing = cluster.storages.backing(storage, node.name)
-                if backing is not None:
-                    used = backing.used
-                    kind = cluster.storages.definition(storage).type
-                    storages[storage] = used, total_space(kind, backing)
+        for storage, section in cluster.storages.definitions().items():
+            backing = cluster.storages.active_backing(section, node.name)
+            if backing is not None:
+                storages[storage] = backing.used, total_space(section.type, backing)
         report = NodeReport(now, self._node_values(node, memory), storages)
         view.nodes[node.name] = (*view.nodes.get(node.name, ())[-1:], report)
 

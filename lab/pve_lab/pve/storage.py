@@ -186,6 +186,8 @@ class Backing:
     def used(self) -> int:
         if self.kind == "esxi":
             return 0  # Proxmox VE does not ask
+        if not self.volumes:
+            return self.other
         return self.other + sum(
             v.used if self.thin and not (v.reservation or self.parity) else self.taken(v) for v in self.volumes.values()
         )
@@ -227,6 +229,23 @@ class Backing:
     def clones(self, snapshot: Snapshot) -> list[Volume]:
         """Volumes that keep the snapshot from being destroyed."""
         return [volume for volume in self.volumes.values() if volume.origin == snapshot.key]
+
+
+def _enabled(section: Section, node: str) -> bool:
+    nodes = section.values.get("nodes")
+    return section.values.get("disable") != "1" and (not nodes or node in split_list(nodes))
+
+
+def _backing_key(section: Section) -> str:
+    values = section.values
+    if section.type == "esxi":
+        return f"esxi:{values['server']}"
+    for key in ("pool", "thinpool", "vgname", "path", "export", "share", "datastore", "target"):
+        if key in values:
+            extra = values.get("vgname", "") + "/" if key == "thinpool" else ""
+            extra = values.get("server", "") + ":" if key in {"export", "share", "datastore"} else extra
+            return extra + values[key]
+    return section.id
 
 
 class Storages:
@@ -282,9 +301,7 @@ class Storages:
         return set(split_list(text)) if text else None
 
     def enabled(self, storage: str, node: str) -> bool:
-        section = self.definition(storage)
-        nodes = self.nodes(storage)
-        return section.values.get("disable") != "1" and (nodes is None or node in nodes)
+        return _enabled(self.definition(storage), node)
 
     def check_available(self, storage: str, node: str) -> Section:
         """pve-storage Storage.pm:storage_check_enabled.
@@ -303,16 +320,7 @@ class Storages:
 
     def backing_key(self, storage: str) -> str:
         """Name of the place a definition points to: the pool, volume group, path or server of the definition."""
-        section = self.definition(storage)
-        values = section.values
-        if section.type == "esxi":
-            return f"esxi:{values['server']}"
-        for key in ("pool", "thinpool", "vgname", "path", "export", "share", "datastore", "target"):
-            if key in values:
-                extra = values.get("vgname", "") + "/" if key == "thinpool" else ""
-                extra = values.get("server", "") + ":" if key in {"export", "share", "datastore"} else extra
-                return extra + values[key]
-        return storage
+        return _backing_key(self.definition(storage))
 
     def add_backing(self, key: str, backing: Backing, node: str | None) -> None:
         """``node`` None: shared by all nodes."""
@@ -332,10 +340,11 @@ class Storages:
 
     def backing(self, storage: str, node: str) -> Backing | None:
         """The place behind a definition on a node, None when it has none there (pool missing)."""
-        key = self.backing_key(storage)
-        if (node, key) in self._local:
-            return self._local[node, key]
-        return self._shared.get(key)
+        return self._backing(self.definition(storage), node)
+
+    def _backing(self, section: Section, node: str) -> Backing | None:
+        key = _backing_key(section)
+        return self._local.get((node, key)) or self._shared.get(key)
 
     def pipe(self, backing: Backing, direction: str) -> Pipe:
         """What limits reading from (``read``) or writing to (``write``) a place."""
@@ -352,9 +361,13 @@ class Storages:
             yield None, key, backing
 
     def active(self, storage: str, node: str) -> bool:
-        backing = self.backing(storage, node)
-        reachable = backing is not None and backing.online and (node, storage) not in self.unreachable
-        return reachable and self.enabled(storage, node)
+        return self.active_backing(self.definition(storage), node) is not None
+
+    def active_backing(self, section: Section, node: str) -> Backing | None:
+        """Return the place behind a definition, or None if the storage is not active on the node."""
+        backing = self._backing(section, node)
+        reachable = backing is not None and backing.online and (node, section.id) not in self.unreachable
+        return backing if reachable and _enabled(section, node) else None
 
     # ------------------------------------------------------------ volumes
 

@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from urllib.parse import unquote
@@ -80,6 +81,7 @@ class UserCfg:
         return iter(sorted(path for path, node in self.acl.items() if node.users or node.groups or node.tokens))
 
 
+@functools.lru_cache(maxsize=4096)
 def normalize_path(path: str) -> str:
     """``//vms/100/`` → ``/vms/100``."""
     return "/" + "/".join(part for part in path.split("/") if part)
@@ -132,7 +134,7 @@ def _parse_acl(cfg: UserCfg, data: list[str]) -> None:
 
 
 def _encode(text: str) -> str:
-    return "".join(char if char not in ":%\n" else f"%{ord(char):02X}" for char in text)
+    return text.replace("%", "%25").replace(":", "%3A").replace("\n", "%0A")
 
 
 def print_user_cfg(cfg: UserCfg) -> str:

@@ -78,10 +78,10 @@ class Users:
         :param node: the node that writes; None for the loader, which needs no quorum.
         :param failed: put before the error, as ``lock_user_config`` does.
         """
-        cfg = parse_user_cfg(self._cluster.fs.read(USER_CFG) or "")
         try:
             if node is not None:
                 self._cluster.check_cfs_lock(node, "file-user_cfg")
+            cfg = parse_user_cfg(self._cluster.fs.read(USER_CFG) or "")
             change(cfg)
         except Die as fault:
             raise Die(f"{failed}: {fault.reason}" if failed else fault.reason) from fault

@@ -147,6 +147,8 @@ def next_event(text: str, last: int) -> int:
             if day == begin.date() and hour < begin.hour:
                 continue
             for minute in event.minutes:
+                if day == begin.date() and (hour, minute) < (begin.hour, begin.minute):
+                    continue
                 for second in event.seconds:
                     moment = dt.datetime(day.year, day.month, day.day, hour, minute, second, tzinfo=dt.UTC)
                     if moment > begin:
