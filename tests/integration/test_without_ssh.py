@@ -30,8 +30,8 @@ def cluster(*versions: str) -> dict[str, Any]:
 
 
 def state(lab: Lab, node: str) -> str:
-    """As the HA manager has it."""
-    return str(lab.api("/cluster/ha/status/manager_status")["manager_status"]["node_status"][node])
+    """Return the mode of the node's resource manager. The HA manager's list of nodes is up to a round behind."""
+    return str(lab.api("/cluster/ha/status/manager_status")["lrm_status"][node]["mode"])
 
 
 @pytest.fixture

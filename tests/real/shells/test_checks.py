@@ -49,9 +49,10 @@ def test_maintenance_mode_needs_only_the_shell(start, tmp_path):
     task = {"pve.mobility.node_maintenance": {"node": "pve2"}}
     (tmp_path / "play.yml").write_text(json.dumps([{"hosts": "pve2", "gather_facts": False, "tasks": [task]}]))
     cluster.play(tmp_path / "play.yml", environment={"PROXMOX_HOST": None, "PVE_MOBILITY_HOSTS": None})
-    assert (
-        cluster.lab.api("/cluster/ha/status/manager_status")["manager_status"]["node_status"]["pve2"] == "maintenance"
-    )
+    # The manager's own list of nodes follows in its next round, which the module does not wait for.
+    status = cluster.lab.api("/cluster/ha/status/manager_status")
+    assert status["manager_status"]["node_request"]["pve2"]["maintenance"]
+    assert status["lrm_status"]["pve2"]["mode"] == "maintenance"
 
 
 def test_a_drill_leaves_nothing_behind(start):
