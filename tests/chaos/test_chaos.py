@@ -103,6 +103,10 @@ def test_a_guest_is_started_again_if_its_node_died_during_the_shutdown(seed):
     assert run(with_mishaps(with_others(draw(seed)))).bad == {}
 
 
+def test_a_vm_stays_paused_if_the_task_that_paused_it_is_on_a_dead_node():
+    assert run(with_mishaps(with_others(draw(41003909)))).bad == {}
+
+
 @pytest.mark.parametrize("seed", [23004776])
 def test_the_work_of_others_hides_no_failed_guest(seed):
     assert run(with_mishaps(with_others(draw(seed)))).bad == {}

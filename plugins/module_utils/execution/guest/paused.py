@@ -12,7 +12,7 @@ from typing import Any
 from ...api import read
 from ...api.errors import ApiError, MobilityError, TaskFailed
 from ...api.session import Session
-from ...checks.condition import left_paused
+from ...checks.condition import left_paused, maybe_left_paused
 from ...model.cluster import Guest
 from ...model.record import REMINDER
 from ...work.engine import wait
@@ -21,7 +21,7 @@ from ..locate import read_resources
 from ..rights import read_rights
 from . import down_note
 from .halted import halted_by
-from .left_down import paused_by_moves
+from .left_down import paused_by_moves, paused_for_unknown_reasons
 
 RESUME_S = 30.0
 NOTE_S = 86400
@@ -71,11 +71,15 @@ def resume_left_paused(records: Records, guests: Iterable[Guest], *, check: bool
     noted, seen = _noted_as_running(records), read_resources(session)
     online = [node.name for node in seen.nodes if node.online]
     for guest in paused:
-        found = left_paused(guest)
-        if guest.vmid in noted and _nobody_has_paused(session, guest, online):
+        found, by_a_move = left_paused(guest), paused_by_moves(session, seen, [guest])
+        is_owed = guest.vmid in noted and _nobody_has_paused(session, guest, online)
+        if is_owed and not by_a_move and paused_for_unknown_reasons(seen, [guest]):
+            # The task of a person who has paused it may be on the node that is off.
+            repairs.warnings.append(f"{maybe_left_paused(guest).with_remedy}.")
+        elif is_owed:
             repairs.warnings.append(f"{found.message}, and would be resumed." if check else resume(session, guest))
             repairs.changed = True
-        elif paused_by_moves(session, seen, [guest]):
+        elif by_a_move:
             repairs.warnings.append(f"{found.with_remedy}.")
     return repairs
 
