@@ -665,6 +665,9 @@ releases:
         that crashes, gets I/O errors or loses its node after its move makes the task
         fail, and ``status`` reports it (``guest-failed``). No more guests are sent
         to that node.
+      - drain, rolling_upgrade - a guest that a backup in the mode ``stop`` has halted,
+        or that was just started, no longer counts as stopped. An upgrade waits for
+        the backup and moves the guest.
       - drain, rolling_upgrade - a move is requested again if a backup has locked
         the guest before the HA manager acted.
       - drain, rolling_upgrade - a running backup no longer makes a guest look unable
@@ -683,7 +686,8 @@ releases:
         guest just after it. A VM that was paused on purpose on another node is no
         longer resumed because of an older failed move.
       - migrate, drain - a paused VM is only resumed if it was noted as running before
-        its move. Otherwise a warning names it.
+        its move. While a node is offline, the log of its move must also show a failure.
+        Otherwise a warning names it.
       - migrate, drain - the downtime of a container under HA counts from its shutdown
         to its start.
       - move_disk, drain_storage - a guest that its user has shut down with the same

@@ -16,7 +16,7 @@ from tests.integration.upgrade_job import Job, outdated
 __all__ = ["start"]
 
 
-@pytest.mark.parametrize(("seed", "states"), [(0, STATES), (6, None), (19, None)])
+@pytest.mark.parametrize(("seed", "states"), [(0, STATES), (6, None), (19, None), (5058, None)])
 def test_an_upgrade_does_not_stop(seed, states):
     assert HealthyUpgrade(seed, states).run().wrong == []
 
@@ -118,3 +118,26 @@ def test_groups_of_ceph_that_peer_are_waited_for_and_check_mode_says_so(start):
 def test_the_first_run_of_a_job_is_waited_for_and_those_behind_it_are_not_late():
     upgrade = HealthyUpgrade(0, ["replication-queue"]).run()
     assert upgrade.wrong == [] and "Waiting up to 30 min, because replication job" in upgrade.job.text
+
+
+def halted_by_a_backup(start):
+    """Return a lab in which the backup has just stopped the only guest, a container."""
+    lab = backed_up(start, {"type": "ct"}, "06:01", "stop")
+    while lab.cluster.nodes["pve1"].running:
+        lab.advance(1)
+    return lab
+
+
+def test_a_node_is_not_empty_while_a_backup_has_halted_its_guest(start):
+    lab = halted_by_a_backup(start)
+    lab.advance(15)
+    result = run(lab, "drain", node="pve1", stopped=False)
+    assert "a backup has halted it, and will start it again" in result["msg"]
+    assert result["failure"]["empty"] is False
+
+
+def test_a_node_is_not_empty_if_the_list_lags_behind_a_start(start):
+    lab = start(guests={100: VM | {"running": False}}, routine={"pvestatd": "10m"}, ceph=None, ha=None)
+    lab.post("/nodes/pve1/qemu/100/status/start")
+    lab.advance(10)
+    assert "it was started during the run" in run(lab, "drain", node="pve1", stopped=False)["msg"]

@@ -10,7 +10,7 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import NodeUnreachable
 from ansible_collections.pve.mobility.plugins.module_utils.execution.guest import paused
-from ansible_collections.pve.mobility.plugins.module_utils.execution.guest.halted import halted_by, halted_by_backup
+from ansible_collections.pve.mobility.plugins.module_utils.execution.guest.halted import halted_by, halted_by_backups
 from ansible_collections.pve.mobility.plugins.module_utils.model.closing import ClosingLook, End, GuestStart
 from ansible_collections.pve.mobility.plugins.module_utils.model.move import Mode
 from ansible_collections.pve.mobility.plugins.module_utils.model.record import RecordedGuest, WorkRecord
@@ -144,19 +144,20 @@ def test_a_backup_only_excuses_a_guest_that_it_has_halted_itself(kind, end, stop
     log = [{"n": number, "t": line} for number, line in enumerate(lines, 1)]
     session = SimpleNamespace(get=lambda path, _params: log if path.endswith("/log") else [row])
     guest = replace(VM, status="stopped", lock="backup")
-    look = ClosingLook({104: guest}, in_backup=[104] * halted_by_backup(session, guest, NOW))
+    look = ClosingLook({104: guest}, in_backup=halted_by_backups(session, [guest], NOW))
     assert look.end_of(GuestStart(VM, ran=True)).end is expected
 
 
-def is_resumed(record, *, guest=PAUSED, user="", sees_tasks=True, status="paused"):
+def is_resumed(record, *, guest=PAUSED, user="", sees_tasks=True, status="paused", offline=(), failed_move=False):
     session = SimpleNamespace(get=lambda _path: {"qmpstatus": status})
+    nodes = [replace(node, status="offline") if node.name in offline else node for node in NODES]
     records, resume = SimpleNamespace(session=session, all=lambda: [record], now=lambda: NOW), mock.Mock()
     with mock.patch.multiple(
         paused,
         resume=resume,
         halted_by=mock.Mock(side_effect=[user]),
-        paused_by_moves=lambda *_: [],
-        read_resources=lambda _session: SimpleNamespace(nodes=NODES),
+        paused_by_moves=lambda *_: [guest] * failed_move,
+        read_resources=lambda _session: SimpleNamespace(nodes=nodes),
         read_rights=lambda _session: SimpleNamespace(may=lambda *_: sees_tasks),
     ):
         assert paused.resume_left_paused(records, [guest]).changed == resume.called
@@ -176,9 +177,14 @@ def test_a_vm_is_only_resumed_by_a_note():
         {"user": "ops@pve"},
         {"user": NodeUnreachable("No answer.")},
         {"sees_tasks": False},
+        {"offline": ["pve3"]},
         {"status": "running"},
         {"guest": replace(PAUSED, lock="backup")},
     ],
 )
 def test_a_noted_vm_is_left_alone_if_somebody_may_have_paused_it(doubt):
     assert not is_resumed(WorkRecord("drain", ran=(104,)), **doubt)
+
+
+def test_a_node_that_is_off_keeps_no_vm_paused_whose_move_is_known_to_have_failed():
+    assert is_resumed(WorkRecord("drain", ran=(104,)), offline=["pve3"], failed_move=True)

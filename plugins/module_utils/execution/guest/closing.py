@@ -25,7 +25,7 @@ from ...model.ha import MAY_START, MOVING
 from ...work.record import Records
 from ..locate import read_resources
 from .down_note import note_failed
-from .halted import halted_by, halted_by_backup
+from .halted import halted_by, halted_by_backups
 
 _AGAIN_S = 3.0
 _ATTEMPTS = 2
@@ -58,14 +58,13 @@ def closing_look(session: Session, starts: Collection[GuestStart], emptied: Coll
             break
         silent.update(unread)
         clock.sleep(_AGAIN_S)
-    users, in_backup = {}, set()
+    users = {}
     for start in starts:
         if start.ran and (guest := own.get(start.guest.vmid)):
             with suppress(ApiError):
                 users[guest.vmid] = halted_by(session, guest, asked & {guest.node, start.guest.node})
-                may_be_backup = guest.lock == "backup" and guest.status in HALTED_IN_BACKUP
-                if may_be_backup and halted_by_backup(session, guest, seen_at or 0):
-                    in_backup.add(guest.vmid)
+    halted = (guest for guest in own.values() if guest.status in HALTED_IN_BACKUP)
+    in_backup = halted_by_backups(session, halted, seen_at or 0)
     return ClosingLook({guest.vmid: guest for guest in seen.guests} | own, users, seen_at, in_backup=in_backup)
 
 

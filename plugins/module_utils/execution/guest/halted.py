@@ -5,8 +5,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from contextlib import suppress
 
 from ...api import tasks
+from ...api.errors import ApiError
 from ...api.session import Session
 from ...api.upid import Upid
 from ...model.cluster import Guest
@@ -42,11 +44,20 @@ def halted_by(session: Session, guest: Guest, nodes: Iterable[str]) -> str:
     return ""
 
 
-def halted_by_backup(session: Session, guest: Guest, since: int) -> bool:
-    """Return whether a backup has halted the guest, and so will start it again. It also locks a guest that has crashed.
+def halted_by_backups(session: Session, guests: Iterable[Guest], since: int) -> set[int]:
+    """Return the guests that a backup has halted, and so will start again. It also locks a guest that has crashed.
 
-    :param since: Unix time at which the guest was seen. :raises ApiError: the tasks cannot be read.
+    :param since: Unix time at which the guests were seen.
     """
+    found = set()
+    for guest in guests:
+        with suppress(ApiError):
+            if guest.lock == "backup" and _was_halted_in_its_turn(session, guest, since):
+                found.add(guest.vmid)
+    return found
+
+
+def _was_halted_in_its_turn(session: Session, guest: Guest, since: int) -> bool:
     for row in tasks.listed(session, guest.node):
         if row["type"] == "vzdump" and int(row.get("endtime") or since) >= since:
             log = "\n".join(tasks.TaskLog(Upid.parse(row["upid"])).read_on(session))

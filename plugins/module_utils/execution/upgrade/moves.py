@@ -31,7 +31,7 @@ from ..move.policy import for_cluster
 from ..moving.ha_rules import enable_rules, owed_rules
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
 from .effect import old_vms
-from .readiness import wait_for_backups, wait_for_moves
+from .readiness import wait_for_backups, wait_for_moves, wait_until_listed
 from .request import GUESTS_CHECK
 from .run import UpgradeRun
 from .serving import proofs_of
@@ -67,6 +67,7 @@ def empty(run: UpgradeRun, names: Sequence[str], plan: Plan | None) -> None:
             # A backup that started meanwhile may lock a guest for longer than a move waits.
             if not wait_for_backups(run.task, names) and not _only_newcomers(error):
                 raise
+            wait_until_listed(run.task, _holding(error))
     for name in names:
         _drain(run, [name], plan=None)
 
@@ -74,9 +75,14 @@ def empty(run: UpgradeRun, names: Sequence[str], plan: Plan | None) -> None:
 def _only_newcomers(error: TaskFailed) -> bool:
     """Whether each move has succeeded, and the node has got guests meanwhile."""
     failed = error.details.get("summary", {}).get("failed", 1)
-    holding = [row for row in error.details.get("left", ()) if row["fate"] == "holds" and row["status"] != "stopped"]
     down = [loss for loss in error.details.get("lost", ()) if loss["what"] == RUNNING]
-    return not failed and not down and bool(holding)
+    return not failed and not down and bool(_holding(error))
+
+
+def _holding(error: TaskFailed) -> list[int]:
+    """Return the guests that run on the node after its drain, or are about to."""
+    left = (row for row in error.details.get("left", ()) if row["fate"] == "holds")
+    return [row["vmid"] for row in left if row["status"] != "stopped" or row["moving"]]
 
 
 def note_moves_by_ha(run: UpgradeRun, names: Sequence[str]) -> None:

@@ -25,6 +25,8 @@ from .request import is_own_check
 from .run import KIND, UpgradeTask
 
 BACKUP_POLL_S = 15.0
+SLOW_LIST_S = 120.0
+"""A storage that does not answer delays each round of pvestatd, which reports the status of guests."""
 ALL_BUT_CEPH = tuple(name for name in ready.CHECKS if name != "ceph")
 """Whether Ceph can do without a node matters only if that node restarts."""
 
@@ -141,6 +143,16 @@ def wait_for_moves(task: UpgradeTask, vmids: Collection[int]) -> None:
 
     clock = task.session.clock
     wait(calm, clock, clock.monotonic() + task.request.settle_timeout, 5.0, "guests that are still moving")
+
+
+def wait_until_listed(task: UpgradeTask, vmids: Collection[int]) -> None:
+    """Wait until the list of guests shows that they run. A plan leaves out a guest that it still calls stopped."""
+
+    def listed() -> bool:
+        return all(guest.running for guest in task.resources().guests if guest.vmid in vmids)
+
+    clock = task.session.clock
+    wait(listed, clock, clock.monotonic() + SLOW_LIST_S, 5.0, "the status of guests that were just started")
 
 
 def look_at(task: UpgradeTask, node: str) -> NodeSeen:

@@ -10,6 +10,7 @@ from typing import Any
 
 from ...model.closing import ClosingLook, GuestEnd, GuestStart, failure_of
 from ...model.cluster import Guest
+from ...model.condition import Condition
 from ...model.ha import MAY_START
 from ...model.protection import Loss, losses
 from ...model.quantity import are, count, few
@@ -106,7 +107,7 @@ def drain_verdict(goal: DrainGoal, history: DrainHistory, look: ClosingLook) -> 
     last = {(entry.move.guest, entry.move.source): entry for entry in history.entries}
     entries = [entry for entry in last.values() if not entry.open]
     failed = {entry.move.guest for entry in entries if entry.stage == FAILED}
-    left = [_left(goal, history, guest) for guest in look.guests.values() if guest.node in goal.nodes]
+    left = [_left(goal, history, look, guest) for guest in look.guests.values() if guest.node in goal.nodes]
     ends = [look.end_of(start) for start in goal.starts]
     fatal = [end for end in ends if end.failed and end.guest.vmid not in failed and not _is_excused(goal, end)]
     failures = [_not_moved(goal, entries, left, look), failure_of(fatal)]
@@ -159,7 +160,7 @@ def _lost_protection(history: DrainHistory, look: ClosingLook) -> list[Loss]:
     return found
 
 
-def _left(goal: DrainGoal, history: DrainHistory, guest: Guest) -> LeftGuest:
+def _left(goal: DrainGoal, history: DrainHistory, look: ClosingLook, guest: Guest) -> LeftGuest:
     """Return why a guest is still on the node."""
     entry = next((entry for entry in reversed(history.entries) if entry.move.guest == guest.vmid), None)
     stay = next((stay for stay in history.stays if stay.guest == guest.vmid), None)
@@ -172,6 +173,10 @@ def _left(goal: DrainGoal, history: DrainHistory, guest: Guest) -> LeftGuest:
         why, remedy = str(entry.row.get("msg", entry.why)), "fix the cause and run this again"
     elif guest.vmid in goal.excluded:
         why, remedy, fate = EXCLUDED, "", Fate.STAYS
+    elif guest.vmid in look.in_backup and (stay is None or stay.fate is Fate.STAYS):
+        why, remedy = "a backup has halted it, and will start it again", "run this again after the backup"
+    elif stay is not None and stay.fate is Fate.STAYS and guest.condition is Condition.RUNNING:
+        why = "it was started during the run"
     elif stay is not None:
         why, remedy, fate = stay.why, stay.remedy, stay.fate
     elif guest.managed and goal.maintenance_follows:
@@ -180,7 +185,7 @@ def _left(goal: DrainGoal, history: DrainHistory, guest: Guest) -> LeftGuest:
         why, remedy = f"HA or someone else has just moved it there; {_CAME_BACK}", _CAME_BACK
     is_kept_source = guest.maybe_moved_away and fate is Fate.STAYS and guest.vmid not in history.in_transit
     ha_starts_it = guest.hastate in MAY_START and fate is Fate.HOLDS
-    moving = ha_starts_it or (guest.lock == "migrate" and not is_kept_source)
+    moving = ha_starts_it or guest.vmid in look.in_backup or (guest.lock == "migrate" and not is_kept_source)
     return LeftGuest(guest=guest, moving=moving, fate=fate, why=why, remedy=remedy)
 
 
