@@ -141,3 +141,12 @@ def test_a_node_is_not_empty_if_the_list_lags_behind_a_start(start):
     lab.post("/nodes/pve1/qemu/100/status/start")
     lab.advance(10)
     assert "it was started during the run" in run(lab, "drain", node="pve1", stopped=False)["msg"]
+
+
+def test_a_backup_leaves_out_a_container_that_is_being_shut_down_for_a_move(start):
+    lab = backed_up(start, {"type": "ct", "shutdown": "30s"}, "06:01")
+    lab.advance(55 - lab.cluster.engine.now % 60)
+    lab.post("/nodes/pve1/lxc/100/migrate", {"target": "pve2", "restart": 1})
+    lab.advance(120)
+    assert [task.exitstatus for task in lab.cluster.tasks.of_node("pve1") if task.type == "vzdump"] == ["WARNINGS: 1"]
+    assert lab.cluster.guest(100).node == "pve2"

@@ -6,6 +6,8 @@ from __future__ import annotations
 
 from functools import partial
 
+from pve_lab.errors import Die
+from pve_lab.guests.locks import PATIENCE, config_lock
 from pve_lab.guests.replication.calendar import next_event
 from pve_lab.guests.start import launch
 from pve_lab.pve.cluster import Cluster
@@ -70,13 +72,26 @@ def _back_up(cluster: Cluster, node: Node, vmids: list[int], mode: str, task: Ta
     while next(other for other in cluster.tasks.running(node.name) if other.type == "vzdump") is not task:
         yield cluster.engine.sleep(1.0)
     for vmid in vmids:
-        entry = cluster.guest(vmid)
+        entry = yield from _when_free(cluster, node, vmid, task)
         if entry is None or entry.node != node.name or cluster.config(entry).current.get("lock"):
             task.warn(f"Backup of VM {vmid} failed")
             continue
         task.log(f"INFO: Starting Backup of VM {vmid} ({entry.type})")
         yield from _back_up_guest(cluster, node, entry, mode, task)
     yield cluster.engine.sleep(PRUNE_S)
+
+
+def _when_free(cluster: Cluster, node: Node, vmid: int, task: Task) -> Sim:
+    """Return the guest once nobody holds the lock of its file, as a move does from its start; None if that lasts."""
+    if (entry := cluster.guest(vmid)) is None:
+        return None
+    path = config_lock(entry.type, vmid)
+    try:
+        yield from cluster.locks.acquire(node.name, path, PATIENCE, task)
+    except Die:
+        return None
+    cluster.locks.release(node.name, path, task)
+    return cluster.guest(vmid)
 
 
 def _back_up_guest(cluster: Cluster, node: Node, entry: VmEntry, mode: str, task: Task) -> Sim:
