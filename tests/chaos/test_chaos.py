@@ -107,6 +107,10 @@ def test_a_vm_stays_paused_if_the_task_that_paused_it_is_on_a_dead_node():
     assert run(with_mishaps(with_others(draw(41003909)))).bad == {}
 
 
+def test_a_run_that_only_resumes_vms_ends_with_a_look_too():
+    assert run(with_mishaps(with_others(draw(42012047)))).bad == {}
+
+
 @pytest.mark.parametrize("seed", [23004776])
 def test_the_work_of_others_hides_no_failed_guest(seed):
     assert run(with_mishaps(with_others(draw(seed)))).bad == {}

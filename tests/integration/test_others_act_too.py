@@ -55,6 +55,15 @@ def test_one_that_cannot_be_resumed_fails_each_run_until_it_can(module, options)
     assert (again.failed, again.result["changed"], state_of(lab)[1], left(lab)) == (False, True, "running", [])
 
 
+def test_a_run_that_only_resumes_a_vm_reports_it_as_it_is_afterwards():
+    lab = alive({100: VM}, faults=[NO_RESUME, REFUSED])
+    assert call(lab, *MOVES[0]).failed
+    lab.cluster.faults.clear()
+    lab.advance(15)
+    result = call(lab, *MOVES[0]).result
+    assert (result["changed"], result["status"]) == (True, "running")
+
+
 def test_status_still_names_it_while_the_source_with_the_log_is_off():
     lab = alive({100: VM | {"node": "pve3"}}, faults=[NO_RESUME, REFUSED])
     assert call(lab, *MOVES[0]).failed

@@ -13,6 +13,7 @@ from ...api import read
 from ...api.errors import ApiError, MobilityError, TaskFailed
 from ...api.session import Session
 from ...checks.condition import left_paused, maybe_left_paused
+from ...model.closing import GuestStart
 from ...model.cluster import Guest
 from ...model.record import REMINDER
 from ...work.engine import wait
@@ -20,6 +21,7 @@ from ...work.record import Records
 from ..locate import read_resources
 from ..rights import read_rights
 from . import down_note
+from .closing import closed
 from .halted import halted_by
 from .left_down import paused_by_moves, paused_for_unknown_reasons
 
@@ -82,6 +84,17 @@ def resume_left_paused(records: Records, guests: Iterable[Guest], *, check: bool
         elif by_a_move:
             repairs.warnings.append(f"{found.with_remedy}.")
     return repairs
+
+
+def without_a_move(session: Session, guest: Guest, result: dict[str, Any], *, check: bool) -> dict[str, Any]:
+    """Return the result for a guest that is on its target. Resuming it is work, which ends with a look."""
+
+    def repair() -> dict[str, Any]:
+        return resume_left_paused(Records(session), [guest], check=check).added_to(result)
+
+    if check or guest.status != "paused":
+        return repair()
+    return closed(session, GuestStart(guest, ran=False), repair)
 
 
 def _noted_as_running(records: Records) -> set[int]:

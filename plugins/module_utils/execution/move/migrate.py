@@ -17,10 +17,9 @@ from ...model.move import Mode, MoveFacts
 from ...planning.placement.budgets import budget_refusals
 from ...planning.placement.policy import Policy
 from ...work.engine import drive
-from ...work.record import Records
 from ...work.report import SILENT, Report
 from ..guest.closing import close_failure, closed
-from ..guest.paused import noting_running, resume_left_paused
+from ..guest.paused import noting_running, without_a_move
 from ..locate import find_guest, read_resources
 from ..node.cordon import require_in_service
 from ..replication.read import check_rights
@@ -77,7 +76,7 @@ def run(
     result = outcome.result(decision) | {"warnings": warnings}
     report.findings(result["findings"])
     if (moving := decision.moving) is None:
-        return resume_left_paused(Records(session), [decision.guest], check=check).added_to(result)
+        return without_a_move(session, decision.guest, result, check=check)
     if check and decision.facts is not None:
         try:
             foresee_refusal(session, request, decision.facts)

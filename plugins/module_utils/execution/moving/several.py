@@ -74,19 +74,20 @@ def migrate_all(
         except MobilityError as error:
             rows[name] = _failed_row({}, error)
     warnings: list[str] = []
+    starts = {guest.vmid: GuestStart(guest, ran=False) for guest in found.values()}
     if pending := {name: guest for name, guest in found.items() if name not in rows}:
-        vmids = {guest.vmid for guest in pending.values()}
-        request, policy, warnings = read_proofs(session, request, policy, guests=seen.guests, moving=vmids, check=check)
-        guests = list({guest.vmid: guest for guest in pending.values()}.values())
-        moves = _Moves(session, request, policy, report=report, seen=seen, guests=guests)
-        with noting_running(session, () if check else guests):
+        away = {guest.vmid: guest for guest in pending.values()}
+        request, policy, warnings = read_proofs(session, request, policy, guests=seen.guests, moving=away, check=check)
+        moves = _Moves(session, request, policy, report=report, seen=seen, guests=list(away.values()))
+        with noting_running(session, () if check else away.values()):
             moved = moves.run(check)
         rows |= {name: moved[guest.vmid] for name, guest in pending.items()}
-        if not check:
-            starts = {guest.vmid: GuestStart(guest, ran=False) for guest in found.values()} | moves.starts
-            ends, notes = close(session, [replace(start, targets=request.targets) for start in starts.values()])
-            rows |= {name: _judged(rows[name], ends[guest.vmid]) for name, guest in found.items()}
-            warnings += notes
+        starts |= moves.starts
+    # Resuming a VM that is already on its target is work too.
+    if not check and (pending or session.written.made):
+        ends, notes = close(session, [replace(start, targets=request.targets) for start in starts.values()])
+        rows |= {name: _judged(rows[name], ends[guest.vmid]) for name, guest in found.items()}
+        warnings += notes
     result = _result([{"name": name, **rows[name]} for name in typed])
     return result | {"warnings": [*warnings, *result["warnings"]]}
 
