@@ -133,6 +133,16 @@ def test_a_node_is_not_empty_while_a_backup_has_halted_its_guest(start):
     lab.advance(15)
     result = run(lab, "drain", node="pve1", stopped=False)
     assert "a backup has halted it, and will start it again" in result["msg"]
+    assert result["msg"].endswith("Run this again after the backup.")
+    assert result["failure"]["empty"] is False
+
+
+def test_a_node_is_not_empty_if_the_log_of_such_a_backup_cannot_be_read(start):
+    lab = halted_by_a_backup(start)
+    lab.advance(15)
+    lab.cluster.faults.add({"match": {"path": ":vzdump:.*/log$"}, "effect": {"status": 500, "reason": "got timeout"}})
+    result = run(lab, "drain", node="pve1", stopped=False)
+    assert "the log of that backup could not be read" in result["msg"]
     assert result["failure"]["empty"] is False
 
 

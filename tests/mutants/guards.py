@@ -88,7 +88,7 @@ BY_CONCERN = {
     },
     "closing look": {
         "model/closing.py": "_judge _doing_of_others _is_moving",
-        "planning/placement/verdict.py": "drain_verdict",
+        "planning/placement/verdict.py": "drain_verdict _start_by_backup",
         "execution/guest/halted.py": "halted_by halted_by_backups _was_halted_in_its_turn",
         "execution/guest/paused.py": "_noted_as_running _nobody_has_paused",
     },

@@ -99,6 +99,7 @@ class ClosingLook:
     :ivar time: Unix time in the cluster, None if no node told it.
     :ivar problem: why not even the list of guests could be read.
     :ivar in_backup: guests that a backup has halted, and will start again.
+    :ivar maybe_in_backup: halted guests with the lock of a backup whose log could not be read.
     """
 
     guests: Mapping[int, Guest]
@@ -106,6 +107,7 @@ class ClosingLook:
     time: int | None = None
     problem: str = ""
     in_backup: Container[int] = ()
+    maybe_in_backup: Container[int] = ()
 
     def facts(self, vmid: int) -> dict[str, Any]:
         """Return what each row of a result says about its guest now."""

@@ -71,6 +71,8 @@ def test_a_guest_that_is_not_listed_was_deleted_unless_there_is_no_list():
         (ClosingLook({104: VM}), {"hidden": "/vms/7"}, False, True),
         (ClosingLook({104: replace(VM, status="unknown")}), {}, False, True),
         (ClosingLook({104: replace(VM, status="stopped", hastate="started")}), {}, False, True),
+        (ClosingLook({104: replace(VM, status="stopped")}, in_backup={104}), {}, False, True),
+        (ClosingLook({104: replace(VM, status="stopped")}, maybe_in_backup={104}), {}, False, True),
         (ClosingLook({}, problem="No answer."), {}, False, True),
         (ClosingLook({}), {"cut_short": True}, False, False),
         (ClosingLook({}), {"hidden": "/vms/7"}, None, False),
@@ -144,8 +146,16 @@ def test_a_backup_only_excuses_a_guest_that_it_has_halted_itself(kind, end, stop
     log = [{"n": number, "t": line} for number, line in enumerate(lines, 1)]
     session = SimpleNamespace(get=lambda path, _params: log if path.endswith("/log") else [row])
     guest = replace(VM, status="stopped", lock="backup")
-    look = ClosingLook({104: guest}, in_backup=halted_by_backups(session, [guest], NOW))
-    assert look.end_of(GuestStart(VM, ran=True)).end is expected
+    in_backup, unread = halted_by_backups(session, [guest], NOW)
+    assert not unread
+    assert ClosingLook({104: guest}, in_backup=in_backup).end_of(GuestStart(VM, ran=True)).end is expected
+
+
+def test_a_backup_whose_log_cannot_be_read_excuses_no_guest():
+    session = SimpleNamespace(get=mock.Mock(side_effect=NodeUnreachable("pve1 does not answer.")))
+    guest = replace(VM, status="stopped", lock="backup")
+    assert halted_by_backups(session, [guest], NOW) == (set(), {104})
+    assert ClosingLook({104: guest}, maybe_in_backup={104}).end_of(GuestStart(VM, ran=True)).end is End.DOWN
 
 
 def is_resumed(record, *, guest=PAUSED, user="", sees_tasks=True, status="paused", offline=(), failed_move=False):

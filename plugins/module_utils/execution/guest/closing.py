@@ -64,8 +64,9 @@ def closing_look(session: Session, starts: Collection[GuestStart], emptied: Coll
             with suppress(ApiError):
                 users[guest.vmid] = halted_by(session, guest, asked & {guest.node, start.guest.node})
     halted = (guest for guest in own.values() if guest.status in HALTED_IN_BACKUP)
-    in_backup = halted_by_backups(session, halted, seen_at or 0)
-    return ClosingLook({guest.vmid: guest for guest in seen.guests} | own, users, seen_at, in_backup=in_backup)
+    in_backup, maybe_in_backup = halted_by_backups(session, halted, seen_at or 0)
+    guests = {guest.vmid: guest for guest in seen.guests} | own
+    return ClosingLook(guests, users, seen_at, in_backup=in_backup, maybe_in_backup=maybe_in_backup)
 
 
 def close(session: Session, starts: Collection[GuestStart]) -> tuple[dict[int, GuestEnd], list[str]]:

@@ -5,7 +5,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from contextlib import suppress
 
 from ...api import tasks
 from ...api.errors import ApiError
@@ -44,17 +43,21 @@ def halted_by(session: Session, guest: Guest, nodes: Iterable[str]) -> str:
     return ""
 
 
-def halted_by_backups(session: Session, guests: Iterable[Guest], since: int) -> set[int]:
-    """Return the guests that a backup has halted, and so will start again. It also locks a guest that has crashed.
+def halted_by_backups(session: Session, guests: Iterable[Guest], since: int) -> tuple[set[int], set[int]]:
+    """Return the guests that a backup has halted and so will start again, and those whose backup cannot be read.
+
+    The lock alone does not tell: a backup also locks a guest that has crashed.
 
     :param since: Unix time at which the guests were seen.
     """
-    found = set()
+    found, unread = set(), set()
     for guest in guests:
-        with suppress(ApiError):
+        try:
             if guest.lock == "backup" and _was_halted_in_its_turn(session, guest, since):
                 found.add(guest.vmid)
-    return found
+        except ApiError:
+            unread.add(guest.vmid)
+    return found, unread
 
 
 def _was_halted_in_its_turn(session: Session, guest: Guest, since: int) -> bool:

@@ -20,6 +20,7 @@ from .progress import FAILED, MAINTENANCE, DrainMove
 from .targets import EXCLUDED
 
 _LEAVES_LATER = "it leaves when the node enters maintenance mode"
+_AFTER_BACKUP = "run this again after the backup"
 _CAME_BACK = "run this again with maintenance=true, or turn off ha-auto-rebalance"
 
 
@@ -164,6 +165,7 @@ def _left(goal: DrainGoal, history: DrainHistory, look: ClosingLook, guest: Gues
     """Return why a guest is still on the node."""
     entry = next((entry for entry in reversed(history.entries) if entry.move.guest == guest.vmid), None)
     stay = next((stay for stay in history.stays if stay.guest == guest.vmid), None)
+    backup = _start_by_backup(look, guest)
     why, remedy, fate = "it appeared on the node during the run", "run this again", Fate.HOLDS
     if guest.vmid in history.not_stopped:
         why, remedy = history.not_stopped[guest.vmid], "shut it down by hand"
@@ -173,8 +175,8 @@ def _left(goal: DrainGoal, history: DrainHistory, look: ClosingLook, guest: Gues
         why, remedy = str(entry.row.get("msg", entry.why)), "fix the cause and run this again"
     elif guest.vmid in goal.excluded:
         why, remedy, fate = EXCLUDED, "", Fate.STAYS
-    elif guest.vmid in look.in_backup and (stay is None or stay.fate is Fate.STAYS):
-        why, remedy = "a backup has halted it, and will start it again", "run this again after the backup"
+    elif backup and (stay is None or stay.fate is Fate.STAYS):
+        why, remedy = backup, _AFTER_BACKUP
     elif stay is not None and stay.fate is Fate.STAYS and guest.condition is Condition.RUNNING:
         why = "it was started during the run"
     elif stay is not None:
@@ -185,8 +187,15 @@ def _left(goal: DrainGoal, history: DrainHistory, look: ClosingLook, guest: Gues
         why, remedy = f"HA or someone else has just moved it there; {_CAME_BACK}", _CAME_BACK
     is_kept_source = guest.maybe_moved_away and fate is Fate.STAYS and guest.vmid not in history.in_transit
     ha_starts_it = guest.hastate in MAY_START and fate is Fate.HOLDS
-    moving = ha_starts_it or guest.vmid in look.in_backup or (guest.lock == "migrate" and not is_kept_source)
+    moving = ha_starts_it or bool(backup) or (guest.lock == "migrate" and not is_kept_source)
     return LeftGuest(guest=guest, moving=moving, fate=fate, why=why, remedy=remedy)
+
+
+def _start_by_backup(look: ClosingLook, guest: Guest) -> str:
+    """Return why the guest does not count as stopped; empty if no backup can start it."""
+    if guest.vmid in look.maybe_in_backup:
+        return "its backup may start it again, and the log of that backup could not be read"
+    return "a backup has halted it, and will start it again" if guest.vmid in look.in_backup else ""
 
 
 def _not_moved(goal: DrainGoal, entries: Sequence[DrainMove], left: Sequence[LeftGuest], look: ClosingLook) -> str:
@@ -206,4 +215,6 @@ def _not_moved(goal: DrainGoal, entries: Sequence[DrainMove], left: Sequence[Lef
         moved += f". {few(spared)} {are(spared, 'was', 'were')} not shut down"
     if off := [item.guest.label for item in left if item.guest.vmid in goal.owed_start and not item.busy]:
         moved += f". {few(off)} {are(off, 'stays', 'stay')} shut down until state=restored or state=returned"
-    return f"{what}: {causes[first].rstrip('.')}.{more} {moved}. Fix the cause and run this again."
+    in_backups = {item.guest.label for item in left if item.remedy == _AFTER_BACKUP}
+    remedy = _AFTER_BACKUP if causes.keys() <= in_backups else "fix the cause and run this again"
+    return f"{what}: {causes[first].rstrip('.')}.{more} {moved}. {remedy.capitalize()}."
