@@ -369,7 +369,14 @@ class Run:
             parts = entry.path.split("/")
             if entry.method == "POST" and parts[-2:-1] == ["status"] and entry.status == 200:
                 last[int(parts[-3])] = entry.time if parts[-1] in ("shutdown", "stop") else 0.0
-        return {vmid for vmid, when in last.items() if self.cluster.engine.now - when < SOON}
+        lately = {vmid for vmid, when in last.items() if self.cluster.engine.now - when < SOON}
+        return lately - {vmid for vmid in lately & self.judge.shut_down_guests if self._survived_our_shutdown(vmid)}
+
+    def _survived_our_shutdown(self, vmid: int) -> bool:
+        """Then it was the shutdown of its node that turned it off."""
+        tasks = (task for node in self.cluster.nodes for task in self.cluster.tasks.of_node(node))
+        ours = [task for task in tasks if task.tokenid and task.id == str(vmid) and task.type.endswith("shutdown")]
+        return bool(ours) and all(task.exitstatus == "received interrupt" for task in ours)
 
 
 def _seconds(text: str) -> float:

@@ -111,6 +111,10 @@ def test_a_run_that_only_resumes_vms_ends_with_a_look_too():
     assert run(with_mishaps(with_others(draw(42012047)))).bad == {}
 
 
+def test_the_operator_starts_a_guest_that_only_the_shutdown_of_its_node_has_turned_off():
+    assert run(with_mishaps(with_others(draw(43003205)))).bad == {}
+
+
 @pytest.mark.parametrize("seed", [23004776])
 def test_the_work_of_others_hides_no_failed_guest(seed):
     assert run(with_mishaps(with_others(draw(seed)))).bad == {}
