@@ -83,7 +83,9 @@ def apt_cache(cluster: Cluster, node: Node, words: list[str]) -> str:
     if command != "show":
         raise Die(f"E: Invalid operation {command}")
     text = ""
-    for name, version in (row for row in rows if "=".join(row) in names):
+    # apt also knows an installed version that no repository has.
+    known = dict.fromkeys([*rows, *node.packages.items()])
+    for name, version in (row for row in known if "=".join(row) in names):
         needs = ", ".join(f"{other} (>= {least})" for other, least in dependencies(name, version).items())
         text += f"Package: {name}\nVersion: {version}\n" + (f"Depends: {needs}\n\n" if needs else "\n")
     if not text:

@@ -58,3 +58,10 @@ def test_the_judge_finds_a_fault_between_the_runs(broken, value, verdict):
         chaos.resume_without_options()
         chaos.job()
     assert {verdict for verdict, _text in chaos.wrong} == {verdict}
+
+
+def test_a_node_keeps_an_installed_version_that_no_repository_has():
+    """In this run, a newer qemu-server is published after the first node is finished."""
+    chaos = UncleanUpgrade(3).run()
+    assert chaos.published
+    assert chaos.wrong == []
