@@ -114,9 +114,10 @@ class LxcMigration(Migration):
         with_state = tied.job is not None or bool(found)
         if with_state:
             yield from ties.hand_over_state(self, tied)
+        yield from self.pause(0.3)
+        # Nothing waits between writing the new names of the volumes and moving the configuration.
         replace_volumes(self.config, self.moved)
         cluster.write_config(self.node, self.entry, self.config)
-        yield from self.pause(0.3)
         self.leftover = self.enter("switchover")
         old = self.entry.path
         cluster.fs.rename(old, old.replace(f"nodes/{self.node.name}/", f"nodes/{self.target.name}/"))
