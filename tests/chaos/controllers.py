@@ -151,6 +151,7 @@ class Controllers:
             status = self.task("status_info")
             if any("replaced the comment" in line for line in status["lines"]):
                 self.abandon("pve1")
+                status = self.task("status_info")
             if not (work := status["work"]):
                 return
             row = self.dice.choice(work)

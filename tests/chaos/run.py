@@ -370,13 +370,17 @@ class Run:
             if entry.method == "POST" and parts[-2:-1] == ["status"] and entry.status == 200:
                 last[int(parts[-3])] = entry.time if parts[-1] in ("shutdown", "stop") else 0.0
         lately = {vmid for vmid, when in last.items() if self.cluster.engine.now - when < SOON}
-        return lately - {vmid for vmid in lately & self.judge.shut_down_guests if self._survived_our_shutdown(vmid)}
+        return lately - {vmid for vmid in lately if self._turned_off_by_its_node(vmid, since=last[vmid])}
 
-    def _survived_our_shutdown(self, vmid: int) -> bool:
-        """Then it was the shutdown of its node that turned it off."""
+    def _turned_off_by_its_node(self, vmid: int, since: float) -> bool:
+        """It had survived our shutdown, or had been started again, when somebody shut its node down."""
+        if vmid not in self.judge.shut_down_guests:
+            return False
         tasks = (task for node in self.cluster.nodes for task in self.cluster.tasks.of_node(node))
-        ours = [task for task in tasks if task.tokenid and task.id == str(vmid) and task.type.endswith("shutdown")]
-        return bool(ours) and all(task.exitstatus == "received interrupt" for task in ours)
+        ours = [task for task in tasks if task.tokenid and task.id == str(vmid)]
+        ends = {task.exitstatus for task in ours if task.type.endswith("shutdown")}
+        starts = [task for task in ours if task.type.endswith("start") and task.starttime > since]
+        return ends == {"received interrupt"} or any(task.exitstatus == "OK" for task in starts)
 
 
 def _seconds(text: str) -> float:

@@ -111,8 +111,17 @@ def test_a_run_that_only_resumes_vms_ends_with_a_look_too():
     assert run(with_mishaps(with_others(draw(42012047)))).bad == {}
 
 
-def test_the_operator_starts_a_guest_that_only_the_shutdown_of_its_node_has_turned_off():
-    assert run(with_mishaps(with_others(draw(43003205)))).bad == {}
+@pytest.mark.parametrize("seed", [43003205, 45012664])
+def test_the_operator_starts_a_guest_that_only_the_shutdown_of_its_node_has_turned_off(seed):
+    assert run(with_mishaps(with_others(draw(seed)))).bad == {}
+
+
+def test_status_names_a_paused_vm_however_many_of_its_later_moves_have_failed():
+    assert run(with_mishaps(with_others(draw(45016447)))).bad == {}
+
+
+def test_a_container_keeps_its_volumes_if_its_move_is_cancelled_after_the_copy():
+    assert run(with_mishaps(with_others(draw(45014410)))).bad == {}
 
 
 @pytest.mark.parametrize("seed", [23004776])
@@ -148,7 +157,8 @@ def test_the_judge_notices_a_collection_that_ignores_both() -> None:
 
 def test_controllers_without_common_files_leave_no_guest_off_or_away() -> None:
     # 638: the second drain finds a container that has arrived and is not started yet.
-    assert {seed: bad for seed in (*range(36), 638) if (bad := Controllers(seed).run().bad)} == {}
+    # 1115: the comment of the pool is replaced, and a record is of a newer format.
+    assert {seed: bad for seed in (*range(36), 638, 1115) if (bad := Controllers(seed).run().bad)} == {}
 
 
 def test_a_return_that_was_killed_is_planned_again_after_the_next_drain() -> None:

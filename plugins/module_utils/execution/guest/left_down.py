@@ -19,7 +19,6 @@ from ...model.cluster import Guest, Resources
 from ...model.condition import guest_status
 
 _FAILED_MOST = 200
-_MOVES_MOST = 3
 _ON_PURPOSE = frozenset(
     {"qmpause", "qmsuspend", "qmresume", "vzstart", "vzshutdown", "vzstop", "vzcreate", "vzrestore"}
 )
@@ -58,7 +57,7 @@ def _since_their_move(session: Session, seen: Resources, guests: Sequence[Guest]
         moves.sort(key=lambda move: move.start, reverse=True)
         with suppress(ApiError):
             since = _last_on_purpose(session, seen, guest) if moves else 0
-            if any(_is_to_blame(session, guest, move) for move in moves[:_MOVES_MOST] if move.start >= since):
+            if any(_is_to_blame(session, guest, move) for move in moves if move.start >= since):
                 found.append(guest)
     return found
 
