@@ -736,6 +736,8 @@ releases:
         at the end of a drain.
       - rolling_upgrade, upgrade_plan - the plan no longer moves the VMs of a node
         that it skips.
+      - status - names a VM that a failed move has left paused, even if three more
+        moves have failed since.
       - status - names a command that works for the drain of a removed node, and for
         an interrupted recovery whose node is back.
       - zfs_storage - keeps a storage that is a ``vmstatestorage``, is used for fleecing,
