@@ -120,6 +120,10 @@ def test_status_names_a_paused_vm_however_many_of_its_later_moves_have_failed():
     assert run(with_mishaps(with_others(draw(45016447)))).bad == {}
 
 
+def test_a_vm_runs_on_if_the_quorum_is_lost_before_its_replication_job_is_turned_round():
+    assert run(with_mishaps(with_others(draw(46007807)))).bad == {}
+
+
 def test_a_container_keeps_its_volumes_if_its_move_is_cancelled_after_the_copy():
     assert run(with_mishaps(with_others(draw(45014410)))).bad == {}
 

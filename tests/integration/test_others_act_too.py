@@ -2,9 +2,12 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """HA and other people move, start and stop things meanwhile, and the last step of a move can fail."""
 
+from unittest import mock
+
 import pytest
 
 from pve_lab.control import execute
+from pve_lab.errors import Die
 from tests.integration.as_user import call
 from tests.integration.recovery_case import STORAGES, alive, running
 
@@ -81,6 +84,17 @@ def test_a_vm_that_somebody_has_paused_stays_so():
     assert left(lab) == []
     assert not call(lab, *MOVES[0]).result["changed"]
     assert state_of(lab) == ("pve2", "paused")
+
+
+def test_a_vm_runs_on_its_target_if_its_replication_job_cannot_be_turned_round():
+    """The warning is that of a genuine cluster on which the lock of replication.cfg was held."""
+    lab = alive({100: VM | {"disk": "tank:2G", "replicate": {"pve2": {"last_sync": "1m"}}}})
+    error = "cfs-lock 'file-replication_cfg' error: got lock request timeout"
+    with mock.patch("pve_lab.guests.replication.ties.switch_target", side_effect=Die(error)):
+        outcome = call(lab, *MOVES[0])
+    assert not outcome.failed
+    assert f"reported a problem: switch replication job target failed - {error}" in str(outcome.result["warnings"])
+    assert (state_of(lab), left(lab)) == (("pve2", "running"), [])
 
 
 def test_status_names_a_container_that_a_failed_move_has_left_off():

@@ -123,7 +123,7 @@ class LxcMigration(Migration):
         cluster.fs.rename(old, old.replace(f"nodes/{self.node.name}/", f"nodes/{self.target.name}/"))
         self.config_moved = True
         if with_state:
-            ties.flip(cluster, tied, self.node.name, self.target.name)
+            ties.flip(self, tied)
         yield from self.pause(0.3)
 
     def _scan(self) -> dict[str, bool]:

@@ -312,7 +312,7 @@ class QemuMigration(Migration):
         if self.running:
             self.other.take_over()
         if self.replication.replicated:
-            ties.flip(cluster, self.replication, self.node.name, self.target.name)
+            ties.flip(self, self.replication)
         resumes = self._enter_or_note("switchover")
         self._enter_or_note("cleanup")
         if self.running:

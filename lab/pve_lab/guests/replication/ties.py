@@ -8,6 +8,7 @@ import json
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
+from pve_lab.errors import Die
 from pve_lab.guests.replication.jobs import Job, of_guest, replicatable_volumes, switch_target, towards
 from pve_lab.guests.replication.run import Run
 from pve_lab.pve.formats import GuestConfig
@@ -59,6 +60,11 @@ def hand_over_state(migration: Migration, found: Ties) -> Sim:
     yield from migration.pause(0.4)
 
 
-def flip(cluster: Cluster, found: Ties, old: str, new: str) -> None:
-    """The guest has moved from ``old`` to ``new``."""
-    switch_target(cluster, cluster.nodes[old], found.vmid, new, old)
+def flip(migration: Migration, found: Ties) -> None:
+    """The guest has moved. If its job cannot be turned round, the migration goes on, and ends with problems."""
+    source = migration.node
+    try:
+        switch_target(migration.cluster, source, found.vmid, migration.target.name, source.name)
+    except Die as fault:
+        migration.error(f"switch replication job target failed - {fault.reason}")
+        migration.errors = True
