@@ -81,13 +81,17 @@ class Judge:
 
     def _balanced(self) -> set[int]:
         """Guests that HA's balancer has moved at any time."""
-        texts = (text for _time, _node, _daemon, text in self.cluster.ha.journal)
-        return {int(found[1]) for text in texts if (found := re.match(r"auto rebalance - \w+ \w+:(\d+)", text))}
+        return self._in_journal_of_ha(r"auto rebalance - \w+ \w+:(\d+)")
 
-    def _balanced_unseen(self) -> set[int]:
-        """Those of them that it has moved after the controller's last look. No result can know of that."""
+    def _in_journal_of_ha(self, pattern: str) -> set[int]:
+        texts = (text for _time, _node, _daemon, text in self.cluster.ha.journal)
+        return {int(found[1]) for text in texts if (found := re.match(pattern, text))}
+
+    def _moved_unseen(self) -> set[int]:
+        """Guests that HA has balanced or recovered after the controller's last look. No result can know of that."""
         where = self.cluster.fs.vmlist
-        return {vmid for vmid in self._balanced() if self.last_seen.get(vmid) != where[vmid].node}
+        moved = self._balanced() | self._in_journal_of_ha(r"recover service '\w+:(\d+)")
+        return {vmid for vmid in moved if self.last_seen.get(vmid) != where[vmid].node}
 
     def _fall(self, node: Node) -> None:
         if not node.powered:
@@ -122,7 +126,7 @@ class Judge:
         cluster = self.cluster
         left = {row.get("vmid") for row in result.get("left", ())} | {row["guest"] for row in result.get("stays", ())}
         where = {vmid: entry.node for vmid, entry in cluster.fs.vmlist.items()}
-        unseen = self._balanced_unseen()
+        unseen = self._moved_unseen()
         match name:
             case "migrate":
                 guests = options["guest"] if isinstance(options["guest"], list) else [options["guest"]]
@@ -181,7 +185,7 @@ class Judge:
         if facts.get("empty") and name == "drain" and "state" not in options:
             there = [
                 vmid
-                for vmid in running(self.cluster) - self._balanced_unseen()
+                for vmid in running(self.cluster) - self._moved_unseen()
                 if self.cluster.fs.vmlist[vmid].node == options["node"]
             ]
             yield from (f"{options['node']} is said to be empty, and {vmid} runs there." for vmid in there)

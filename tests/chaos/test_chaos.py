@@ -124,6 +124,11 @@ def test_a_vm_runs_on_if_the_quorum_is_lost_before_its_replication_job_is_turned
     assert run(with_mishaps(with_others(draw(46007807)))).bad == {}
 
 
+def test_a_node_is_judged_as_it_was_at_the_closing_look():
+    """The record takes minutes to write, in which HA recovers a guest on the node."""
+    assert run(with_mishaps(with_others(draw(48010914)))).bad == {}
+
+
 def test_a_container_keeps_its_volumes_if_its_move_is_cancelled_after_the_copy():
     assert run(with_mishaps(with_others(draw(45014410)))).bad == {}
 
