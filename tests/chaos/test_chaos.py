@@ -27,6 +27,12 @@ from tests.conformance.client import Lab
 from tools.area import COLLECTIONS
 
 RUNS = 50
+FOUND_WITH_MISHAPS = {
+    45014410: "the lab left a container with the volume names of the target when its move was cancelled",
+    45016447: "status missed a paused VM after three more of its moves had failed",
+    46007807: "the lab left a VM paused when its replication job could not be turned round",
+    48010914: "the judge counted a guest against an empty node that HA had recovered there after the closing look",
+}
 FOUND_WITH_OTHERS = {
     **dict.fromkeys((8100018, 8100071, 8100096, 8100145, 8100151, 8100167, 8100182), "HA moved a guest on, or back"),
     8100161: "the lab started no LRM after all nodes had been off",
@@ -116,21 +122,9 @@ def test_the_operator_starts_a_guest_that_only_the_shutdown_of_its_node_has_turn
     assert run(with_mishaps(with_others(draw(seed)))).bad == {}
 
 
-def test_status_names_a_paused_vm_however_many_of_its_later_moves_have_failed():
-    assert run(with_mishaps(with_others(draw(45016447)))).bad == {}
-
-
-def test_a_vm_runs_on_if_the_quorum_is_lost_before_its_replication_job_is_turned_round():
-    assert run(with_mishaps(with_others(draw(46007807)))).bad == {}
-
-
-def test_a_node_is_judged_as_it_was_at_the_closing_look():
-    """The record takes minutes to write, in which HA recovers a guest on the node."""
-    assert run(with_mishaps(with_others(draw(48010914)))).bad == {}
-
-
-def test_a_container_keeps_its_volumes_if_its_move_is_cancelled_after_the_copy():
-    assert run(with_mishaps(with_others(draw(45014410)))).bad == {}
+@pytest.mark.parametrize("seed", FOUND_WITH_MISHAPS)
+def test_a_defect_that_the_mishaps_have_shown_stays_fixed(seed):
+    assert run(with_mishaps(with_others(draw(seed)))).bad == {}, FOUND_WITH_MISHAPS[seed]
 
 
 @pytest.mark.parametrize("seed", [23004776])
