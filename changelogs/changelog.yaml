@@ -620,8 +620,9 @@ releases:
       bugfixes:
       - A refusal names the running task that holds the lock of a guest, and no longer
         advises ``qm unlock`` or ``pinned=stop`` for it.
-      - Refusals name the guests that ``pinned=stop`` would shut down, how to undo that
-        or ``relax_ha_rules``, and the further privileges that are missing.
+      - Refusals name the guests that ``pinned=stop`` would shut down, the node that
+        ``pinned=skip`` would leave out of an upgrade, how to undo a shutdown or ``relax_ha_rules``,
+        and the further privileges that are missing.
       - A return no longer leaves a replica on the wrong node when a later drain has
         moved the guest on. It asks to finish that drain first.
       - '``offsite_restore`` reports why the configuration of a guest could not be written,

@@ -22,6 +22,7 @@ from ..module_utils.inputs.files import parse_json, read_text
 from ..module_utils.model.state import ClusterState
 from ..module_utils.planning.placement.home import terraform_warnings
 from ..module_utils.planning.placement.plan import Plan, plan_from
+from ..module_utils.planning.placement.refusal import refusal_of
 from ..module_utils.planning.upgrade.planner import plan_upgrade
 from ..plugin_utils.action import failed
 from ..plugin_utils.judging import JudgingAction
@@ -60,7 +61,7 @@ class ActionModule(JudgingAction):
         if plan.problems and options["fail_on"] == "problems":
             # It was shown above; in the result of a failure Ansible would print all of it once more.
             del result["plan"]
-            result |= failed(Blocked(f"{result['title']}: {plan.refusal}"))
+            result |= failed(Blocked(f"{result['title']}: {refusal_of(plan)}"))
         return result
 
     def _saved(self, path: str, plan: Plan) -> dict[str, Any]:

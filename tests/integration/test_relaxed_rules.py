@@ -31,9 +31,11 @@ def done(lab, **options):
 
 
 def test_the_refusal_names_the_option(lab):
-    for refusal in (run(lab, "drain", node="pve1")["msg"], job(lab, pinned="fail").run().error):
+    of_drain, of_upgrade = run(lab, "drain", node="pve1")["msg"], job(lab, pinned="fail").run().error
+    for refusal in (of_drain, of_upgrade):
         assert "Set relax_ha_rules=true to disable the HA rule etcd" in refusal
-        assert "After a drain, undo it with state=returned" in refusal
+    assert "run this with state=returned to move the guests back and enable the rule again" in of_drain
+    assert "The upgrade moves the guests apart afterwards, and enables the rule again" in of_upgrade
     assert (disabled(lab), places(lab)) == (False, HOME)
 
 

@@ -127,7 +127,7 @@ class MaybeSent(ApiError):
 
 HOW_TO_GRANT = (
     "Give a role with that privilege to the user, and also to the token if it has privilege separation."
-    " The playbook api_access creates such roles"
+    " An administrator can do that with the playbook pve.mobility.api_access"
 )
 _PERMISSION = re.compile(r"Permission check failed \(([^,]+), ([^)]+)\)")
 _LOCK = re.compile(r"(?:VM|CT) is locked \((\S+)\)")

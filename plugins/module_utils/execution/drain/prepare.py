@@ -103,7 +103,7 @@ def prepare(work: DrainRecord, request: DrainRequest, report: Report) -> Prepare
         if request.node in state.offline:
             why = f"{request.node} is offline, so its guests cannot be moved: {dead_node_remedy(request.node)}."
         else:
-            why = explain_refusal(plan, step.number, report)
+            why = explain_refusal(plan, step.number, report, in_upgrade=work.borrowed)
         raise Blocked(why, **check_mode_result(plan, step, work.path))
     report.plan(plan.as_dict(), step.number)
     _refuse_one_way(plan, step, state)

@@ -15,6 +15,7 @@ from ...model.quantity import count, duration, few
 from ...planning.fates import fates, guest_rows
 from ...planning.placement.plan import Move, Plan, Step, plan_from
 from ...planning.placement.progress import DONE, FAILED, MAINTENANCE, SYNCING, cause
+from ...planning.placement.refusal import refusal_of
 from ...planning.placement.verdict import DrainVerdict
 from ...work.report import Report, Row, label_of
 from ..locate import read_resources
@@ -131,7 +132,7 @@ def closing_line(result: Mapping[str, Any]) -> str:
     )
 
 
-def explain_refusal(plan: Plan, step: int, report: Report) -> str:
+def explain_refusal(plan: Plan, step: int, report: Report, *, in_upgrade: bool = False) -> str:
     """Return why the plan cannot be carried out, and print the rest of the plan, so that no cause appears twice."""
     first, *others = plan.problems
     causes = {f"{stay.label} cannot leave {stay.node}: {stay.why}; {stay.remedy}.": stay for stay in plan.stays}
@@ -143,7 +144,7 @@ def explain_refusal(plan: Plan, step: int, report: Report) -> str:
     stays = tuple(item for item in plan.stays if item not in alike)
     if plan.moves or stays or others:
         report.plan(replace(plan, problems=tuple(others), stays=stays).as_dict(), step)
-    return replace(plan, problems=(first, *others)).refusal
+    return refusal_of(replace(plan, problems=(first, *others)), in_upgrade=in_upgrade)
 
 
 # ---------------------------------------------------------------- while it runs

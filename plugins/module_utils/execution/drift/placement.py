@@ -24,6 +24,7 @@ from ...planning.drift.ha_placement import concerning, described
 from ...planning.drift.placement import holds
 from ...planning.placement.moves import Movers
 from ...planning.placement.plan import Plan
+from ...planning.placement.refusal import refusal_of
 from ...planning.upgrade.planner import plan_repair, plan_return
 from ...work.engine import wait
 from ..drain import drain
@@ -131,7 +132,7 @@ def _step(run: ApplyRun, plan: Plan) -> ApplyStep:
         partial(_move, run, plan),
         facts=("move guests", routes, run.policy.judge.storage_map),
         needs=frozenset({MOVES, STOPS} if _stopped(plan) else {MOVES}),
-        why=plan.refusal if plan.problems else "",
+        why=refusal_of(plan) if plan.problems else "",
         warnings=[f"Moving {move.label} warns of {joined(move.warnings)}." for move in plan.moves if move.warnings],
         bytes=sum(move.bytes for move in plan.moves),
         seconds=plan.seconds,
@@ -181,7 +182,7 @@ def _as_reviewed(run: ApplyRun, reviewed: Plan) -> Plan:
             raise Conflict(f"A migration of {move.label} would delete its replica while the old storage ID exists.")
     plan = plan_return(state, targets, for_cluster(run.policy, state.guests, state.nodes))
     if plan.problems:
-        raise Blocked(plan.refusal)
+        raise Blocked(refusal_of(plan))
     where = {guest.vmid: guest.node for guest in state.guests if guest.vmid in targets} | _targets(plan)
     if where != targets:
         raise Conflict("The guests can no longer go to the nodes of the plan. Run this again.")

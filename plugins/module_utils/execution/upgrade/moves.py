@@ -19,6 +19,7 @@ from ...model.record import union
 from ...model.state import ClusterState
 from ...planning.placement.home import owed_home
 from ...planning.placement.plan import How, Plan
+from ...planning.placement.refusal import refusal_of
 from ...planning.upgrade.batches import Batch, as_one_step
 from ...planning.upgrade.planner import plan_homing, plan_renewal, plan_repair, plan_return, plan_separation
 from ...planning.upgrade.policy import Homing, NodeNeeds, UpgradePolicy
@@ -252,7 +253,7 @@ def _move(run: UpgradeRun, batch: Batch) -> None:
     run.note(name, state="failed", round=began, planned_s=sum(step.seconds for step in plan.steps))
     if plan.moves:
         if plan.problems:
-            raise Blocked(f"Guests cannot be moved back: {plan.refusal}")
+            raise Blocked(f"Guests cannot be moved back: {refusal_of(plan)}")
         run.task.report.say(f"\n{batch.heading}")
         seconds = _drain(run, [], plan=plan, row=name).get("duration_s", 0)
         run.note(name, began=began, at=run.task.records.now(), times={"drain" if renews else "home": seconds})

@@ -22,6 +22,7 @@ from ...model.state import ClusterState
 from ...model.version import ordered
 from ...planning.placement.home import terraform_warnings
 from ...planning.placement.plan import Plan, StepKind
+from ...planning.placement.refusal import refusal_of
 from ...planning.preflight import check_cluster
 from ...planning.upgrade.onboot import with_onboot
 from ...planning.upgrade.planner import plan_upgrade
@@ -244,7 +245,7 @@ def _make_plan(
     for text in (*controller_warnings(made), *terraform_warnings(made, state, policy.judge.placement)):
         task.report.say(text, "yellow")
     if made.problems:
-        raise Blocked(f"The plan cannot be carried out: {made.refusal}", problems=list(made.problems))
+        raise Blocked(f"The plan cannot be carried out: {refusal_of(made)}", problems=list(made.problems))
     refuse_late_failures(task, made, state)
     return made
 
@@ -297,10 +298,8 @@ def _audit(task: UpgradeTask, state: ClusterState, policy: UpgradePolicy) -> Non
         task.report.say(f"{item.with_remedy} ({item.id})", "yellow")
     if findings:
         kinds = [name for name, _number in Counter(item.id for item in findings).most_common()]
-        task.report.say(
-            f"The audit allows the upgrade. pve.mobility.audit explains its {count(len(findings), 'finding')}"
-            f" ({few(kinds, 3)})."
-        )
+        found = f"{count(len(findings), 'finding')} ({few(kinds, 3)})"
+        task.report.say(f"The audit has {found}. For details, run pve.mobility.audit.")
 
 
 def _record(

@@ -20,7 +20,6 @@ from ...model.cluster import Guest
 from ...model.codec import Malformed, built, plain
 from ...model.errors import Invalid
 from ...model.move import Mode
-from ...model.quantity import and_more, are, few
 from ...model.software import Software
 from ...model.state import ClusterState
 
@@ -29,8 +28,6 @@ VERSION = 3
 
 Versions 1 and 2 lack only fields that have defaults; see also ``compat/plans.py``.
 """
-_BUSY = frozenset({"guest-locked", "task-running"})
-"""Findings with which a guest cannot be shut down either."""
 
 
 class How(enum.Enum):
@@ -273,23 +270,6 @@ class Plan:
     @property
     def ok(self) -> bool:
         return not self.problems
-
-    @property
-    def refusal(self) -> str:
-        """Why it must not be carried out, and how it could be."""
-        sentences = [f"{self.problems[0].rstrip('.')}{and_more(len(self.problems) - 1)}."]
-        held = [stay for stay in self.stays if stay.fate is Fate.HOLDS and _BUSY.isdisjoint(stay.findings)]
-        # A round of an upgrade is planned as a drain too.
-        undoing = "An upgrade undoes that by itself. After a drain, undo it with state=returned."
-        if self.relaxable:
-            rules = f"{are(self.relaxable, 'rule', 'rules')} {few(self.relaxable)}"
-            offer = f"Set relax_ha_rules=true to disable the HA {rules}, so that guests can share a node."
-            sentences += [offer, undoing]
-        elif held and self.pinned == "fail":
-            guests, them = few([stay.label for stay in held]), are(held, "it", "them")
-            offer = f"Set pinned=skip to leave {guests} running, or pinned=stop to shut {them} down without a move."
-            sentences += [offer, undoing]
-        return " ".join(sentences)
 
     def moves_of(self, step: Step) -> tuple[Move, ...]:
         """Return the moves of a step in the order in which they start."""
