@@ -46,6 +46,7 @@ from ..work.report import label_of
 from .drain.hooks import owed_lines
 from .drain.record import open_moves, unrecorded_drains
 from .guest.debts import review_all
+from .guest.disk_note import stopped_for_disks
 from .guest.down_note import still_down
 from .guest.left_down import paused_by_moves, paused_for_unknown_reasons, stopped_by_moves
 from .imports.live_lock import LOCK_KIND
@@ -55,7 +56,6 @@ from .node.host import Host
 from .rights import read_rights
 from .snapshot.collect import SnapshotParts, collect
 from .snapshot.offsite import with_moved_disks
-from .storage.shut_down import stopped_for_disks
 from .upgrade.homes import left_elsewhere
 
 HostOf = Callable[[Session, str], Host]

@@ -22,6 +22,7 @@ from ...work.report import Report
 from ...work.steps import ClusterSteps, Lane, Steps
 from ..locate import LIST_LAG_S, read_resources
 from ..rights import read_rights, require
+from .disk_note import remove_notes
 from .find import find_again
 from .halted import STOPS, halted_by
 from .proofs import NO_PROOFS, Proofs
@@ -58,6 +59,7 @@ def start_stopped(
         return []
     guests = [guest for guest in session.insist(lambda: read_resources(session)).guests if guest.vmid in due]
     failed = start_all(session, guests, lease, proofs)
+    remove_notes(session, [guest for guest in guests if guest.vmid not in failed])
     if len(guests) < len(due):
         # The others were deleted, unless this user may not see them.
         require(read_rights(session), ["drain"], "to find the guests that were shut down")

@@ -15,8 +15,8 @@ from ...api.session import Session
 from ...api.upid import Upid
 from ...model.cluster import Guest
 from ...model.ha import MAY_START
+from ..guest.disk_note import KEPT, LATELY, STOP_TASKS, may_be_ours
 from ..move.start import is_own
-from .shut_down import KEPT, LATELY, STOP_TASKS, may_be_ours
 from .work import DiskWork
 
 MOVE_TASKS = frozenset({"qmmove", "move_volume"})

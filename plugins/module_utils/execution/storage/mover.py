@@ -34,13 +34,13 @@ from ...model.guest_config import GuestConfig, guest_config
 from ...work.owner import require_controller
 from ...work.report import Row
 from ...work.steps import ClusterSteps, Lane
+from ..guest.disk_note import note_shutdown, note_start
 from ..guest.find import find_again
 from ..guest.start import start_guest
 from ..move.start import find_started
 from . import outcome as disk_outcome
 from .in_progress import MOVE_TASKS, ha_will_start, in_the_way_of_ha, running_move, take_up
 from .new_id import NewId, whereabouts
-from .shut_down import note_shutdown, note_start
 from .work import DiskStep, DiskWork
 
 SETTLE = 10.0

@@ -14,8 +14,8 @@ from ...api.session import Session
 from ...model.disk import Disk, DiskKind
 from ...model.guest_config import GuestConfig
 from ...work.engine import OUTAGE
+from ..guest.disk_note import LATELY
 from .orphans import Orphans, find_orphans
-from .shut_down import LATELY
 from .work import DiskStep, DiskWork
 
 _BY_THE_MOVE = frozenset({"efitype", "pre-enrolled-keys", "ms-cert", "version"})

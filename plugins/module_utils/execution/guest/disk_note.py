@@ -52,6 +52,15 @@ def note_start(session: Session, guest: Guest) -> None:
         _acquire(session, guest).close()
 
 
+def remove_notes(session: Session, started: Iterable[Guest]) -> None:
+    """Remove what interrupted moves of disks have noted about guests that other work has started."""
+    with suppress(MobilityError):
+        subjects = {record.subject for record in Records(session).all() if record.kind == REMINDER}
+        for guest in started:
+            if f"{_PREFIX}{guest.vmid}" in subjects:
+                note_start(session, guest)
+
+
 def _acquire(session: Session, guest: Guest) -> Lease:
     return Records(session).acquire(REMINDER, f"{_PREFIX}{guest.vmid}", take_over=True, discard=True)
 
