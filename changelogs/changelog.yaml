@@ -804,4 +804,4 @@ releases:
     - packages.yml
     - safeguards.yml
     - selections.yml
-    release_date: '2026-12-27'
+    release_date: '2026-12-29'

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.releases.stored import HERE, WITH_SURFACE
+from tests.releases.stored import HERE, RELEASES
 from tests.releases.surface import losses, surface
 from tools.area import CHECKOUT
 
@@ -16,7 +16,7 @@ def today():
     return surface(CHECKOUT)
 
 
-@pytest.mark.parametrize("release", WITH_SURFACE)
+@pytest.mark.parametrize("release", RELEASES)
 def test_the_surface_of_a_release_is_still_there(release, today):
     lost = losses(set((HERE / release / "surface.txt").read_text(encoding="utf-8").splitlines()), today)
     assert not lost, "Deprecate these instead of removing them:\n" + "\n".join(lost)

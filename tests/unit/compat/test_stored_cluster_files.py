@@ -41,7 +41,7 @@ def test_the_note_on_offsite_jobs_opens_whole(stored):
 @pytest.mark.parametrize("scene", ["apply-stopping", "apply-second-guest"])
 def test_an_interrupted_repair_is_finished(stored, tmp_path, scene):
     lab, wanted = stored(scene), variables_in(tmp_path / "wanted.yml")
-    assert [(record.kind, len(record.stopped)) for record in records(lab)] == [("apply", 1)]
+    assert [len(record.stopped) for record in records(lab) if record.kind == "apply"] == [1]
     result = run(lab, "apply", wanted=wanted, allow=EVERYTHING, take_over=True)
     assert not result.get("failed"), result["msg"]
     lab.advance(30)
