@@ -10,11 +10,14 @@ from __future__ import annotations
 
 import argparse
 import json
+import os
 import subprocess
 import sys
+import tempfile
 import time
 from importlib import import_module
 from pathlib import Path
+from unittest import mock
 
 from tools.area import BUILD, locked
 
@@ -46,7 +49,9 @@ def run_section(name: str, tiny: bool) -> int:
     section = import_module(f"tests.bench.{name}")
     if not tiny:
         _save(name, {})
-    figures = section.measure(tiny)
+    # A note that one section leaves in the state folder would cost the next one requests.
+    with tempfile.TemporaryDirectory() as state, mock.patch.dict(os.environ, XDG_STATE_HOME=state):
+        figures = section.measure(tiny)
     wrong = [key for key in getattr(section, "MUST_BE_ZERO", ()) if figures[key]]
     for key, value in figures.items():
         print(f"  {key:44} {value:g}{'   FAILED: must be 0' if key in wrong else ''}")

@@ -3,6 +3,8 @@
 """Each section runs at a tiny size, and the command fails when one does."""
 
 import json
+import os
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -30,3 +32,14 @@ def test_a_loss_fails_and_old_figures_are_dropped(monkeypatch, tmp_path):
     monkeypatch.setattr(bench, "RESULT", tmp_path / "bench.json")
     assert [bench.main(["chaos"]), bench.main(["chaos"])] == [0, 1]
     assert json.loads(bench.RESULT.read_text()) == {"lost": 1}
+
+
+def test_a_section_finds_no_note_of_an_earlier_one(monkeypatch):
+    def measure(_tiny):
+        note = Path(os.environ["XDG_STATE_HOME"], "note")
+        found = note.exists()
+        note.mkdir(parents=True, exist_ok=True)
+        return {"found": found}
+
+    monkeypatch.setattr(bench, "import_module", lambda name: SimpleNamespace(measure=measure, MUST_BE_ZERO=("found",)))
+    assert [bench.main(["--tiny", "chaos"]), bench.main(["--tiny", "chaos"])] == [0, 0]
