@@ -148,3 +148,9 @@ def test_a_disk_that_is_not_replicated_needs_no_space(monkeypatch):
 
 def test_the_reservation_of_a_kept_disk_is_ended():
     assert make_way(node("pve1", Dataset(KEPT, reservation=10))) == ["set"]
+
+
+def test_disks_that_a_live_move_has_left_are_neither_copied_nor_rolled_back():
+    left = Dataset(NAME, (SHARED, replace(A, held=True)), written=5, left_at=1010)
+    assert commands(left) == commands(left, discard=True) == []
+    assert set_back(left, SHARED.name, {}, discard=False).obstacle("pve2") == ""

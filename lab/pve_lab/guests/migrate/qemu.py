@@ -23,6 +23,7 @@ from pve_lab.guests.power import stop_vm
 from pve_lab.guests.replication import ties
 from pve_lab.guests.resources import clipboard_blocks, local_resources
 from pve_lab.pve.formats import GuestConfig, parse_property_string, render_bytes
+from pve_lab.pve.last_seen import written
 from pve_lab.pve.pvestatd import guest_memory
 from pve_lab.sim.engine import Sim
 
@@ -226,6 +227,7 @@ class QemuMigration(Migration):
             raise Die("too many query migrate failures - aborting")
         if self.mirrors is not None:
             self.task.log("all 'mirror' jobs are ready")
+            self._note_writes(online)
             yield from self.mirrors.complete()
             yield from self.pause(0.8)
 
@@ -241,6 +243,18 @@ class QemuMigration(Migration):
             copy = self.other.volumes[item.drive]
             size = 2**20 if item.replicated else item.volume.size
             self.mirrors.add(item.drive, item.volume, copy, size, self._limit(item), item.replicated)
+            if item.replicated and item.volume.write_rate:
+                # The mirror writes into the replica, which stays so if the migration fails.
+                copy.dirty = written(self.cluster, self.node, item.volume)
+
+    def _note_writes(self, online: list[LocalVolume]) -> None:
+        """Both sides have what the VM wrote between the snapshot of the migration and the switch (§6.5)."""
+        for item in online:
+            assert item.drive is not None
+            if item.replicated:
+                copy = self.other.volumes[item.drive]
+                copy.dirty = item.volume.dirty = written(self.cluster, self.node, item.volume)
+                copy.data = item.volume.data
 
     def _memory_limit(self) -> float | None:
         """Bytes/s: the lower of bwlimit and the VM's migrate_speed."""

@@ -45,7 +45,9 @@ def with_details(shell: ClusterShell, node: str, datasets: NodeDatasets, vmids: 
             snapshots.append(
                 replace(item, holds=tuple(tags.get(name, ())), written=0 if name in same else item.written)
             )
-        found[disk.name] = replace(disk, snapshots=tuple(snapshots), written=0 if disk.name in same else disk.written)
+        touched = disk.name in same
+        written = 0 if touched else disk.written
+        found[disk.name] = replace(disk, snapshots=tuple(snapshots), written=written, only_touched=touched)
     return found
 
 

@@ -32,6 +32,7 @@ from . import holds
 from .backups import name_backups
 from .context import Recovery, read_state
 from .details import with_details
+from .live_moves import with_live_moves
 from .proof import require_fit_to_fence, require_off, require_quorum
 from .receivers import WaitingReceivers
 from .redundancy import restore_redundancy
@@ -113,7 +114,8 @@ def _plan(run: Recovery, items: list[Casualty], unsafe: Mapping[str, str]) -> tu
     datasets, unread = {}, dict(unsafe)
     for name in (node.name for node in state.nodes if node.online and (everywhere or node.name in holders)):
         try:
-            datasets[name] = with_details(run.shell, name, run.shell.datasets(state, name), named)
+            detailed = with_details(run.shell, name, run.shell.datasets(state, name), named)
+            datasets[name] = with_live_moves(run, name, detailed, (item.config for item in items))
         except Lost as error:
             unread[name] = error.message.rstrip(".")
     starting = {item.guest.vmid: replace(item.guest, status="running") for item in (*owed, *_waiting_for_quorum(run))}
@@ -188,6 +190,8 @@ def _describe(run: Recovery, rescue: Rescue) -> None:
         row.notes.append(
             f"it waits for a copy of {size}, which keeps newer but incomplete data; discard={row.vmid} skips it"
         )
+    if rescue.left_at:
+        row.notes.append(f"it also has what it wrote until it left {rescue.target} live, at {utc(rescue.left_at)}")
     if rescue.newer_on:
         row.notes.append(f"{joined(rescue.newer_on)} may have newer data of it, so replication to there is held too")
     if hook and run.check:
@@ -244,7 +248,7 @@ def _take(run: Recovery, rescues: Sequence[Rescue]) -> list[Casualty]:
         for rescue in group if run.check else _move(run, target, group, now):
             taken.append(replace(rescue.item, guest=replace(rescue.guest, node=target)))
             for step in rescue.steps:
-                if rescue.snapshot and (beyond := step.disk.beyond(step.to)) != 0:
+                if rescue.snapshot and step.needed and (beyond := step.disk.beyond(step.to)) != 0:
                     name = step.kept_as(now)
                     old = OldDisk(dataset=step.disk.name, beyond=beyond, since=rescue.snapshot.time, kept_as=name)
                     run.result.add_disk(rescue.guest.vmid, target, old)

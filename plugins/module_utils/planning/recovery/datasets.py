@@ -57,6 +57,8 @@ class Dataset:
     :ivar snapshots: oldest first. :ivar written: since the last one, None if unknown.
     :ivar unused_reservation: the part of ``used`` that is only reserved.
     :ivar locked_by: the encryption root whose key is not loaded.
+    :ivar only_touched: ZFS counts written bytes, but the data is that of the last snapshot.
+    :ivar left_at: when a live move has left it, if it and the other disks of its VM are still as they were then.
     """
 
     name: str
@@ -69,6 +71,8 @@ class Dataset:
     unused_reservation: int = 0
     filesystem: bool = False
     locked_by: str = ""
+    only_touched: bool = False
+    left_at: int = 0
 
     @property
     def parent(self) -> str:
@@ -89,6 +93,17 @@ class Dataset:
     def replica_size(self) -> int:
         """Bytes that a new replica takes: the data of all snapshots, and the whole reservation on top."""
         return self.used - self.unused_reservation + self.reservation
+
+    @property
+    def replicated_at(self) -> int:
+        """The time of its newest replication snapshot; 0 if it has none."""
+        return max((item.time for item in self.snapshots), default=0)
+
+    @property
+    def ahead(self) -> bool:
+        """Whether it has, or may have, data that replication has not sent or brought."""
+        last = next((item for item in reversed(self.snapshots) if item.time), None)
+        return last is None or self.beyond(last.name) != 0
 
     def after(self, snapshot: str) -> tuple[DatasetSnapshot, ...]:
         return self.snapshots[[item.name for item in self.snapshots].index(snapshot) + 1 :]

@@ -105,6 +105,11 @@ class Rescue:
         return [step for step in self.steps if step.keep]
 
     @property
+    def left_at(self) -> int:
+        """When a live move has left the disks that the guest starts from; 0 if they are set back."""
+        return max((disk.left_at for disk in self.disks), default=0)
+
+    @property
     def stale_lock(self) -> str | None:
         """The lock of a task that died with the node. That of a hibernated VM stays with its saved memory."""
         lock = self.item.config.lock
@@ -375,6 +380,10 @@ class RescuePlanner:
             theirs = self.datasets[node].get(dataset_name(self.state, disk))
             if theirs is not None and disk.kind not in _NO_DATA:
                 base = theirs.shared_with(ours.get(theirs.name))
-                if not base or not offer.snapshot or base.time > offer.snapshot.time or theirs.beyond(base.name) != 0:
+                if not base or not offer.snapshot or base.time > offer.snapshot.time:
+                    return True
+                # The guest took along what it wrote before a live move, so each later snapshot has that too.
+                outdated = 0 < theirs.left_at <= max(offer.snapshot.time, offer.left_at)
+                if theirs.beyond(base.name) != 0 and not outdated:
                     return True
         return False

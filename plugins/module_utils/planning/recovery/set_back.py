@@ -25,8 +25,15 @@ class SetBack:
     copy: Dataset | None = None
 
     @property
+    def needed(self) -> bool:
+        """The disks that a live move has left are complete, and newer than their snapshot. They stay as they are."""
+        return not self.disk.left_at
+
+    @property
     def pinned(self) -> list[DatasetSnapshot]:
         """The snapshots that would make the rollback fail."""
+        if not self.needed:
+            return []
         return [item for item in self.disk.after(self.to) if item.pinned]
 
     @property
@@ -91,6 +98,8 @@ def _stream(target: str, *what: str) -> str:
 
 def set_back(disk: Dataset, snapshot: str, there: NodeDatasets, *, discard: bool) -> SetBack:
     """Plan the rollback of a disk. :param discard: newer data may be lost."""
+    if disk.left_at:
+        return SetBack(disk=disk, to=snapshot, keep=False)
     to = snapshot
     for item in disk.after(snapshot):
         if item.written != 0:
@@ -125,4 +134,5 @@ def _can_take_the_rest(copy: Dataset, disk: Dataset, snapshot: str) -> bool:
 def align_commands(steps: Sequence[SetBack], now: int) -> list[str]:
     """Return shell commands that copy what is to be kept, and only then set all disks back."""
     copies = [line for step in steps for line in step.copy_commands(now)]
-    return copies + [shlex.join(["zfs", "rollback", "-r", f"{step.disk.name}@{step.to}"]) for step in steps]
+    snapshots = [f"{step.disk.name}@{step.to}" for step in steps if step.needed]
+    return copies + [shlex.join(["zfs", "rollback", "-r", name]) for name in snapshots]
