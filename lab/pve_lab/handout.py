@@ -29,6 +29,7 @@ def describe(server: Server, authority: Authority) -> dict[str, Any]:
         "url": f"https://{hosts[0]}",
         "hosts": hosts,
         "nodes": dict(zip(cluster.nodes, hosts, strict=True)),
+        "addresses": {name: node.address for name, node in cluster.nodes.items()},
         "others": list(cluster.others),
         "control": server.control_url,
         "ca": str(authority.ca_file.resolve()),

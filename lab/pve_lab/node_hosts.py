@@ -90,6 +90,8 @@ def write(
     folder = folder.resolve()
     for program in {*PROGRAMS, *NAMES}:
         _script(folder / "programs" / program, f'exec {_program(program)} "$@"')
+    # In a rehearsal, the collection gives it to each host that is not simulated.
+    _refusing_script(folder / "bin" / "refuse-ssh", control, _LEAVING["ssh"])
     groups: dict[str, Any] = {"pve_nodes": {"hosts": {name: _host(folder, control, name) for name in nodes}}}
     for name in groups["pve_nodes"]["hosts"]:
         _share_keys(folder / "homes" / name)
@@ -105,10 +107,14 @@ def write(
 
 def write_refusing_programs(folder: Path, control: str) -> Path:
     """Return a folder with stand-ins for ``ssh`` and its like, for the controller. They would reach real hosts."""
-    settings = f"LAB_CONTROL={shlex.quote(control)} LAB_NODE='another host'"
     for name, what in _LEAVING.items():
-        _script(folder / "refusing" / name, f"{settings} exec {_program('lab-refuse')} {shlex.quote(what)}")
+        _refusing_script(folder / "refusing" / name, control, what)
     return folder / "refusing"
+
+
+def _refusing_script(path: Path, control: str, what: str) -> None:
+    settings = f"LAB_CONTROL={shlex.quote(control)} LAB_NODE='another host'"
+    _script(path, f"{settings} exec {_program('lab-refuse')} {shlex.quote(what)}")
 
 
 def _program(name: str) -> str:

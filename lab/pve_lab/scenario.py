@@ -15,6 +15,7 @@ from typing import Any
 import yaml
 
 from pve_lab.cluster_file import load
+from pve_lab.rehearsal.confinement import PLUGIN_FILE, plugin_text
 
 _FIXED = Path(__file__).with_name("scenario_files")
 _PLAYBOOK = """\
@@ -22,18 +23,9 @@ _PLAYBOOK = """\
 - name: {name}
   ansible.builtin.import_playbook: pve.mobility.{playbook}
   vars:
-    # Read as a file, so that a connection in it cannot lead to the real cluster.
     file: "{{{{ lookup('ansible.builtin.env', 'MOLECULE_SCENARIO_DIRECTORY') }}}}/{{{{ scenario_file }}}}"
     scenario_file: !unsafe {file}
-{more}    scenario_info: "{{{{ lookup('ansible.builtin.env', 'MOLECULE_EPHEMERAL_DIRECTORY') }}}}/lab.json"
-    scenario_lab: "{{{{ lookup('ansible.builtin.file', scenario_info) | from_json }}}}"
-    pve_hosts: localhost
-    pve_api_host: "{{{{ scenario_lab.hosts }}}}"
-    pve_api_user: "{{{{ scenario_lab.user }}}}"
-    pve_api_token_id: "{{{{ scenario_lab.token_id }}}}"
-    pve_api_token_secret: "{{{{ scenario_lab.token_secret }}}}"
-    pve_ca_path: "{{{{ scenario_lab.ca }}}}"
-    pve_notify_url: ""
+{more}    pve_hosts: localhost
 """
 
 
@@ -50,17 +42,19 @@ def run(options: argparse.Namespace, document: dict[str, Any]) -> int:
     there = [name for name in files if (folder / name).exists()]
     if there and not options.force:
         raise ValueError(f"{folder / there[0]} exists. Replace the scenario with --force, or choose another --name.")
-    folder.mkdir(parents=True, exist_ok=True)
     for name, text in files.items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / name).write_text(text, encoding="utf-8")
     selection = "" if options.name == "default" else f" -s {options.name}"
     print(f"Wrote the scenario {folder}. Run it in {folder.parents[1]}:\n\n  molecule test{selection}")
+    print("\nTasks of pve.mobility reach only the copy. If you add tasks of other collections, they really run.")
     return 0
 
 
 def _files(document: dict[str, Any], file: str) -> dict[str, str]:
     """Return the text of each file. :param file: the path of the variables, from the folder of the scenario."""
     files = {path.name: path.read_text(encoding="utf-8") for path in sorted(_FIXED.glob("*.yml"))}
+    files[PLUGIN_FILE] = plugin_text(required=True)
     quoted = json.dumps(file, ensure_ascii=False)
     allow = "    allow: [moves, stops, removals]\n"
     files["converge.yml"] = _PLAYBOOK.format(name="Repair the copy", playbook="apply", file=quoted, more=allow)

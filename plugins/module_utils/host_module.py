@@ -7,11 +7,13 @@ PRIVATE to the collection: it may change in any release.
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Sequence
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
 
+from .api.rehearsal import has_copy, not_simulated_error
 from .api.writes import Writes
 from .execution.offsite.hosts import Command
 from .failure import failure_result
@@ -25,6 +27,9 @@ def run_on_host(module: AnsibleModule, work: Callable[[Command], dict[str, Any]]
     """Do the work, and end the module with its result or with one sentence."""
 
     def command(words: Sequence[str], data: str | None = None) -> tuple[int, str, str]:
+        # The lab sets this variable on its hosts.
+        if has_copy() and "LAB_NODE" not in os.environ:
+            raise not_simulated_error("The host of this task")
         program = module.get_bin_path(words[0])
         if program is None:
             raise Invalid(f"{words[0]} is not installed on this host. Install it, or check the host of the task.")

@@ -20,6 +20,7 @@ from ansible.module_utils.common.validation import check_type_dict
 
 from .api.connection import from_options
 from .api.errors import Blocked, Invalid, MobilityError, NotFound
+from .api.rehearsal import with_copy
 from .api.session import Session
 from .api.writes import Writes
 from .execution.guest.identity import with_recognized_guests
@@ -227,7 +228,7 @@ def observes(work: Work) -> Work:
 def result_of(spec: Spec, work: Work, params: dict[str, Any], *, check: bool, report: Report) -> dict[str, Any]:
     """Do the work and return the module's result; an error becomes one sentence and its facts."""
     try:
-        settle(with_policy(spec, params), spec)
+        params = with_copy(settle(with_policy(spec, params), spec))
         session = Session(from_options(params))
     except MobilityError as error:
         return failure_result(error, Writes(mention_none=False))

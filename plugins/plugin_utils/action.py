@@ -25,6 +25,7 @@ from ansible.plugins.loader import fragment_loader
 from ansible.utils.display import Display
 from ansible.utils.plugin_docs import get_docstring
 
+from ..module_utils.api.rehearsal import has_copy, with_copy
 from ..module_utils.api.writes import Writes
 from ..module_utils.failure import failure_result
 from ..module_utils.inputs.files import read_document
@@ -45,6 +46,7 @@ from ..module_utils.surface import (
 from ..module_utils.work.report import SILENT, Report
 from .extra_vars import cut_message, uncut
 from .internals import require_internals
+from .inventory_rehearsal import require_confined
 from .reports import lists as list_report
 from .reports import maintenance as work_report
 from .reports import page
@@ -99,6 +101,7 @@ class Action(ActionBase):
         super().run(tmp, task_vars)
         try:
             require_internals(self)
+            require_confined()
             self.check_extra_vars()
             result = self.act()
         except MobilityError as error:
@@ -170,7 +173,8 @@ class Action(ActionBase):
             _result, options = self.validate_argument_spec(argument_spec=spec)
         except AnsibleActionFail as problem:
             raise Invalid(problem.message) from None
-        return settle(with_policy(spec, options), spec)
+        settle(with_policy(spec, options), spec)
+        return with_copy(options) if "api_host" in spec else dict(options)
 
     def act(self) -> dict[str, Any]:
         """Run the module of the task, and write its report whatever the work came to.
@@ -234,7 +238,7 @@ class Action(ActionBase):
                 unsupported = isinstance(checked.errors[0], UnsupportedError)
                 what = f"Unsupported parameters for (pve.mobility.{name}) module: " if unsupported else ""
                 result = invalid(f"{what}{wrong[0]}")
-            elif options["api_host"]:
+            elif options["api_host"] or has_copy():
                 report = self._report()
                 with interruptible(report):
                     work = partial(self._perform, self.work_of(module))

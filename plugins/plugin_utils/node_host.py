@@ -9,6 +9,7 @@ import shlex
 from ansible.errors import AnsibleConnectionFailure, AnsibleError
 
 from ..module_utils.api.errors import MobilityError, NodeUnreachable
+from ..module_utils.api.rehearsal import has_copy, not_simulated_error
 from ..module_utils.execution.node.host import Output, ScriptHost
 from .action import Action
 
@@ -18,6 +19,8 @@ def host_of(action: Action) -> ScriptHost:
     name = str(action._task.delegate_to or action._vars.get("inventory_hostname"))
 
     def send(script: str) -> Output:
+        if action._connection.transport == "local" and has_copy():
+            raise not_simulated_error(name)
         command = ["/bin/sh", "-c", script]
         if action._connection.transport == "local" and (python := action.python):
             # Hosts on this machine, such as the nodes of a lab, differ only by their Python.

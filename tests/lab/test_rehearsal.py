@@ -247,7 +247,7 @@ def test_random_faults_have_a_table(tmp_path: Path, capfd: pytest.CaptureFixture
 @pytest.mark.parametrize(
     ("words", "part"),
     [
-        (["--", "ansible-playbook", "-i", "production.yml", "site.yml"], "own inventory"),
+        (["--group=pve", "--", "ansible-playbook", "-i", "production.yml", "site.yml"], "which -i replaces"),
         (["--", "no-such-program"], "cannot run no-such-program"),
         (["--fault", "rain", "--", "true"], "Known faults"),
         (["--report", "x.txt", "--", "true"], "Unknown report type"),

@@ -7,6 +7,7 @@ from __future__ import annotations
 import argparse
 import asyncio
 import copy
+import sys
 import tempfile
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
@@ -15,9 +16,13 @@ from typing import IO, Any
 
 from pve_lab.cluster_file import load
 from pve_lab.rehearsal import page, phrases, report
+from pve_lab.rehearsal.confinement import names_inventory
 from pve_lab.rehearsal.run import Outcome, rehearse
 
-LEADS_ELSEWHERE = ("-i", "--inventory", "--inventory-file")
+NOTICE = """\
+Tasks of pve.mobility reach only the simulated copy, and so does Ansible's SSH.
+Other tasks on this machine really run: those of other collections can change your real cluster.
+"""
 
 
 def run(options: argparse.Namespace, document: dict[str, Any]) -> int:
@@ -25,9 +30,11 @@ def run(options: argparse.Namespace, document: dict[str, Any]) -> int:
 
     :param document: the cluster, as in a cluster file. :raises ValueError: for input that makes no sense.
     """
-    _check_command(options.command)
+    if options.group and names_inventory(options.command):
+        raise ValueError("--group adds to the inventory of the copy, which -i replaces. Leave out one of them.")
     for path in options.report:
         page.check(path)
+    print(NOTICE, file=sys.stderr, flush=True)
     outcome = _rehearse(options, document, options.seed, options.fault)
     if options.random_faults and not outcome.empty:
         print(f"\n{report.answer(outcome)}\n", flush=True)
@@ -39,15 +46,6 @@ def run(options: argparse.Namespace, document: dict[str, Any]) -> int:
     if outcome.others:
         return int(any(other.lost for other in (outcome, *outcome.others)))
     return outcome.status or int(outcome.empty)
-
-
-def _check_command(command: Sequence[str]) -> None:
-    """An inventory of the real nodes would be used instead of the one of the lab: this is no rehearsal any more."""
-    for word in command if Path(command[0]).name.startswith("ansible") else ():
-        if word.partition("=")[0] in LEADS_ELSEWHERE or (word.startswith("-i") and word != "-i"):
-            raise ValueError(
-                f"Leave out {word}: the rehearsal has its own inventory, and yours may lead to the real nodes"
-            )
 
 
 def _with_random_faults(options: argparse.Namespace, document: dict[str, Any], seconds: float) -> Iterator[Outcome]:
@@ -73,6 +71,7 @@ def _rehearse(
 ) -> Outcome:
     cluster = load(copy.deepcopy(document), speed=options.speed)
     cluster.engine.random.seed(seed)
-    with tempfile.TemporaryDirectory(prefix="rehearsal-") as scratch:
+    # Tasks with become may leave files of root there.
+    with tempfile.TemporaryDirectory(prefix="rehearsal-", ignore_cleanup_errors=True) as scratch:
         outcome = asyncio.run(rehearse(cluster, options.command, faults, Path(scratch), output, options.group))
     return replace(outcome, seed=seed)

@@ -51,7 +51,7 @@ def answer(outcome: Outcome) -> str:
     if outcome.empty and outcome.status == 0:
         return (
             "Nothing was rehearsed: the command did not contact the cluster. If a play matched no host, name its group,"
-            " for example --group pve for hosts: pve."
+            " for example --group pve for hosts: pve, or give the command your inventory with -i."
         )
     how = "succeeded" if outcome.status == 0 else f"failed with exit status {outcome.status}"
     down = sum(story.paused == inf for story in outcome.stories)

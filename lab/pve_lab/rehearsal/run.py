@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 import asyncio
+import json
 import os
 import re
 import signal
@@ -20,6 +21,7 @@ from pve_lab.http.server import Server
 from pve_lab.node_hosts import write_refusing_programs
 from pve_lab.pve.cluster import Cluster
 from pve_lab.rehearsal import phrases
+from pve_lab.rehearsal.confinement import names_inventory, write_plugin
 from pve_lab.rehearsal.groups import add_groups
 from pve_lab.rehearsal.loss import losses, take_stock
 from pve_lab.rehearsal.plan import read_plan
@@ -80,24 +82,9 @@ async def rehearse(
     await server.start()
     try:
         info = handout.describe(server, authority)
-        environment = {name: value for name, value in os.environ.items() if not name.startswith(_CONNECTION)}
-        # Variables of a host go before those of groups, which may lead to the real cluster.
-        variables = handout.variables(info) | {"pve_api_token_secret": info["token_secret"]}
-        inventory = handout.write_inventory(info, scratch, variables)
-        add_groups(inventory, groups, variables)
-        refusing = write_refusing_programs(scratch, info["control"])
-        environment |= handout.environment(info, cluster.engine.speed) | {
-            "ANSIBLE_INVENTORY": str(inventory),
-            # The nodes have their own. Any other host would be a real one.
-            "ANSIBLE_SSH_EXECUTABLE": str(refusing / "ssh"),
-            "PATH": os.pathsep.join([str(refusing), *os.get_exec_path()]),
-            # What a playbook remembers of this cluster must not be taken for what happened to the real one.
-            "XDG_STATE_HOME": str(scratch / "state"),
-            # Playbooks send no notifications then.
-            "PVE_MOBILITY_REHEARSAL": "1",
-            # The only hosts that target_cluster may name.
-            "PVE_MOBILITY_REHEARSAL_TARGET": ",".join(info.get("remote", {}).get("hosts", ())),
-        }
+        secrets = json.loads(cluster.fs.read("priv/token.cfg") or "{}")
+        info["other_secrets"] = [secret for token, secret in secrets.items() if token != handout.TOKEN]
+        environment = _environment(info, cluster.engine.speed, scratch, groups, command)
         before, record = take_stock(cluster), Record(cluster)
         versions = _versions(cluster)
         date, started = time.time(), time.monotonic()
@@ -134,6 +121,37 @@ async def rehearse(
         empty=not server.used,
         untried=tuple(row for side in (cluster, cluster.remote) if side is not None for row in untried.listed(side)),
     )
+
+
+def _environment(
+    info: dict[str, Any], speed: float, scratch: Path, groups: Sequence[str], command: Sequence[str]
+) -> dict[str, str]:
+    """Write the files that lead to the copy, and return the environment of the command."""
+    environment = {name: value for name, value in os.environ.items() if not name.startswith(_CONNECTION)}
+    # Variables of a host go before those of groups, which may lead to the real cluster.
+    variables = handout.variables(info) | {"pve_api_token_secret": info["token_secret"]}
+    inventory = handout.write_inventory(info, scratch, variables)
+    add_groups(inventory, groups, variables)
+    description = inventory.with_name("lab.json")
+    description.write_text(json.dumps(info), encoding="utf-8")
+    refusing = write_refusing_programs(scratch, info["control"])
+    environment |= write_plugin(scratch, environment, required=names_inventory(command))
+    environment |= handout.environment(info, speed)
+    return environment | {
+        "ANSIBLE_INVENTORY": str(inventory),
+        # The nodes have their own. Any other host would be a real one.
+        "ANSIBLE_SSH_EXECUTABLE": str(refusing / "ssh"),
+        "PATH": os.pathsep.join([str(refusing), *os.get_exec_path()]),
+        # What a playbook remembers of this cluster must not be taken for what happened to the real one.
+        "ANSIBLE_CACHE_PLUGIN": "memory",
+        "XDG_STATE_HOME": str(scratch / "state"),
+        # Playbooks send no notifications then.
+        "PVE_MOBILITY_REHEARSAL": "1",
+        # The collection uses this connection instead of any other.
+        "PVE_MOBILITY_REHEARSAL_COPY": str(description),
+        # The only hosts that target_cluster may name.
+        "PVE_MOBILITY_REHEARSAL_TARGET": ",".join(info.get("remote", {}).get("hosts", ())),
+    }
 
 
 def _versions(cluster: Cluster) -> str:

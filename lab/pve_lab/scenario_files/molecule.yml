@@ -20,7 +20,14 @@ ansible:
     PROXMOX_PASSWORD: ""
     PROXMOX_TOKEN_SECRET: ""
     PVE_MOBILITY_HOSTS: ""
-    PVE_MOBILITY_REHEARSAL: ""
+    # Tasks of pve.mobility and Ansible's SSH reach only the copy, whatever connection they name.
+    ANSIBLE_INVENTORY_ENABLED: pve_lab,host_list,script,auto,yaml,ini,toml
+    ANSIBLE_INVENTORY_PLUGINS: ${MOLECULE_SCENARIO_DIRECTORY}/inventory_plugins
+    PVE_MOBILITY_REHEARSAL: "1"
+    PVE_MOBILITY_REHEARSAL_COPY: ${MOLECULE_EPHEMERAL_DIRECTORY}/lab.json
+    # What is remembered of the copy must not be taken for what happened to the real cluster.
+    ANSIBLE_CACHE_PLUGIN: memory
+    XDG_STATE_HOME: ${MOLECULE_EPHEMERAL_DIRECTORY}/state
 scenario:
   test_sequence: [destroy, create, converge, idempotence, verify, destroy]
 verifier:

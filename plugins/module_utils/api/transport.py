@@ -20,6 +20,7 @@ from urllib.parse import quote, urljoin, urlsplit
 
 from .connection import CONNECT_TIMEOUT, Connection
 from .errors import Invalid, MobilityError, PermissionDenied
+from .rehearsal import has_copy, require_simulated
 
 try:
     import proxmoxer
@@ -70,6 +71,7 @@ class Transport:
                 "The Python packages proxmoxer and requests are required where the module runs: pip install"
                 " proxmoxer requests."
             )
+        require_simulated(host)
         self.connection = connection
         self.host = host
         self._logged_in = connection.uses_token
@@ -272,7 +274,9 @@ def _while_connecting(problem: BaseException | None) -> bool:
 
 
 def _proxy(host: str) -> str:
-    """Return the proxy that the environment names for a host, or nothing."""
+    """Return the proxy that the environment names for a host, or nothing. A rehearsal uses none."""
+    if has_copy():
+        return ""
     url = f"https://{host}"
     return requests.utils.select_proxy(url, requests.utils.get_environ_proxies(url)) or ""
 
