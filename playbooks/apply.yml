@@ -17,7 +17,7 @@
 # Variables, with defaults in parentheses (lists can be separated by commas):
 #   file: the cluster file, instead of -e @FILE or the variables of the inventory; it may also be UTF-16
 #   allow: moves (of guests and disks), stops (of guests), removals (of replicas, storage IDs, copied disks and
-#     limits) (list)
+#     limits), repairs (of replicas whose old volumes have to be set aside) (list)
 #   plan: the ID that --check has printed; the run takes no other steps, and does not ask
 #   auto (false): in a terminal, do not ask before guests are stopped or something is removed
 #   report: files, .html, .md or .json (list)

@@ -23,8 +23,8 @@
 #   guests (all): IDs, ranges or names, or conditions such as tags=web
 #   report: a file, .html, .md or .json
 #   previous: output of replication_audit, for a node that has already failed
-#   zfs_nodes (the group pve_nodes, if it exists): inventory hosts to ask for copies, for guests of offline nodes and
-#     for waiting receivers, over SSH as root. They must have the names of the nodes.
+#   zfs_nodes (the group pve_nodes, if it exists): inventory hosts to ask for copies and keys, for guests of offline
+#     nodes and for waiting receivers, over SSH as root. They must have the names of the nodes.
 #   offsite_hosts (the group pve_offsite, if it exists): inventory hosts with offsite copies, to list them, over SSH as root
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Check the effects of a failover
@@ -41,6 +41,7 @@
       require_ha: "{{ variables.given.require_ha }}"
       require_backup: "{{ variables.given.require_backup }}"
       offsite: "{{ dict(failover_offsite.results | map(attribute='item') | zip(failover_offsite.results)) }}"
+      zfs_nodes: "{{ variables.given.zfs_nodes if zfs_nodes is defined else omit }}"
       previous: "{{ variables.given.previous or omit }}"
       report: "{{ variables.given.report or omit }}"
   tasks:

@@ -7,8 +7,10 @@
 #   ansible-playbook pve.mobility.replicate -e guest=billing-db -e replicas=pve1,pve2 --check
 #   ansible-playbook pve.mobility.replicate -e guest=billing-db -e replicas=pve1,pve2
 #   ansible-playbook pve.mobility.replicate -e guest=billing-db -e replicas=pve1,pve2,pve3 -e schedule=*/5 -e rate=80
+#   ansible-playbook pve.mobility.replicate -e guest=billing-db -e repair=true
 #
-# The token needs the feature replication. Jobs to other nodes are removed, with their copies.
+# The token needs the feature replication. Jobs to other nodes are removed, with their copies. To set old volumes aside, a
+# repair needs the guest's node and the target in the inventory, with SSH as root.
 #
 # Set the connection in PROXMOX_HOST, PROXMOX_USER, PROXMOX_TOKEN_ID, PROXMOX_TOKEN_SECRET and PROXMOX_CA_PATH, or
 # in the variables pve_api_host, pve_api_user, pve_api_token_id, pve_api_token_secret and pve_ca_path, for example in
@@ -16,10 +18,13 @@
 #
 # Variables, with defaults in parentheses (lists can be separated by commas):
 #   guest: ID or name of the guest
-#   replicas: the nodes that should have its data, including the one that it is on (list)
+#   replicas: the nodes that should have its data, including the one that it is on (list). Without it, the
+#     jobs that the guest has.
 #   schedule (unchanged, or every 15 minutes): when the jobs run, as a calendar event such as hourly or 22:30
 #   rate (unchanged): limit in MB/s; 0 means no limit
-#   wait_for_sync (true): wait for the first copies
+#   wait_for_sync (true): wait until each copy has all disks
+#   repair (false): repair jobs that fail; old volumes that are in their way are set aside
+#   discard: the ID or name of the guest, to let the repair delete those volumes instead (list)
 #   sync_timeout (1h): how long to wait; 0 means no limit. The copies continue after that.
 #   pve_hosts (localhost): inventory hosts that represent clusters
 - name: Replicate a guest
@@ -30,21 +35,26 @@
   tasks:
     - name: Read the variables
       pve.mobility.variables:
-        needs: [guest, replicas]
+        needs: [guest]
         takes:
+          replicas: []
           schedule: ""
           rate: ""
           wait_for_sync: true
+          repair: false
+          discard: []
           sync_timeout: 1h
       register: variables
 
     - name: Replicate the guest
       pve.mobility.replication_job:
         guest: "{{ variables.given.guest }}"
-        replicas: "{{ variables.given.replicas }}"
+        replicas: "{{ variables.given.replicas or omit }}"
         schedule: "{{ variables.given.schedule or omit }}"
         rate: "{{ variables.given.rate | string or omit }}"
         wait_for_sync: "{{ variables.given.wait_for_sync }}"
+        repair: "{{ variables.given.repair }}"
+        discard: "{{ variables.given.discard }}"
         timeout: "{{ variables.given.sync_timeout }}"
       register: replicated
 

@@ -20,6 +20,7 @@
 #   bytes (false): show how many bytes are at risk
 #   report: a file, .html, .md or .json
 #   output: JSON file for monitoring. It also remembers the duration of runs, for the trend.
+#   zfs_nodes (all nodes in the inventory): nodes to ask for the datasets of the copies, over SSH as root (list)
 #   offsite_hosts (the group pve_offsite, if it exists): inventory hosts with offsite copies, to include them, over SSH as
 #     root
 #   rules_file: file for Prometheus alert rules for prometheus-pve-exporter, with a limit for the schedule of each job
@@ -57,6 +58,7 @@
           bytes: false
           report: ""
           output: ""
+          zfs_nodes: []
           offsite_hosts: "{{ groups['pve_offsite'] | default([]) }}"
           rules_file: ""
       register: variables
@@ -91,6 +93,7 @@
         bytes: "{{ variables.given.bytes }}"
         previous: "{{ audit_output if audit_earlier.stat.size | default(0) else omit }}"
         report: "{{ variables.given.report or omit }}"
+        zfs_nodes: "{{ variables.given.zfs_nodes if zfs_nodes is defined else omit }}"
         offsite: "{{ dict(audit_offsite.results | map(attribute='item') | zip(audit_offsite.results)) }}"
       register: audit_copies
 

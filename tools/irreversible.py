@@ -82,10 +82,18 @@ STEPS = {
     "remove-replica": Step(
         what="Remove a replication job with its copy (``cleanup``)",
         by="replication_job replication_policy recover_node remote_migrate apply",
-        proof="If replicas remain declared, one of them has a usable copy. No job that a recovery holds is removed by a"
+        proof="If replicas remain declared, one of them has all disks, and its job works."
+        " No job that a recovery holds is removed by a"
         " declaration, and not the last copy in reach of a guest whose node is offline. A move to another cluster"
         " records the jobs first.",
         places=("execution/replication/writes.py:_send DELETE",),
+    ),
+    "discard-old-replica": Step(
+        what="Destroy a volume on which a replication job fails (``repair`` with ``discard``)",
+        by="replication_job replication_policy",
+        proof="You have named its guest. The original exists, its key is loaded, its pool has no data errors, and the"
+        " guest is not locked. No guest uses the volume, and it has no hold or clone.",
+        places=("planning/replication/repair.py:commands destroy",),
     ),
     "restart": Step(
         what="Restart a node",
@@ -251,7 +259,7 @@ HARMLESS = {
         "checks/condition.py:stranded stop",
         "checks/ha.py:stuck unlock",
         "checks/left_behind.py:_dataset destroy",
-        "checks/strays.py:_found destroy",
+        "checks/zfs.py:_of_removed_jobs destroy",
         "checks/locks.py:stale_remedy unlock",
         "checks/nodes.py:UNREPORTED restart",
         "checks/remote.py:_identity destroy",
@@ -264,17 +272,16 @@ HARMLESS = {
         "execution/remote/settle.py:_command destroy",
         "execution/remote/settle.py:_go_back unlock",
         "execution/remote/settle.py:may_delete destroy",
-        "execution/storage/orphans.py:orphan_warning destroy",
         "execution/packages/apt.py:CHECK_SOURCES install",
         "execution/packages/selection.py:verify install",
         "execution/upgrade/effect.py:old_services restart",
         "execution/upgrade/service.py:_onboot_command unlock",
+        "model/datasets.py:unpin_commands destroy",
         "model/streams.py:end_command kill",
-        "planning/recovery/datasets.py:unpin_commands destroy",
+        "model/unused.py:delete_command destroy",
         "planning/recovery/leftovers.py:_membership votes",
         "planning/recovery/leftovers.py:_without DELETE",
         "planning/recovery/leftovers.py:leftovers DELETE destroy",
-        "planning/storage/storage_drain.py:_kept destroy",
         "planning/storage/zfs_standard.py:_moves delete=",
         "planning/upgrade/onboot.py:with_onboot unlock",
         "work/record.py:problems DELETE",

@@ -250,7 +250,13 @@ def _root(cluster: Cluster, node: Node, words: list[str]) -> Backing:
 
 @shell_command("zfs load-key")
 def zfs_load_key(cluster: Cluster, node: Node, words: list[str]) -> None:
-    _root(cluster, node, words).key_loaded = True
+    """``zfs load-key -a``, or ``zfs load-key ROOT``."""
+    if "-a" not in words:
+        _root(cluster, node, words).key_loaded = True
+        return
+    for where, _key, place in cluster.storages.backings():
+        if where == node.name:
+            place.key_loaded = True
 
 
 @shell_command("zfs unload-key")

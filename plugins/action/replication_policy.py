@@ -9,4 +9,4 @@ from ..plugin_utils.actions import ApiAction
 
 
 class ActionModule(ApiAction):
-    """It only connects to nodes to see whether a disk on ZFS would lose its encryption."""
+    """It connects to nodes to read the datasets of replicas, and to set those aside that a repair replaces."""

@@ -44,6 +44,7 @@ options:
         and V(removals) of replicas, storage IDs and the sources of copied disks.
       - V(removals) is also needed to unset a limit or a network, to disable a job, and to take a storage from a node
         that has replicas on it.
+      - V(repairs) sets the old volumes of a replica aside, if its job fails on them. They are never deleted.
     type: list
     elements: str
     default: []

@@ -390,7 +390,7 @@ def work(call: Call) -> dict[str, Any]:
     guests = Selector.from_options(call.params["guests"])
     state = collect(
         call.session,
-        SnapshotParts(parts, guests, max(0, call.params["history_limit"]), all_processes=True),
+        SnapshotParts(parts, guests, max(0, call.params["history_limit"]), all_processes=True, replicas=False),
     )
     state = with_strays(call.session, state)
     return to_plain(anonymize(state) if call.params["anonymize"] else state)

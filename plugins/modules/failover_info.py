@@ -61,6 +61,13 @@ options:
       - Results of M(pve.mobility.zfs_info) by node, with all snapshots and with the offline node in
         O(pve.mobility.zfs_info#module:guests_of).
     type: dict
+  zfs_nodes:
+    description:
+      - The nodes that may be asked for their datasets, over SSH as root. Defaults to all that the inventory has. With
+        an empty list, copies are judged by the API alone.
+    type: list
+    elements: str
+    version_added: 1.3.0
   offsite:
     description:
       - Results of M(pve.mobility.zfs_info) with all snapshots, by host, for hosts outside the cluster that have copies
@@ -137,6 +144,12 @@ guests:
             (the copy may be newer).
           type: str
           sample: job
+        evidence:
+          description:
+            - What the verdict rests on, best first. V(datasets) of the target, read over SSH; its V(volumes) in the
+              API; the V(log) of the last run, which does not show what the target has lost since; or only the V(job).
+          type: str
+          sample: datasets
         missing:
           description: Disks missing from the copy, by their keys in the configuration.
           type: list
@@ -210,6 +223,7 @@ SPEC = spec(
     node_facts={"type": "dict"},
     report={"type": "path"},
     offsite={"type": "dict"},
+    zfs_nodes={"type": "list", "elements": "str"},
 )
 
 

@@ -21,7 +21,7 @@ description:
 notes:
   - "Privileges: those of M(pve.mobility.cluster_info). Missing privileges are listed in RV(unread), and what depends on
     them is V(unknown)."
-  - This costs six requests for each node, two or three for each job, and about twenty more.
+  - This costs six requests for each node, one to three for each job, and about twenty more.
 extends_documentation_fragment:
   - pve.mobility.api
   - pve.mobility.attributes.info
@@ -46,6 +46,13 @@ options:
     description: Whether to estimate how many bytes would be lost, based on the last run.
     type: bool
     default: false
+  zfs_nodes:
+    description:
+      - The nodes that may be asked for their datasets, over SSH as root. Defaults to all that the inventory has. With
+        an empty list, copies are judged by the API alone.
+    type: list
+    elements: str
+    version_added: 1.3.0
   offsite:
     description:
       - Results of M(pve.mobility.zfs_info) with all snapshots, by host, for hosts outside the cluster that have copies
@@ -101,10 +108,17 @@ jobs:
       description:
         - V(ok), V(warn) (the copy is older than its schedule explains, or the guest cannot start on the target),
           V(pending) (the job is new and has not finished its first run), V(unknown) (something could not be read),
-          V(never) (there is no copy, or it lacks a disk), V(failing) (the last run failed) or V(crit) (the copy is too
-          old).
+          V(never) (there is no copy, or it lacks a disk), V(failing) (the last run failed, or the next one will) or
+          V(crit) (the copy is too old).
       type: str
       sample: ok
+    complete: {description: Whether the copy has all disks; null if that is unknown., type: bool, sample: true}
+    evidence:
+      description:
+        - What the verdict rests on, best first. V(datasets) of the target, read over SSH; its V(volumes) in the API;
+          the V(log) of the last run, which does not show what the target has lost since; or only the V(job).
+      type: str
+      sample: datasets
     missing:
       description: Disks missing from the copy, by their keys in the configuration.
       type: list
@@ -115,7 +129,7 @@ jobs:
       type: list
       elements: str
       sample: []
-    last_sync: {description: Unix time of the copy; 0 means never., type: int, sample: 1795402020}
+    last_sync: {description: Unix time of the last good run; 0 means never., type: int, sample: 1795402020}
     age_s: {description: Age of the copy in seconds., type: int, sample: 212}
     interval_s: {description: Longest interval of the schedule in seconds., type: int, sample: 900}
     lag_s: {description: Seconds by which the copy exceeds that interval., type: int, sample: 0}
@@ -153,6 +167,14 @@ jobs:
       description: Its last error.
       type: str
       sample: "command 'set -o pipefail && pvesm export' failed: exit code 255"
+    cause:
+      description: Why the job fails, or will fail at its next run; null if it works.
+      type: str
+      sample: "cannot receive incremental stream: out of space"
+    cure:
+      description: What to do about that.
+      type: str
+      sample: "free space in the pool on pve2, then run: ansible-playbook pve.mobility.replicate -e guest=104 …"
     next_sync: {description: Unix time of the next run; 0 if there will be none., type: int, sample: 1795402800}
     runs:
       description: The last known runs, twenty at most.
@@ -227,6 +249,7 @@ SPEC = spec(
     bytes={"type": "bool", "default": False},
     report={"type": "path"},
     offsite={"type": "dict"},
+    zfs_nodes={"type": "list", "elements": "str"},
 )
 
 

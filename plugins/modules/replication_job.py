@@ -17,18 +17,20 @@ description:
   - You can run the same task again after the guest has moved. A migration to a replica reverses the job, so nothing has
     to change. After a migration to another node, only missing jobs are created and superfluous ones removed.
   - A job is identified by its guest and target, not by its number.
-  - The last usable copy is only removed after a new one is complete. Failed copies and copies on offline nodes do not
-    count as usable.
+  - The last usable copy is only removed after a new one is complete. Copies that lack a disk, failed copies and copies
+    on offline nodes do not count as usable.
+  - A copy is judged by the datasets of its node if the inventory has that node, with SSH as root. Otherwise it is
+    judged by the volumes that the API lists, or by the log of the job. C(evidence) in RV(jobs) says which.
   - A new job is refused if the data of the guest cannot fit on its target. If space on either side only may get short,
-    there is a warning.
+    there is a warning. It is also refused if old volumes of the guest are in its way; see O(repair).
   - The module waits until a job is really removed. Proxmox VE first marks it, and the scheduler of the guest's node
     cleans up at the next full minute.
   - The task prints its progress, one line per step.
 notes:
   - "Privileges: C(VM.Audit) and C(VM.Replicate) on C(/vms/{vmid}). C(Datastore.Audit) on the storages of the disks, to
     check first whether they exist on the target. C(Sys.Audit) on C(/nodes/{node}) only helps with O(target), if another
-    user has migrated the guest to its replica."
-  - If nothing has to change, this costs four requests.
+    user has migrated the guest to its replica. The API only lists the volumes of a copy with C(VM.Config.Disk)."
+  - If nothing has to change and the task does not wait for copies, this costs four requests.
   - If the guest is migrating, the module waits for that before it changes jobs. Other locks of the guest do not matter.
   - Existing jobs to the given nodes are used, and only the settings you give are changed. If such a job is being
     removed, the removal is cancelled and its copy is kept.
@@ -58,6 +60,8 @@ options:
     description:
       - The nodes that should have the guest's data, including the one it is on.
       - With O(state=absent), the nodes whose jobs are removed.
+      - Without it and O(target), O(wait_for_sync), O(sync_now) and O(repair) apply to the enabled jobs that the guest
+        has.
     type: list
     elements: str
   target:
@@ -97,13 +101,33 @@ options:
     choices: [full, keep, force]
     default: full
   wait_for_sync:
-    description: Whether to wait until every given node has a complete copy. Existing copies are not created again.
+    description:
+      - Whether to wait until every given node has a copy of all disks. If a copy lacks a disk, its job is run now.
+      - Complete copies are not created again.
     type: bool
     default: false
   sync_now:
     description: Whether to run the jobs once now and wait for them. Runs start at full minutes.
     type: bool
     default: false
+  repair:
+    description:
+      - Whether to repair jobs that fail, and wait until every given node has a complete copy.
+      - Volumes on a target that have no snapshot in common with the original make each run fail. They are renamed to
+        C(kept-DATE-NAME), and the job sends these disks again. M(pve.mobility.status_info) lists what was kept.
+      - That needs the node of the guest and the target in the inventory, with SSH as root. It is refused unless the
+        guest's own disks exist, are readable and are on a pool without data errors, and the new copy fits.
+    type: bool
+    default: false
+    version_added: 1.3.0
+  discard:
+    description:
+      - The ID or name of the guest, to let O(repair) delete its old volumes instead of keeping them.
+      - After a restore from a backup, the old replica can hold the newest data. A volume with a hold or a clone is
+        always kept.
+    type: list
+    elements: str
+    version_added: 1.3.0
   wait:
     description:
       - Whether to wait for removals and copies. An old copy that is needed until a new one is complete is only removed
@@ -139,6 +163,11 @@ EXAMPLES = r"""
     target: pve2
     sync_now: true
 
+- name: Repair a job that fails with "No common base snapshot"
+  pve.mobility.replication_job:
+    guest: 104
+    repair: true
+
 - name: Remove all copies
   pve.mobility.replication_job:
     guest: 104
@@ -161,7 +190,8 @@ jobs:
   elements: dict
   sample:
     [{id: 104-0, source: pve1, target: pve2, schedule: "*/5", rate: 80.0, comment: databases, enabled: true, removing:
-    null, running: false, last_sync: 1795402020, age_s: 212, duration_s: 4.2, fail_count: 0, error: null}]
+    null, running: false, last_sync: 1795402020, age_s: 212, duration_s: 4.2, fail_count: 0, error: null, cause: null,
+    cure: null, complete: true, missing: [], evidence: datasets}]
 created:
   description: IDs of created jobs.
   returned: success
@@ -180,6 +210,17 @@ removed:
   type: list
   elements: str
   sample: []
+repaired:
+  description:
+    - The replicas that were repaired or, in check mode, would be. C(send) has the volumes that are sent in full, and
+      C(bytes) an estimate of their size.
+  returned: success
+  type: list
+  elements: dict
+  version_added: 1.3.0
+  sample:
+    [{guest: 104, label: 104 billing-db, job: 104-0, target: pve2, deleted: [], send: ["tank:vm-104-disk-0"], bytes:
+    2147483648, set_aside: [{dataset: tank/vm-104-disk-0, kept_as: tank/kept-20261123-062000-vm-104-disk-0}]}]
 warnings:
   description: Warnings, such as changes that must wait until a node is back.
   returned: when there are any
@@ -235,6 +276,8 @@ SPEC = spec(
     cleanup={"type": "str", "choices": ["full", "keep", "force"], "default": "full"},
     wait_for_sync={"type": "bool", "default": False},
     sync_now={"type": "bool", "default": False},
+    repair={"type": "bool", "default": False},
+    discard={"type": "list", "elements": "str"},
     wait={"type": "bool", "default": True},
     timeout={"type": "str", "default": "1h"},
     **FOLLOW,

@@ -20,13 +20,14 @@ description:
     is listed in RV(waiting). A later run removes it when the new copy is complete.
   - The HA manager does not know about replicas. For guests under HA, the module therefore proposes rules that keep them
     on the nodes with their data, and creates these on request. Nodes that a guest cannot be replicated to are left out.
+  - Jobs that fail are listed in RV(broken), with their cause and cure.
   - Jobs of guests that no rule matches are left alone.
 notes:
   - "Privileges: C(VM.Audit) and C(VM.Replicate) on the guests. C(Datastore.Audit) on the storages. C(Sys.Audit) on C(/)
     to read HA rules, and C(Sys.Console) on C(/) to create them."
-  - If nothing has to change, this costs three requests, and two more for HA. Guests that cannot be
-    replicated or have waiting jobs are checked each time, which costs one request for each guest and about two for each
-    node.
+  - If nothing has to change, this costs six requests, one for each node with replicated guests, and two more for HA.
+    Guests that cannot be replicated, or have waiting or failing jobs, are checked each time. That costs one request for
+    each guest and about two for each node.
 extends_documentation_fragment:
   - pve.mobility.api
   - pve.mobility.attributes
@@ -138,6 +139,23 @@ options:
     type: str
     choices: [ignore, propose, create]
     default: propose
+  repair:
+    description:
+      - Whether to repair jobs that fail and copies that lack a disk, as O(pve.mobility.replication_job#module:repair)
+        does. The jobs run side by side, and the module waits for them.
+    type: bool
+    default: false
+    version_added: 1.3.0
+  discard:
+    description: IDs or names of guests whose old volumes O(repair) deletes instead of keeping them.
+    type: list
+    elements: str
+    version_added: 1.3.0
+  timeout:
+    description: Maximum time in seconds that O(repair) waits for the copies; 0 means no limit. They then continue.
+    type: str
+    default: 1h
+    version_added: 1.3.0
 seealso:
   - module: pve.mobility.replication_job
   - module: pve.mobility.replication_info
@@ -207,6 +225,28 @@ cannot:
   sample:
     [{guest: 120, label: 120 files, node: pve1, target: null, why: "scsi1 of 120 files is on local-lvm (lvmthin), which
     cannot be replicated", remedy: "move it to ZFS or shared storage, or set replicate=0 for scsi1"}]
+replicated:
+  description: IDs of the guests that have all jobs of their rule, none of which is known to be without a copy.
+  returned: success
+  type: list
+  elements: int
+  version_added: 1.3.0
+  sample: [104]
+broken:
+  description: Jobs that fail, or that could not be repaired. C(has_copy) says whether the target still has a copy.
+  returned: success
+  type: list
+  elements: dict
+  version_added: 1.3.0
+  sample:
+    [{guest: 104, label: 104 billing-db, job: 104-0, target: pve2, has_copy: true, why: "Job 104-0 to pve2 fails: …"}]
+repaired:
+  description: The replicas that were repaired, as in RV(pve.mobility.replication_job#module:repaired).
+  returned: success
+  type: list
+  elements: dict
+  version_added: 1.3.0
+  sample: []
 failed_jobs:
   description: Jobs that could not be saved.
   returned: always
@@ -288,12 +328,15 @@ SPEC = spec(
     },
     report={"type": "path"},
     ha={"type": "str", "choices": ["ignore", "propose", "create"], "default": "propose"},
+    repair={"type": "bool", "default": False},
+    discard={"type": "list", "elements": "str"},
+    timeout={"type": "str", "default": "1h"},
 )
 
 
 def work(call: Call) -> dict[str, Any]:
     options = {**call.params, "rules": answered(call.session, call.params["rules"])}
-    return enforce(call.session, from_options(options), call.check)
+    return enforce(call.session, from_options(options), call.check, call.report)
 
 
 if __name__ == "__main__":

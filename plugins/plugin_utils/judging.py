@@ -10,9 +10,12 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
+from ..module_utils.api.session import Session
 from ..module_utils.execution.snapshot.collect import EVERYTHING
+from ..module_utils.execution.snapshot.replicas import with_evidence_for_plans, with_replica_evidence
 from ..module_utils.execution.zfs.encryption import is_encrypted
 from ..module_utils.inputs.files import read_document
+from ..module_utils.inputs.host_facts import zfs_by_node
 from ..module_utils.inputs.nodes import respell_nodes
 from ..module_utils.inputs.placement import renamed_in, with_verdicts
 from ..module_utils.inputs.storages import respell_storages
@@ -43,6 +46,8 @@ class JudgingAction(InventoryAction):
         may_connect = options.get("scope") != "cluster" or options.get("host_facts")
         if self._session is not None and may_connect:
             state = replace(state, encrypted=partial(is_encrypted, self._session))
+        if self._session is not None:
+            state = with_replicas(self._session, state, options)
         if renamed := renamed_in(options.get("placement"), state.guests):
             now = {guest.vmid: Identity(name=guest.name) for guest in state.guests}
             now |= {config.vmid: config.identity for config in state.guest_configs}
@@ -53,6 +58,15 @@ class JudgingAction(InventoryAction):
     @abstractmethod
     def judged(self, options: dict[str, Any], state: ClusterState) -> dict[str, Any]:
         """Return the result of the task."""
+
+
+def with_replicas(session: Session, state: ClusterState, options: Mapping[str, Any]) -> ClusterState:
+    """Add the evidence about replicas, which is not saved in a snapshot. An audit asks the shells that it was given."""
+    if options.get("scope") != "cluster":
+        return with_evidence_for_plans(session, state)
+    asked = [node for node, facts in zfs_by_node(options.get("host_facts") or ()).items() if "pools" in facts]
+    jobs = [job for job in state.replication_jobs if job.removing is None]
+    return with_replica_evidence(session, state, jobs, shells=asked)
 
 
 def _refuse_partial(state: ClusterState) -> None:

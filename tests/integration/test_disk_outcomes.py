@@ -39,7 +39,8 @@ def start(guests: dict[int, Any], **more: Any) -> Lab:
 
 def move(lab: Lab, *disks: str, storage: str = "ceph", guest: int = 100, **more: Any) -> dict[str, Any]:
     keys = () if disks == ("all",) else disks
-    return run(LabSession(lab), DiskRequest(str(guest), storage, keys, **{"timeout": 0.0, **more}))
+    with reading(session := LabSession(lab)):
+        return run(session, DiskRequest(str(guest), storage, keys, **{"timeout": 0.0, **more}))
 
 
 def refused(lab: Lab, *disks: str, **more: Any) -> str:

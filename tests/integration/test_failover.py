@@ -14,6 +14,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.failover im
 from ansible_collections.pve.mobility.plugins.module_utils.execution.replication import info as replication_info
 from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.read import read_guests
 from tests.conformance.client import Lab
+from tests.integration.by_token import token_for
 from tests.integration.inprocess import LabSession, reading
 from tests.integration.replicas import control
 
@@ -330,6 +331,9 @@ def test_a_run_in_progress_is_waited_for_until_it_says_what_it_sends() -> None:
         lab.advance(1.0)
     before = lab.now
     assert rows(look(lab, rpo=1800))[113]["ok"]
+    assert lab.now < before + 2, "the volumes on the target tell it at once"
+    auditor = LabSession(lab, auth=token_for(lab, "audit"))
+    assert rows(look(lab, auditor, rpo=1800))[113]["ok"]
     assert lab.now > before + 2
 
 

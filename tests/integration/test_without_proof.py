@@ -20,13 +20,14 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.remote.sett
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.in_progress import take_up
 from ansible_collections.pve.mobility.plugins.module_utils.execution.upgrade import lock_pool
 from tests.chaos.remote_operator import BACKUP, INCOMPLETE
-from tests.integration import drain_case, replicas
+from tests.integration import broken_replicas, drain_case, replicas
 from tests.integration import test_api_access as access
 from tests.integration import test_failover_drill as drills
 from tests.integration import test_fence as fencing
 from tests.integration import test_import_vm as imports
 from tests.integration import test_node_packages as updates
 from tests.integration.as_user import call
+from tests.integration.by_token import task
 from tests.integration.inprocess import LabSession
 from tests.integration.lab_host import LabHost
 from tests.integration.offsite_site import Site
@@ -133,6 +134,17 @@ def a_guest_loses_its_storage(proof):
     lab = alive({100: vm()})
     call(lab, "zfs_storage", {"storage": "tank", "state": "absent"})
     return "tank" not in {row["storage"] for row in lab.get("/storage")}
+
+
+@case("discard-old-replica")
+def the_replica_of_a_guest_on_a_failed_pool_is_destroyed(proof):
+    proof.answers("planning.replication.repair.RepairPlanner._objections_to_pools", ())
+    lab = broken_replicas.start()
+    broken_replicas.restore_from_backup(lab)
+    lab.cluster.storages.backing("tank", "pve1").health = "SUSPENDED"
+    replica = datasets(lab, "pve2")["vm-100-disk-0"]
+    task(lab, "replication_job", guest="db", repair=True, discard=["db"])
+    return all(disk is not replica for disk in datasets(lab, "pve2").values())
 
 
 @case("remove-replica")
@@ -242,7 +254,7 @@ def the_stream_of_a_healthy_node_is_killed(proof):
 
 @case("roll-back")
 def newer_data_of_a_replica_is_lost(proof):
-    proof.answers("planning.recovery.datasets.Dataset.beyond", 0)
+    proof.answers("model.datasets.Dataset.beyond", 0)
     lab = interrupted()
     recover(lab)
     return running(lab) == [(100, "pve2")] and kept(lab, "pve2") == []

@@ -18,8 +18,11 @@ BY_STEP = {
     "delete-moved-disk": {"checks/disks.py": "other_users", "execution/storage/prepare.py": "_same_volumes"},
     "remove-storage": {"execution/storage/zfs_storage.py": "_unseen"},
     "remove-replica": {
-        "execution/replication/job.py": "_refuse_last_copy",
-        "planning/replication/replica_set.py": "usable missing_for_removal",
+        "execution/replication/decide.py": "_refuse_last_copy",
+        "planning/replication/replica_set.py": "proven usable missing_for_removal",
+    },
+    "discard-old-replica": {
+        "planning/replication/repair.py": "_objections _objections_to_original _objections_to_pools _may_delete",
     },
     "restart": {"execution/node/restart.py": "require_no_guests require_no_processes _require_nothing_hidden restart"},
     "install": {

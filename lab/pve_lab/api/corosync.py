@@ -10,7 +10,7 @@ from typing import Any
 from pve_lab.control import BadOrder, Control, order, shell_command
 from pve_lab.errors import Die, Exit
 from pve_lab.http.router import Call, check, route
-from pve_lab.pve import votes
+from pve_lab.pve import parts, votes
 from pve_lab.pve.cluster import Cluster
 from pve_lab.pve.node import Node
 
@@ -80,6 +80,13 @@ def quorumtool(cluster: Cluster, node: Node, _words: list[str]) -> str:
     if not quorate:
         raise Exit(2, text)
     return text
+
+
+@shell_command("pvecm updatecerts")
+def update_certificates(cluster: Cluster, node: Node, _words: list[str]) -> None:
+    """It publishes the SSH host key of the node to the others (pve-cluster Cluster/Setup.pm:updatecerts_and_ssh)."""
+    cluster.check_quorum(node)
+    parts.set_state(cluster, node, "hostkey", "up")
 
 
 @shell_command("pvecm delnode")

@@ -212,14 +212,9 @@ def tail(lines: list[str], count: int = 10) -> list[str]:
     return [line for line in lines if line.strip()][-count:]
 
 
-_LEFT = re.compile(r"found stale volume copy '([^']+)' on node '([^']+)'")
-_IMPORTED = re.compile(r"(?:successfully imported|allocated target volume) '([^']+)'")
+_COPIED = re.compile(r"(?:found stale volume copy|successfully imported|allocated target volume) '([^']+)'")
 
 
-def leftovers(lines: list[str], target: str) -> list[str]:
-    """Volumes that a failed move says, or implies, it has left on the target: ``volid on node``."""
-    found = {f"{match[1]} on {match[2]}" for line in lines for match in _LEFT.finditer(line)}
-    failed = any("migration aborted" in line for line in lines)
-    if failed:
-        found |= {f"{match[1]} on {target}" for line in lines for match in _IMPORTED.finditer(line)}
-    return sorted(found)
+def copied_volumes(lines: list[str]) -> set[str]:
+    """Return the volumes that the log of a move names on its target. Replicas are among them."""
+    return {match[1] for line in lines for match in _COPIED.finditer(line)}

@@ -8,13 +8,13 @@ from collections.abc import Iterator
 
 from ..model.cluster import Guest
 from ..model.move import MoveFacts
+from ..model.replica import replicated_disks
 from ..model.state import ClusterState
 from ..model.storage import Storage
 from ..model.storage_types import ZFS
 from ..model.travel import Travel
 from .disks import DECRYPTED, ENCRYPTION_UNKNOWN
 from .finding import Finding, Kind, Severity
-from .replication import replicated
 
 REPLICA_DECRYPTED = Kind("replica-decrypted", Severity.WARN, "encrypt that dataset, or replicate to another node")
 
@@ -43,7 +43,7 @@ def by_move(move: MoveFacts) -> Iterator[Finding]:
 
 def by_replica(state: ClusterState, guest: Guest, target: str) -> Iterator[Finding]:
     """Report encrypted disks whose replica on the target is not encrypted, or would not be."""
-    for disk in replicated(state, guest.vmid):
+    for disk in replicated_disks(state, guest.vmid):
         name = str(disk.storage)
         volume = Travel(disk, state.storage(name), name, copied=True, replicated=True)
         before, after = _encryption(state, volume, guest.node, target)

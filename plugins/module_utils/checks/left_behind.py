@@ -71,7 +71,7 @@ def _failback(state: ClusterState, item: LeftBehind, guest: Guest) -> Iterator[F
 
 
 def _dataset(item: LeftBehind, *, seen: bool) -> Finding:
-    message = f"{item.dataset} on {item.node} holds data of guest {item.vmid} that a recovery has kept"
+    message = f"{item.dataset} on {item.node} holds data of guest {item.vmid} that a recovery or a repair has set aside"
     remedy = f"read what you need from it, then run there: zfs destroy -r {item.dataset}"
     if not seen:
         message += f", unless it was removed ({item.node} could not be asked by SSH)"

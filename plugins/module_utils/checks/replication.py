@@ -12,6 +12,8 @@ from ..model.disk import Disk, DiskKind
 from ..model.move import MoveFacts
 from ..model.propstring import natural
 from ..model.recovery import command, holder
+from ..model.replica import Replica, judge_replica
+from ..model.replica_failure import repair_command
 from ..model.replication import ReplicationJob
 from ..model.schedule import longest_gap
 from ..model.state import ClusterState
@@ -24,6 +26,7 @@ FULL_COPY = Kind("replica-full-copy", Severity.WARN, "move it to a replica")
 REMOVAL = Kind("replica-removal", Severity.BLOCK, "wait until the job has been removed")
 CANNOT = Kind("replica-impossible", Severity.BLOCK)
 FAILING = Kind("replica-failing", Severity.WARN)
+INCOMPLETE = Kind("replica-incomplete", Severity.WARN)
 NEVER = Kind("replica-never", Severity.WARN, "wait for the first run, or start it: pvesr schedule-now")
 STALE = Kind("replica-stale", Severity.WARN, "check the log of the job, and the other replication jobs of the node")
 DISABLED = Kind("replica-disabled", Severity.WARN, "enable the job, or remove it")
@@ -52,7 +55,8 @@ def target_is_replica(move: MoveFacts) -> Iterator[Finding]:
             yield _held(move.guest, job, Severity.BLOCK)
         else:
             yield from _impossible(move, job)
-            yield from health(move.guest, job, move.state.collected_at or 0, move.thresholds)
+            replica = judge_replica(move.state, job)
+            yield from health(move.guest, replica, move.state.collected_at or 0, move.thresholds)
             yield from drills(move.guest, job, move.state.guests_on(job.target))
     if move.replication and not to_target:
         yield _elsewhere(move)
@@ -124,17 +128,6 @@ def _held(guest: Guest, job: ReplicationJob, severity: Severity) -> Finding:
     )
 
 
-def replicated(state: ClusterState, vmid: int) -> list[Disk]:
-    """Return the disks that a replication job copies, including unused ones."""
-    config = state.config(vmid)
-    storages = {item.id for item in state.storages if item.type == ZFS and not item.shared}
-    return (
-        [disk for disk in config.disks if config.replicates(disk) and disk.storage in storages]
-        if config is not None
-        else []
-    )
-
-
 def _elsewhere(move: MoveFacts) -> Finding:
     known = sorted((job.target for job in move.replication if job.removing is None), key=natural)
     replicas = ", ".join(known)
@@ -159,8 +152,9 @@ def _elsewhere(move: MoveFacts) -> Finding:
     )
 
 
-def health(guest: Guest, job: ReplicationJob, now: int, thresholds: Thresholds) -> Iterator[Finding]:
+def health(guest: Guest, replica: Replica, now: int, thresholds: Thresholds) -> Iterator[Finding]:
     """Report problems of a job. :param now: Unix time by the cluster's clock, 0 if it is unknown."""
+    job = replica.job
     facts: dict[str, Any] = {"guest": guest.vmid, "node": job.target, "job": job.id}
     what = f"replication job {job.id} to {job.target}"
     if job.disabled and holder(job):
@@ -170,20 +164,22 @@ def health(guest: Guest, job: ReplicationJob, now: int, thresholds: Thresholds) 
         yield DISABLED.found(f"{what} of {guest.label} is disabled", **facts)
     if not job.seen:
         return
-    if job.fail_count:
+    if replica.failure is not None:
         times = "once" if job.fail_count == 1 else f"{job.fail_count} times in a row"
+        happened = f"has failed {times}" if job.fail_count else "will fail"
         yield FAILING.found(
-            f"{what} has failed {times}",
-            "check the log of the job and fix the error; a move there runs the job first, and fails with it",
+            f"{what} {happened}: {replica.failure.cause}",
+            replica.failure.cure,
             **facts,
             error=job.error,
             fail_count=job.fail_count,
         )
     if not job.last_sync:
         yield NEVER.found(f"{what} of {guest.label} has never completed a run", f"{NEVER.remedy} {job.id}", **facts)
+    if not job.last_sync or not replica.synced_at:
         return
     gap = interval(job, now)
-    age = now - job.last_sync
+    age = now - replica.synced_at
     if now and gap and not job.disabled and age > thresholds.replica_gaps * gap + job.duration:
         yield STALE.found(
             f"the replica of {guest.label} on {job.target} is {spell(age)} old, but schedule {job.schedule} requires"
@@ -191,6 +187,21 @@ def health(guest: Guest, job: ReplicationJob, now: int, thresholds: Thresholds) 
             **facts,
             age=age,
             interval=gap,
+        )
+
+
+def incomplete(guest: Guest, replica: Replica) -> Iterator[Finding]:
+    """Report a copy that lacks a disk although its job has run. A move does not mind: it runs the job first."""
+    if replica.missing and replica.job.last_sync:
+        keys = [disk.key for disk in replica.missing]
+        yield INCOMPLETE.found(
+            f"the replica of {guest.label} on {replica.node} lacks {', '.join(keys)}, so the guest cannot start there",
+            replica.failure.cure if replica.failure else f"run the job now: {repair_command(guest.vmid)}",
+            guest=guest.vmid,
+            node=replica.node,
+            job=replica.job.id,
+            keys=keys,
+            judged_by=replica.evidence.value,
         )
 
 

@@ -12,15 +12,17 @@ from ..model.cluster import Guest
 from ..model.disk import DiskKind, is_foreign, owner_of
 from ..model.grouped import grouped
 from ..model.ha_config import allowed_nodes
-from ..model.quantity import are, few, gib
+from ..model.quantity import are, few, gib, joined
+from ..model.replica import Replica, judge_replica, replicated_disks
+from ..model.replica_failure import repair_command
 from ..model.replication import ReplicationJob
 from ..model.state import ClusterState
 from ..model.travel import Route, travelling
 from ..model.zfs_facts import ZfsFacts
 from ..model.zfs_space import SpaceNeed
 from .encryption import by_replica
-from .finding import Finding, Kind, Severity
-from .replication import drills, exclusion, health, interval, paused, replicated, spell, unreplicable
+from .finding import Finding, Kind, Severity, finding
+from .replication import drills, exclusion, health, incomplete, interval, paused, spell, unreplicable
 from .scope import Scope
 from .space import needs, snapshots
 
@@ -44,6 +46,7 @@ UNUSED = Kind(
 )
 SKIPPED = Kind("replica-skipped", Severity.WARN, "put it on shared storage, or set replicate=0 if it needs no copy")
 CLONE = Kind("replica-clone", Severity.WARN)
+NO_BASE = "replica-no-base"
 NO_SPACE = Kind("replica-space", Severity.WARN, "free space on the target, or replicate to another node")
 _FULL = 0.8
 """Share of the time that the jobs of a node may use together."""
@@ -55,13 +58,18 @@ def jobs(scope: Scope) -> Iterator[Finding]:
         for job in scope.state.jobs_of(guest.vmid):
             if job.removing is None:
                 resting = paused(scope.state, guest, Severity.WARN)
-                yield from [resting] if resting else health(guest, job, scope.now, scope.thresholds)
+                replica = judge_replica(scope.state, job)
+                if resting is not None:
+                    yield resting
+                else:
+                    yield from health(guest, replica, scope.now, scope.thresholds)
+                    yield from incomplete(guest, replica)
                 yield from drills(guest, job, scope.state.guests_on(job.target))
                 yield from _pace(scope, guest, job)
                 yield from _volumes(scope, guest, job)
                 yield from _purpose(scope, guest, job)
                 yield from gaps(scope.state, guest, job, scope.state.replication_jobs)
-                if job.seen and not job.last_sync:
+                if replica.synced_at == 0 and not replica.blocking:
                     yield from first_copy(scope.state, guest, job.target, {})
 
 
@@ -81,8 +89,8 @@ def _pace(scope: Scope, guest: Guest, job: ReplicationJob) -> Iterator[Finding]:
 
 def _volumes(scope: Scope, guest: Guest, job: ReplicationJob) -> Iterator[Finding]:
     what = f"replication job {job.id} of {guest.label} to {job.target} cannot run"
-    for finding in (*unsupported(scope.state, guest), *missing_storages(scope.state, guest, job.target, scope.zfs)):
-        yield replace(finding, message=f"{what}: {finding.message}", evidence={"job": job.id, **finding.evidence})
+    for item in (*unsupported(scope.state, guest), *missing_storages(scope.state, guest, job.target, scope.zfs)):
+        yield replace(item, message=f"{what}: {item.message}", evidence={"job": job.id, **item.evidence})
 
 
 def gaps(state: ClusterState, guest: Guest, job: ReplicationJob, others: Sequence[ReplicationJob]) -> Iterator[Finding]:
@@ -112,6 +120,27 @@ def gaps(state: ClusterState, guest: Guest, job: ReplicationJob, others: Sequenc
                 )
 
 
+def old_volumes(guest: Guest, replica: Replica, replicas: Sequence[str]) -> Iterator[Finding]:
+    """Report volumes on the target of a new job that it would fail on: those of an earlier guest, disk or job.
+
+    :param replicas: all nodes that are to have the data of the guest.
+    """
+    volids = replica.blocking or replica.unverified
+    if not volids:
+        return
+    have = are(volids, "has", "have")
+    why = f"which {have} no snapshot in common with the original" if replica.blocking else "on which the job may fail"
+    yield finding(
+        Severity.BLOCK if replica.blocking else Severity.WARN,
+        NO_BASE,
+        f"{replica.node} already has {joined(volids)} of {guest.label}, {why}",
+        f"add repair: true, which sets such volumes aside (`{repair_command(guest.vmid, replicas)}`)",
+        guest=guest.vmid,
+        node=replica.node,
+        volids=list(volids),
+    )
+
+
 def first_copy(
     state: ClusterState, guest: Guest, target: str, taken: dict[tuple[str, str], SpaceNeed]
 ) -> Iterator[Finding]:
@@ -119,7 +148,7 @@ def first_copy(
 
     :param taken: what other new replicas need, by node and pool. This one is added unless that is certain.
     """
-    config, disks = state.config(guest.vmid), replicated(state, guest.vmid)
+    config, disks = state.config(guest.vmid), replicated_disks(state, guest.vmid)
     volumes = [
         replace(volume, replica=False)
         for volume in (travelling(state, config, target, {}) if config is not None else ())
@@ -181,12 +210,12 @@ def obstacles(state: ClusterState, guest: Guest, targets: Iterable[str]) -> list
             "HA may have recovered it to a node without its data; bring it back to the node that has it",
             guest=guest.vmid,
         )
-        for disk in replicated(state, guest.vmid)
+        for disk in replicated_disks(state, guest.vmid)
         if disk.volid in config.absent
     ]
     used = sorted({disk.storage for disk in config.disks if disk.storage and disk.kind is not DiskKind.CDROM})
     where = f" (they are on {', '.join(used)})" if used else ""
-    if not found and not replicated(state, guest.vmid) and all(map(state.storage, used)):
+    if not found and not replicated_disks(state, guest.vmid) and all(map(state.storage, used)):
         found = [
             UNSUPPORTED.found(
                 f"{guest.label} has no disk that can be replicated: none is on a ZFS storage{where}",
@@ -194,13 +223,13 @@ def obstacles(state: ClusterState, guest: Guest, targets: Iterable[str]) -> list
                 guest=guest.vmid,
             )
         ]
-    return found or [finding for target in targets for finding in missing_storages(state, guest, target, {})]
+    return found or [item for target in targets for item in missing_storages(state, guest, target, {})]
 
 
 def missing_storages(state: ClusterState, guest: Guest, target: str, zfs: Mapping[str, ZfsFacts]) -> Iterator[Finding]:
     """Report storages without which each replication run to the target fails. :param zfs: facts of nodes, if known."""
     node, facts = state.node(target), zfs.get(target)
-    used = {disk.storage for disk in replicated(state, guest.vmid)}
+    used = {disk.storage for disk in replicated_disks(state, guest.vmid)}
     for storage in (item for item in state.storages if item.id in used):
         name, pool = storage.id, storage.where or storage.id
         status = state.storage_on(name, target)

@@ -10,7 +10,8 @@ from ..model.disk import owner_of
 from ..model.quantity import few
 from ..model.storage import SeenVolume
 from ..model.storage_types import ZFS
-from ..model.strays import strays_among
+from ..model.strays import judge_disks
+from ..model.unused import Listings, VolumeUse, VolumeUsers, VolumeVerdict
 from .finding import Finding, Kind, Severity
 from .scope import Scope
 
@@ -18,41 +19,69 @@ LEFTOVER = Kind("volume-leftover", Severity.WARN)
 
 
 def strays(scope: Scope) -> Iterator[Finding]:
-    """When the whole cluster is checked. The API shows an auditor no disks, but the shells show those on ZFS."""
+    """Report unused disks when the whole cluster is checked.
+
+    The API shows an auditor no disks, but the shells show those on ZFS.
+    """
     state = scope.state
     if scope.only_nodes is not None or scope.only_guests is not None:
         return
-    unknown, listed = [], list(state.strays)
+    listings = _listings_of_shells(scope)
+    mountpoints = {(node, name): path for node, facts in scope.zfs.items() for name, path in facts.mountpoints.items()}
+    from_api = [volume for volume in state.strays if (volume.node, _storage_of(volume)) not in listings]
+    from_shells = [
+        SeenVolume(node, f"{storage}:{name}") for (node, storage), names in listings.items() for name in names
+    ]
+    verdicts = [
+        *judge_disks(VolumeUsers(state, mountpoints=mountpoints), from_api),
+        *judge_disks(VolumeUsers(state, listings, mountpoints), from_shells),
+    ]
+    unknown = set()
+    for verdict in verdicts:
+        if verdict.use is VolumeUse.UNUSED:
+            yield _found(scope, verdict)
+        elif verdict.use is VolumeUse.MAYBE_SAME:
+            unknown.add(_storage_of(verdict.volume))
     for storage in filter(None, map(state.storage, state.unsearched)):
-        nodes = {node.name for node in state.nodes if node.online and storage.on(node.name)}
-        asked = nodes & scope.zfs.keys() if storage.type == ZFS else set()
-        for node in asked:
-            paths = (dataset.rpartition("/") for dataset in scope.zfs[node].datasets)
-            listed += [
-                SeenVolume(node, f"{storage.id}:{name}") for parent, _slash, name in paths if parent == storage.where
-            ]
-        if asked != nodes:
-            unknown.append(storage.id)
-    for volume in strays_among(state, listed):
-        yield _found(scope, volume)
+        nodes = (node.name for node in state.nodes if node.online and storage.on(node.name))
+        if any((node, storage.id) not in listings for node in nodes):
+            unknown.add(storage.id)
     if unknown:
         yield LEFTOVER.found(
-            f"it is unknown whether moves have left disks on {few(unknown)}, whose volumes could not be listed",
-            "use a token with VM.Config.Disk on /vms, or for ZFS, put the nodes into the group pve_nodes",
+            f"it is unknown whether moves have left disks on {few(sorted(unknown))}, whose volumes could not be listed,"
+            " or not be told from disks in use",
+            "use a token with VM.Config.Disk on /vms, or for ZFS, put the nodes into the group pve_nodes; a storage"
+            " that is the same on all nodes needs the mark shared",
             severity=Severity.INFO,
-            storages=unknown,
+            storages=sorted(unknown),
         )
 
 
-def _found(scope: Scope, volume: SeenVolume) -> Finding:
+def _listings_of_shells(scope: Scope) -> Listings:
+    """Return the volumes of the ZFS storages that the API has left unknown, on the nodes whose shell was asked."""
+    listings = {}
+    for storage in filter(None, map(scope.state.storage, scope.state.unsearched)):
+        for node, facts in scope.zfs.items():
+            if storage.type == ZFS and storage.on(node):
+                paths = (dataset.rpartition("/") for dataset in facts.datasets)
+                listings[node, storage.id] = {name for parent, _slash, name in paths if parent == storage.where}
+    return listings
+
+
+def _storage_of(volume: SeenVolume) -> str:
+    return volume.volid.partition(":")[0]
+
+
+def _found(scope: Scope, verdict: VolumeVerdict) -> Finding:
+    volume = verdict.volume
     vmid = owner_of(volume.volid) or 0
     guest = scope.state.guest(vmid)
     whose = f"{guest.label} on {guest.node} does not use it" if guest else f"no guest {vmid} is known"
     return LEFTOVER.found(
         f"{volume.volid} on {volume.node} is left over: {whose}, and no replication job writes to it",
-        f"make sure that nobody needs its data, then run on {volume.node}: pvesm free {volume.volid}",
+        f"make sure that nobody needs its data, then run on {volume.node}: {verdict.delete_command}",
         guest=guest.vmid if guest else None,
         node=volume.node,
-        storage=volume.volid.partition(":")[0],
+        storage=_storage_of(volume),
         volid=volume.volid,
     )

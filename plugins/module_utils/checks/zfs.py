@@ -7,11 +7,12 @@ These checks need the results of ``zfs_info`` (docs/proxmox-ve.md §6.7, §13).
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import shlex
+from collections.abc import Iterator, Mapping
 
 from ..model.cluster import Guest
 from ..model.grouped import grouped
-from ..model.quantity import count
+from ..model.quantity import count, few, gib
 from ..model.zfs_facts import ForeignSnapshot, ZfsFacts
 from ..model.zfs_owner import Owner
 from .finding import Finding, Kind, Severity
@@ -29,6 +30,7 @@ REPLICA_SNAPSHOTS = Kind(
 )
 HOLDS = Kind("zfs-hold", Severity.WARN, "release the hold (zfs release), and find out which tool set it")
 LEFTOVER = Kind("zfs-leftover", Severity.WARN, "make sure that no move is in progress, and destroy the snapshot")
+REMOVED_JOB = Kind("zfs-removed-job", Severity.WARN)
 TOOLS = Kind("zfs-tools", Severity.WARN, "exclude the datasets of replicated guests in the configuration of the tool")
 POOL = Kind("zfs-pool-health", Severity.WARN, "check zpool status, and replace failed devices first")
 FULL = Kind("zfs-pool-full", Severity.WARN, "free space, move guests away, or add disks to the pool")
@@ -46,6 +48,7 @@ def zfs(scope: Scope) -> Iterator[Finding]:
             continue
         yield from _pools(node.name, facts)
         yield from _tools(scope, node.name, facts)
+        yield from _of_removed_jobs(scope, node.name, guests)
         by_guest = grouped((item.vmid, item) for item in facts.snapshots if item.vmid in guests)
         for vmid, found in sorted(by_guest.items()):
             yield from _guest(scope, guests[vmid], node.name, found)
@@ -99,6 +102,52 @@ def _is_offsite(scope: Scope, guest: Guest, node: str, snapshot: ForeignSnapshot
     return any((str(guest.vmid), job) in facts.zsync_jobs for facts in scope.zfs.values())
 
 
+def _taken_on_replica(scope: Scope, guest: Guest, node: str, snapshots: list[ForeignSnapshot]) -> list[ForeignSnapshot]:
+    """Leave out those that replication has brought from the original, which may have deleted them since.
+
+    A run destroys all others, so one that is older than the last run came with it.
+    """
+    original = scope.zfs.get(guest.node)
+    brought = {(item.dataset, item.name) for item in original.snapshots if item.vmid == guest.vmid} if original else ()
+    last_sync = max(job.last_sync for job in scope.state.jobs_of(guest.vmid) if job.target == node)
+    return [
+        item
+        for item in snapshots
+        if (item.dataset, item.name) not in brought and (item.creation is None or item.creation > last_sync)
+    ]
+
+
+def _of_removed_jobs(scope: Scope, node: str, guests: Mapping[int, Guest]) -> Iterator[Finding]:
+    """Report replication snapshots that no job will delete. Each holds all data that has changed since it was taken."""
+    state = scope.state
+    if not state.knows("replication", node):
+        return
+    datasets = state.replica_evidence.datasets.get(node, {}).values()
+    for vmid, disks in grouped((dataset.owner or 0, dataset) for dataset in datasets).items():
+        guest, jobs = guests.get(vmid), state.jobs_of(vmid)
+        # A job that has not run yet may continue from such a snapshot.
+        if guest is None or guest.node != node or not all(job.last_sync and not job.fail_count for job in jobs):
+            continue
+        own = tuple(f"__replicate_{job.id}_" for job in jobs)
+        left = {
+            f"{disk.name}@{snapshot.name}": snapshot.used
+            for disk in disks
+            for snapshot in disk.snapshots
+            if snapshot.time and not snapshot.name.startswith(own)
+        }
+        if left:
+            commands = " && ".join(f"zfs destroy {shlex.quote(name)}" for name in left)
+            yield REMOVED_JOB.found(
+                f"{guest.label} has {count(len(left), 'snapshot')} of a removed replication job on {node}, with"
+                f" {gib(sum(left.values()))} of old data ({few(list(left), 2)})",
+                f"run on {node}: {commands}",
+                guest=vmid,
+                node=node,
+                snapshots=list(left),
+                bytes=sum(left.values()),
+            )
+
+
 def _guest(scope: Scope, guest: Guest, node: str, snapshots: list[ForeignSnapshot]) -> Iterator[Finding]:
     replica = any(job.target == node and job.removing is None for job in scope.state.jobs_of(guest.vmid))
     config = scope.state.config(guest.vmid)
@@ -109,6 +158,8 @@ def _guest(scope: Scope, guest: Guest, node: str, snapshots: list[ForeignSnapsho
         for item in snapshots
         if item.owner in _FOREIGN and item.name not in own and not _is_offsite(scope, guest, node, item)
     ]
+    if replica:
+        foreign = _taken_on_replica(scope, guest, node, foreign)
     if foreign and (replica or node == guest.node):
         kind = REPLICA_SNAPSHOTS if replica else SOURCE_SNAPSHOTS
         owners = sorted({item.owner for item in foreign})

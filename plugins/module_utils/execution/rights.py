@@ -34,6 +34,13 @@ class Rights:
         granted = self._on(path)
         return any(privilege in granted for privilege in privileges)
 
+    def sees_volumes(self, storage: str, vmid: int) -> bool:
+        """Whether the content of a storage includes the disks of a guest. The API leaves them out in silence."""
+        path = f"/storage/{storage}"
+        if self.may(path, "Datastore.Allocate"):
+            return True
+        return self.may(path, "Datastore.Audit") and self.may(f"/vms/{vmid}", "VM.Config.Disk")
+
     def lacking(self, path: str, *privileges: str) -> str | None:
         """Return where none of the privileges is granted: the path, or a path below it with an entry of its own.
 

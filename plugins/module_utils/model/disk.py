@@ -89,6 +89,11 @@ def owner_of(volid: str) -> int | None:
     return int(match[1] or match[2]) if match else None
 
 
+def volume_name(volid: str) -> str:
+    """Return the name of a volume without its storage, its folder or the base of a linked clone."""
+    return volid.partition(":")[2].rpartition("/")[2]
+
+
 def is_foreign(volid: str, vmid: int) -> bool:
     """Return whether a volume belongs to another VMID, as those of Kubernetes storage drivers do."""
     return owner_of(volid) not in (None, vmid)

@@ -18,6 +18,8 @@ from .record import REMINDER, RecordFlag, WorkRecord
 from .recovery import KIND
 
 GUEST, DATASET, FAILBACK, SOURCE = "guest", "dataset", "failback", "source"
+MOST_REMINDERS = 500
+"""Entries that fit into the record beside other work. The audit finds more on the nodes."""
 LIST_DATASETS = ("zfs", "list", "-H", "-o", "name")
 _KEPT = re.compile(r"[A-Za-z][\w.:/-]*/kept-\d{8}-\d{6}-(?:vm|base|subvol|basevol)-(\d{1,9})-[\w.-]+", re.ASCII)
 _SUBJECT = re.compile(r"([A-Za-z0-9][A-Za-z0-9-]*) (\S+)")
@@ -38,7 +40,7 @@ class LeftBehind:
 
 
 def kept_datasets(node: str, names: Iterable[str]) -> list[LeftBehind]:
-    """Return those of the datasets that a recovery has set aside."""
+    """Return those of the datasets that a recovery or a repair has set aside."""
     return [
         LeftBehind(DATASET, int(match[1]), node, dataset=name) for name in names if (match := _KEPT.fullmatch(name))
     ]

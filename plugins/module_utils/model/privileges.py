@@ -300,7 +300,9 @@ FEATURES: dict[str, tuple[str, ...]] = {
     "drain": ("drain", *_MOVE, "cluster_info", "record"),
     "maintenance": ("node_maintenance", "node_maintenance.api"),
     "drain_storage": ("drain_storage", "pools.read", *_MOVE_DISK),
-    "replication": ("replication_job", "replication_policy", "replication_policy.ha", "replication_info", "pools.read"),
+    "replication": (
+        "replication_job", "replication_policy", "replication_policy.ha", "replication_info", "pools.read", "record",
+    ),
     "drill": ("failover_drill", "failover_drill.agent", "failover_drill.proof", "pools.read"),
     "recovery": ("recover_node", "recover_node.replicas", "recover_node.returned", "record", "pools.read"),
     "import": ("import_vm", "import_vm.esxi", "import_vm.start", "import_vm.proof", "import_wave", "record"),

@@ -28,6 +28,7 @@ from .offsite import OffsitePlace
 from .options import ClusterOptions
 from .record import WorkSummary
 from .release import GUEST_IDENTITY, parse_version
+from .replica_evidence import ReplicaEvidence
 from .replication import ReplicationJob
 from .running import RunningTask, RunningVm
 from .storage import SeenVolume, Storage, StorageStatus
@@ -153,6 +154,7 @@ class ClusterState:
     :ivar strays: disks that nothing uses. Only ``cluster_info`` looks for them.
     :ivar unsearched: storages on which it could not.
     :ivar encrypted: answers on demand, because each node costs a login by SSH. A saved snapshot does not know it.
+    :ivar replica_evidence: what :func:`replica.judge_replica` judges. A saved snapshot does not have it.
     :ivar running: of VMs whose machine version may matter, see ``execution/collect.py``.
     """
 
@@ -193,6 +195,7 @@ class ClusterState:
     history: tuple[ObservedMove, ...] = ()
     unknown: tuple[Unknown, ...] = ()
     encrypted: Encrypted = field(default=_nobody_knows, compare=False, repr=False, metadata=UNSAVED)
+    replica_evidence: ReplicaEvidence = field(default=ReplicaEvidence(), compare=False, repr=False, metadata=UNSAVED)
 
     def knows(self, part: str, node: str | None = None) -> bool:
         """Whether a part was read, or something within it (``node_facts.packages``), on a node if one is given.

@@ -19,6 +19,7 @@ class StorageType:
 
     :ivar built_in: it comes with Proxmox VE, so it is known how it names volumes.
     :ivar shared: whatever its definition says. :ivar mounted: under ``/mnt/pve``, unless its definition has a path.
+    :ivar node_local: no two nodes can have it at the same time, so it cannot be shared without that mark.
     :ivar located: its definition says where the volumes are. :ivar files: volumes are files.
     :ivar formats: what a volume can be.
     :ivar thin: whether a volume takes only what is written, or which option decides.
@@ -33,6 +34,7 @@ class StorageType:
     built_in: bool = True
     shared: bool = False
     mounted: bool = False
+    node_local: bool = False
     located: bool = False
     files: bool = False
     formats: frozenset[str] = frozenset({"raw"})
@@ -60,9 +62,10 @@ TYPES: dict[str, StorageType] = {
     "glusterfs": replace(_SHARE, exports_containers=False),
     "cephfs": replace(_SHARE, exports_containers=False, formats=frozenset({"raw"})),
     "lvm": replace(_BLOCKS, movable=True, thin="never", io_uring_trouble=True, rounds_up=True),
-    "lvmthin": replace(_BLOCKS, movable=True, filled_by_mirror=True, rounds_up=True),
+    "lvmthin": replace(_BLOCKS, node_local=True, movable=True, filled_by_mirror=True, rounds_up=True),
     "rbd": replace(_BLOCKS, shared=True),
     ZFS: StorageType(
+        node_local=True,
         located=True,
         movable=True,
         thin="sparse",

@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 
 from .disk import Disk, DiskKind
 from .guest_config import GuestConfig
+from .replica import judge_replica
 from .state import ClusterState
 from .storage import Storage
 from .storage_types import ZFS
@@ -100,7 +101,7 @@ def travelling(
 ) -> tuple[Travel, ...]:
     """Volumes of a guest on their way to ``target``; media, bind mounts and devices are not among them."""
     jobs = [job for job in state.jobs_of(config.vmid) if job.target == target and not job.removing]
-    synced = any(job.last_sync for job in jobs)
+    replica = judge_replica(state, jobs[0]) if jobs else None
     found = []
     for disk in config.all_disks:
         if disk.storage is None or disk.kind in (DiskKind.CDROM, DiskKind.BIND, DiskKind.DEVICE):
@@ -117,7 +118,7 @@ def travelling(
                 storage=storage,
                 to=to,
                 copied=local,
-                replica=replicated and synced,
+                replica=replicated and replica is not None and replica.has(disk),
                 replicated=replicated,
                 used=config.used.get(disk.key),
                 snapshots=bool(config.snapshots_of(disk)),

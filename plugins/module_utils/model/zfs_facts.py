@@ -16,13 +16,17 @@ from .streams import StreamReceiver, reported_receivers
 
 @dataclass(frozen=True, slots=True)
 class ForeignSnapshot:
-    """A snapshot that Proxmox VE did not make. ``vmid`` None: not of a guest's volume."""
+    """A snapshot that Proxmox VE did not make. ``vmid`` None: not of a guest's volume.
+
+    :ivar creation: Unix time; None if it is unknown.
+    """
 
     dataset: str
     name: str
     owner: str = "unknown"
     held: bool = False
     vmid: int | None = None
+    creation: int | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,6 +36,7 @@ class ZfsFacts:
     :ivar zsync_jobs: source (a guest or a dataset) and name of each job of pve-zsync.
     :ivar datasets: all names. :ivar errors: of the pools that have some, whatever their health.
     :ivar taken: per cent of each pool that data and reservations take. :ivar filled: per cent that data takes.
+    :ivar mountpoints: by dataset, of those that have one.
     """
 
     pools: Mapping[str, str]
@@ -43,6 +48,7 @@ class ZfsFacts:
     errors: Mapping[str, str] = field(default_factory=dict)
     taken: Mapping[str, int] = field(default_factory=dict)
     filled: Mapping[str, int] = field(default_factory=dict)
+    mountpoints: Mapping[str, str] = field(default_factory=dict)
 
 
 def pool_errors(result: Mapping[str, Any]) -> dict[str, str]:
@@ -80,4 +86,9 @@ def zfs_facts(result: Mapping[str, Any]) -> ZfsFacts:
         errors=pool_errors(result),
         taken=_taken(result),
         filled={str(row["name"]): int(row.get("capacity") or 0) for row in result.get("pools") or ()},
+        mountpoints={
+            str(row["name"]): str(row["mountpoint"])
+            for row in result.get("datasets") or ()
+            if str(row.get("mountpoint")).startswith("/")
+        },
     )

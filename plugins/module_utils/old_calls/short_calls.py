@@ -87,9 +87,9 @@ def _with_handle(kind: str, work: Work, call: Call) -> dict[str, Any]:
 
 def _is_awaited(job: Mapping[str, Any], params: Mapping[str, Any]) -> bool:
     superfluous = params["state"] == "present" and job["target"] not in (params["replicas"] or [job["target"]])
-    return bool(
-        job["removing"] or superfluous or params["sync_now"] or (params["wait_for_sync"] and not job["last_sync"])
-    )
+    incomplete = not job["last_sync"] or job["complete"] is False
+    awaits_copy = (params["wait_for_sync"] and incomplete) or (params["repair"] and (incomplete or job["cause"]))
+    return bool(job["removing"] or superfluous or params["sync_now"] or awaits_copy)
 
 
 def _short_call(kind: str, work: Work, call: Call) -> dict[str, Any]:

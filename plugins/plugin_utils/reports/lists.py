@@ -46,7 +46,7 @@ def write_policy(path: str, result: Mapping[str, Any]) -> None:
     guests = [
         {**row, "schedules": [f"{node}: {schedule}" for node, schedule in row["schedules"].items()]}
         for row in result.get("guests") or ()
-        if row["schedules"]
+        if row["vmid"] in result.get("replicated", ())
     ]
     ha = result.get("ha") or {}
     jobs = ", ".join(f"{len(result.get(key) or ())} {key}" for key in ("created", "updated", "removed"))
@@ -56,6 +56,8 @@ def write_policy(path: str, result: Mapping[str, Any]) -> None:
         f"Replication jobs: {jobs}.",
         {
             "Failed": (("job", "msg"), result.get("failed_jobs")),
+            "Broken": (("label", "job", "target", "why"), result.get("broken")),
+            "Repaired": (("label", "job", "target", "send"), result.get("repaired")),
             "Cannot be replicated": (("label", "node", "target", "why", "remedy"), result.get("cannot")),
             "Replicated": (("vmid", "name", "rule", "replicas", "schedules"), guests),
             "HA rules": (("rule", "resources", "nodes"), ha.get("proposals")),
@@ -79,7 +81,9 @@ def write_copies(path: str, result: Mapping[str, Any]) -> None:
             "from": job["source"],
             "to": job["target"],
             "age": _age(job),
-            "notes": "; ".join(filter(None, ["" if job["enabled"] else "disabled", *job["problems"], job["error"]])),
+            "notes": "; ".join(
+                filter(None, ["" if job["enabled"] else "disabled", *job["problems"], job["cause"], job["cure"]])
+            ),
         }
         for job in jobs
     ]

@@ -80,9 +80,25 @@ argument_specs:
         choices: [ignore, propose, create]
         default: propose
       replication_require_all:
-        description: Whether to fail at the end if a guest cannot be replicated according to the policy.
+        description: >-
+          Whether to fail at the end if a guest cannot be replicated as the policy says, or its failing job has no copy.
         type: bool
         default: false
+      replication_repair:
+        description: >-
+          Whether to repair jobs that fail and copies that lack a disk, and wait for them. Old volumes that are in the
+          way of a job are set aside, which needs its two nodes in the inventory, with SSH as root.
+        type: bool
+        default: false
+      replication_discard:
+        description: IDs or names of guests whose old volumes a repair deletes instead of keeping them.
+        type: list
+        elements: str
+        default: []
+      replication_timeout:
+        description: Maximum time that a repair waits for the copies; 0 means no limit.
+        type: str
+        default: 1h
       replication_report:
         description: Report file on the controller, C(.html), C(.md) or C(.json).
         type: path

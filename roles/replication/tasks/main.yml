@@ -7,6 +7,9 @@
   pve.mobility.replication_policy:
     rules: "{{ replication_rules }}"
     ha: "{{ replication_ha }}"
+    repair: "{{ replication_repair }}"
+    discard: "{{ replication_discard }}"
+    timeout: "{{ replication_timeout }}"
     report: "{{ replication_report or omit }}"
   register: replication_run
   vars: {replication_quiet: true}
@@ -26,13 +29,21 @@
     fail_msg: "{{ replication_run.msg | default('') }}"
     quiet: true
 
+- name: Make sure that the repair has worked
+  ansible.builtin.assert:
+    that: replication_result.broken | length == 0
+    fail_msg: Not all replicas could be repaired. The reasons are shown above.
+    quiet: true
+  when: replication_repair
+
 - name: Make sure that every guest is replicated
   ansible.builtin.assert:
-    that: replication_result.cannot | length == 0
+    that: replication_labels | length == 0
     fail_msg: >-
       {{ replication_labels[:10] | join(', ') }}{{ ' and ' ~ (replication_labels | length - 10) ~ ' more'
       if replication_labels | length > 10 }} cannot be replicated as the policy says. The reasons are shown above.
     quiet: true
   vars:
-    replication_labels: "{{ replication_result.cannot | map(attribute='label') | unique }}"
+    replication_uncopied: "{{ replication_result.broken | rejectattr('has_copy') }}"
+    replication_labels: "{{ (replication_result.cannot + replication_uncopied) | map(attribute='label') | unique }}"
   when: replication_require_all

@@ -180,7 +180,7 @@ argument_specs:
         description:
           - Checks of M(pve.mobility.cluster_ready) whose problems are ignored, such as V(replication) or V(storages), or single checks of
             Ceph, such as V(POOL_NEARFULL). V(guests) accepts that guests that ran before a round no longer run.
-          - V(links), V(ports), V(multipath) and V(pools) accept that a node comes back with fewer of them, and V(dkms) that its next
+          - V(links), V(ports), V(multipath), V(pools) and V(keys) (of ZFS) accept that a node comes back with fewer of them, and V(dkms) that its next
             kernel lacks modules. V(ports:bond0) or V(dkms:nvidia) accepts that for one.
           - V(nodes:spare) accepts that the node C(spare) is off.
           - V(pve8to9:WORD) accepts the failures and boot loader warnings of C(pve8to9) that contain the word.

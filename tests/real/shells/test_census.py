@@ -9,6 +9,7 @@ from tests.real.shells.census import Command, commands
 
 ADVICE = {
     "execution/node/health.py": ("corosync-cfgtool -s", "ip link"),
+    "execution/node/keys.py": ("zfs get keystatus",),
     "execution/recovery/backups.py": ("mv ", "pct restore", "pvesr disable"),
     "execution/recovery/keys.py": ("zfs load-key",),
     "execution/recovery/old_disks.py": ("zfs load-key",),
@@ -16,10 +17,12 @@ ADVICE = {
     "execution/recovery/starts.py": ("zfs load-key",),
     "execution/upgrade/effect.py": ("systemctl restart",),
     "execution/upgrade/service.py": ("ceph osd unset",),
+    "model/datasets.py": ("zfs release",),
     "model/left_behind.py": ("ha-manager ",),
+    "model/replica_failure.py": ("zfs load-key",),
     "model/streams.py": ("pkill ",),
     "model/unknown.py": ("pvesm status",),
-    "planning/recovery/datasets.py": ("zfs release",),
+    "model/unused.py": ("pvesm free",),
     "planning/recovery/leftovers.py": ("ceph ", "ha-manager ", "pvecm ", "pvesh ", "pvesr "),
 }
 """By file, the beginnings of commands that are only printed, for the operator to type."""

@@ -75,3 +75,16 @@ def test_a_new_storage_id_reaches_the_snapshots_and_a_copy_is_checked_for_encryp
     cluster.play("move_disk", "--check", guest=101, disk="all", storage="nas")
     cluster.play("apply", zfs_storage_standard={"vmdata": {"pool": "tank"}}, allow="moves,stops,removals")
     assert lab.cluster.fs.read("nodes/pve1/qemu-server/100.conf").count("scsi0: vmdata:vm-100-disk-0") == 2
+
+
+def test_a_repair_sets_one_volume_aside_and_deletes_another(start):
+    lab = alive({100: vm(), 200: CONTAINER}, nodes=["pve1", "pve2"])
+    for name, disk in datasets(lab, "pve2").items():
+        sh(lab, "pve2", f"zfs destroy tank/{name}@{disk.snapshots[-1].name}")
+    sh(lab, "pve2", "zfs set refreservation=1G tank/vm-100-disk-0")
+    cluster = start(lab)
+    assert "is kept as tank/kept-" in cluster.play("replicate", guest="100", repair=True)
+    cluster.play("replicate", guest="200", repair=True, discard="200")
+    (kept,) = (name for name in datasets(lab, "pve2") if name.startswith("kept-"))
+    assert kept.endswith("vm-100-disk-0")
+    assert all(disk.snapshots for name, disk in datasets(lab, "pve2").items() if name != kept)

@@ -17,6 +17,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.backup import B
 from ansible_collections.pve.mobility.plugins.module_utils.model.ha_config import HaRule
 from ansible_collections.pve.mobility.plugins.module_utils.model.move import MoveFacts
 from ansible_collections.pve.mobility.plugins.module_utils.model.options import ClusterOptions
+from ansible_collections.pve.mobility.plugins.module_utils.model.replica_evidence import ReplicaEvidence
 from ansible_collections.pve.mobility.plugins.module_utils.model.replication import ReplicationJob
 from ansible_collections.pve.mobility.plugins.module_utils.model.storage import Storage, StorageStatus
 from ansible_collections.pve.mobility.plugins.module_utils.model.zfs_facts import ZfsFacts
@@ -66,7 +67,15 @@ def beside(name: str, node: str) -> Scope:
     return replace(known, state=replace(known.state, guests=(*known.state.guests, other)))
 
 
+def with_listing(*names: str) -> Scope:
+    """A job to pve2, on which the API lists these volumes."""
+    known = with_jobs(job())
+    evidence = ReplicaEvidence(volumes={("pve2", "tank"): frozenset(names)})
+    return replace(known, state=replace(known.state, replica_evidence=evidence))
+
+
 FIXTURES = [
+    Fixture("replica-incomplete", with_listing, lambda: with_listing("vm-104-disk-0")),
     Fixture(
         "replica-space",
         lambda: with_jobs(job(last_sync=0), storage_status=(status("tank", "pve2", 4 * 2**30),)),

@@ -40,4 +40,6 @@ def test_what_the_api_hides_is_read_from_zfs_or_unknown():
     assert [item.severity.value for item in strays(Scope(state))] == ["info"]
     zfs = {node.name: ZfsFacts({}) for node in state.nodes}
     zfs["pve2"] = ZfsFacts({}, datasets=(f"{state.storage('tank').where}/vm-104-disk-0",))
+    assert list(strays(Scope(state, zfs=zfs))) == [], "the node of the guest lacks the disk, so this is its only copy"
+    zfs["pve1"] = zfs["pve2"]
     assert [(item.severity.value, item.node) for item in strays(Scope(state, zfs=zfs))] == [("warn", "pve2")]

@@ -13,7 +13,9 @@ from typing import Any
 from ansible_collections.pve.mobility.plugins.module_utils.checks.judge import judge_scope
 from ansible_collections.pve.mobility.plugins.module_utils.checks.scope import Scope
 from ansible_collections.pve.mobility.plugins.module_utils.execution.zfs.output import number, pools
+from ansible_collections.pve.mobility.plugins.module_utils.model.datasets import Dataset, DatasetSnapshot
 from ansible_collections.pve.mobility.plugins.module_utils.model.guest_config import snapshot_disks
+from ansible_collections.pve.mobility.plugins.module_utils.model.replica_evidence import ReplicaEvidence
 from ansible_collections.pve.mobility.plugins.module_utils.model.zfs_facts import ForeignSnapshot, ZfsFacts, zfs_facts
 
 from .fixtures import Fixture, ids
@@ -66,7 +68,31 @@ def reserved() -> Scope:
     return recorded("pool-states-more.json", "draid; old features with a checkpoint; full by reservation", "")
 
 
+def with_snapshot_of(job_id: str, **state: Any) -> Scope:
+    """The original has a replication snapshot of that job."""
+    known = told("pve1", **state)
+    dataset = Dataset(DATASET, (DatasetSnapshot(f"__replicate_{job_id}_1778000000__", 1, used=3 * 2**30),))
+    evidence = ReplicaEvidence(datasets={"pve1": {DATASET: dataset}})
+    return replace(known, state=replace(known.state, replica_evidence=evidence))
+
+
+def taken(seconds_after_run: int) -> Scope:
+    return told("pve2", replace(DAILY, creation=job().last_sync + seconds_after_run), **REPLICATED)
+
+
+def test_the_snapshot_of_a_removed_job_is_named_with_its_size() -> None:
+    (found,) = (item for item in judge_scope(with_snapshot_of("104-7")) if item.id == "zfs-removed-job")
+    assert "3 GiB of old data" in found.message
+
+
 FIXTURES = [
+    Fixture("zfs-removed-job", lambda: with_snapshot_of("104-7"), lambda: with_snapshot_of(job().id, **REPLICATED)),
+    Fixture(
+        "zfs-removed-job",
+        lambda: with_snapshot_of("104-7", **REPLICATED),
+        lambda: with_snapshot_of("104-7", replication_jobs=(job(last_sync=0),)),
+    ),
+    Fixture("zfs-replica-snapshots", lambda: taken(60), lambda: taken(-60)),
     Fixture("zfs-pool-health", DAMAGED, HEALTHY),
     Fixture("zfs-pool-full", reserved, HEALTHY),
     Fixture("zfs-foreign-snapshots", lambda: with_own_snapshot("other"), lambda: with_own_snapshot("before")),

@@ -15,7 +15,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
 )
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.stop import Shutdowns
 from ansible_collections.pve.mobility.plugins.module_utils.execution.offsite import restore_guest
-from ansible_collections.pve.mobility.plugins.module_utils.execution.replication import job
+from ansible_collections.pve.mobility.plugins.module_utils.execution.replication import decide
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import prepare, zfs_storage
 from ansible_collections.pve.mobility.plugins.module_utils.execution.upgrade import lock_pool
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
@@ -46,9 +46,9 @@ def test_the_last_copy_in_reach_stays(online, cleanup, after, refused):
     todo.objections_to_removal = lambda: GuestPlan.objections_to_removal(todo)
     if refused:
         with pytest.raises(NodeUnreachable, match="last copy in reach"):
-            job._refuse_last_copy(todo, SimpleNamespace(cleanup=cleanup))
+            decide._refuse_last_copy(todo, SimpleNamespace(cleanup=cleanup))
     else:
-        assert job._refuse_last_copy(todo, SimpleNamespace(cleanup=cleanup)) is None
+        assert decide._refuse_last_copy(todo, SimpleNamespace(cleanup=cleanup)) is None
 
 
 @pytest.mark.parametrize(
@@ -135,4 +135,4 @@ def test_only_the_pool_of_an_upgrade_is_removed(comment, removed, monkeypatch):
 @pytest.mark.parametrize(("cleanup", "missing"), [("full", "pve2"), ("keep", None)])
 def test_a_copy_is_only_removed_through_its_node(cleanup, missing):
     plan = SimpleNamespace(guest=Guest(100, "qemu", "pve1"), online=["pve1"].__contains__)
-    assert job.GuestPlan.missing_for_removal(plan, TO_2, cleanup) == missing
+    assert GuestPlan.missing_for_removal(plan, TO_2, cleanup) == missing

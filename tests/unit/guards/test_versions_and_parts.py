@@ -117,7 +117,8 @@ def test_what_a_node_has_lost(now, accept, lost):
 )
 def test_a_node_is_only_back_when_it_is_whole(before, now, rc, unused, error, warns):
     run = upgrade(health=before)
-    run.host.run_on.return_value, run.session.get.return_value = [Output(rc, "")], []
+    run.session.insist.return_value = []
+    run.host.run_on.return_value, run.session.get.return_value = [Output(rc, "")] * 2, []
     reading = SimpleNamespace(expected=dict, working=lambda: now, not_attached=lambda *_: unused)
     with (
         mock.patch.multiple(whole, Reading=lambda _outputs: reading, wait=lambda look, *_: look()),

@@ -93,9 +93,9 @@ def test_warnings_are_carried() -> None:
     assert tasks.warnings(lines) == ["no agent", "old machine"]
 
 
-def test_leftovers_are_named_with_their_node() -> None:
+def test_the_log_names_what_it_has_copied() -> None:
     lines = ["found stale volume copy 'zp:subvol-203-disk-0' on node 'pve2'", "TASK ERROR: migration aborted"]
-    assert tasks.leftovers(lines, "pve2") == ["zp:subvol-203-disk-0 on pve2"]
+    assert tasks.copied_volumes(lines) == {"zp:subvol-203-disk-0"}
 
 
 def fed(lines: list[str], now: float = 0.0) -> Progress:

@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -11,6 +12,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest, Node
+from ansible_collections.pve.mobility.plugins.module_utils.model.disk import vm_disk
+from ansible_collections.pve.mobility.plugins.module_utils.model.replica import Evidence, Replica
+from ansible_collections.pve.mobility.plugins.module_utils.model.replica_failure import explain_failure
 from ansible_collections.pve.mobility.plugins.module_utils.model.replication import ReplicationJob
 from ansible_collections.pve.mobility.plugins.module_utils.planning.replication.replica_set import (
     GuestPlan,
@@ -19,6 +23,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.replication.
 )
 
 ANY = Settings()
+DISK = vm_disk("scsi1", "tank:vm-100-disk-1")
 SYNCED = 1_795_402_000
 CLUSTER = {name: Node(name, "online") for name in ("pve1", "pve2", "pve3", "pve5")} | {"pve4": Node("pve4", "offline")}
 
@@ -29,7 +34,13 @@ def job(number: int, target: str, source: str = "pve1", **more: Any) -> Replicat
 
 
 def planned(replicas: list[str], jobs: list[ReplicationJob], home: str = "pve1", **more: Any) -> GuestPlan:
-    return plan(Guest(100, "qemu", home), replicas, jobs, more.pop("settings", ANY), CLUSTER, **more)
+    found = plan(Guest(100, "qemu", home), replicas, jobs, more.pop("settings", ANY), CLUSTER, **more)
+    return replace(found, copies={item.id: copy_of(item) for item in found.wanted})
+
+
+def copy_of(item: ReplicationJob, **more: Any) -> Replica:
+    failure = explain_failure(item) if item.fail_count else None
+    return Replica(**{"job": item, "evidence": Evidence.LOG, "synced_at": item.last_sync, "failure": failure} | more)
 
 
 def created(found: GuestPlan) -> dict[str, str]:
@@ -82,6 +93,26 @@ def test_after_a_migration_elsewhere_the_missing_and_the_superfluous_change() ->
 )
 def test_the_only_usable_copy_stays_until_another_is_complete(jobs: list[ReplicationJob], waits: bool) -> None:
     assert planned(["pve2", "pve4"], jobs).wait_before_removal is waits
+
+
+@pytest.mark.parametrize(
+    ("verdict", "waits"),
+    [
+        ({}, False),
+        ({"missing": (DISK,)}, True),
+        ({"unsure": (DISK,)}, True),
+        ({"locked_by": ("tank",)}, True),
+        ({"synced_at": 0}, True),
+        ({"disks_known": False}, True),
+        ({"restarted": True}, True),
+        ({"restarted": True, "evidence": Evidence.VOLUMES}, False),
+        (None, True),
+    ],
+)
+def test_only_a_proven_copy_replaces_another(verdict: dict[str, Any] | None, waits: bool) -> None:
+    staying = job(1, "pve2")
+    copies = {} if verdict is None else {staying.id: copy_of(staying, **verdict)}
+    assert replace(planned(["pve2"], [job(0, "pve3"), staying]), copies=copies).wait_before_removal is waits
 
 
 def test_the_only_copy_stays_if_no_other_can_be_made() -> None:

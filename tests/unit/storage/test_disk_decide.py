@@ -22,13 +22,14 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
     PermissionDenied,
     Unsupported,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import in_progress
+from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import in_progress, orphans
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.mover import DiskMover
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.prepare import DiskDecision, decide_disks
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.request import DiskRequest, from_options
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.work import DiskStep, DiskWork
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
 from ansible_collections.pve.mobility.plugins.module_utils.model.disk import ct_disk
+from ansible_collections.pve.mobility.plugins.module_utils.model.state import ClusterState
 
 GIB = 2**30
 UPID = "UPID:pve1:00000BB1:0003C646:6B03ABA2:qmmove:100:root@pam:"
@@ -119,7 +120,8 @@ def test_a_storage_that_may_not_be_looked_at_does_not_fail_what_is_there_already
     assert decide(session, "scsi0", storage="nfs").orphans.volumes == ()
 
 
-def test_orphans_are_seen_although_nothing_is_to_be_done() -> None:
+def test_orphans_are_seen_although_nothing_is_to_be_done(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(orphans, "collect", lambda _session, _parts: ClusterState())
     content = [
         {"volid": "tank:vm-100-disk-0", "vmid": 100, "content": "images", "format": "raw", "size": 4},
         {"volid": "tank:vm-100-disk-7", "vmid": 100, "content": "images", "format": "raw", "size": 5},

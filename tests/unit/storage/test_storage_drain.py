@@ -15,6 +15,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.errors import I
 from ansible_collections.pve.mobility.plugins.module_utils.model.guest_config import guest_config
 from ansible_collections.pve.mobility.plugins.module_utils.model.replication import ReplicationJob
 from ansible_collections.pve.mobility.plugins.module_utils.model.state import ClusterState
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage import Storage
 from ansible_collections.pve.mobility.plugins.module_utils.planning.storage.content import Inventory, classify
 from ansible_collections.pve.mobility.plugins.module_utils.planning.storage.storage_drain import (
     DrainOptions,
@@ -61,6 +62,7 @@ def stage(
         guests=tuple(known),
         guest_configs=tuple(configs),
         replication_jobs=jobs,
+        storages=tuple(Storage(item.id, item.type, shared=item.shared) for item in places),
     )
     held = {
         vmid: {name: guest_config(vmid, "qemu", "pve1", row) for name, row in rows.items()}

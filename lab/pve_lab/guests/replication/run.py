@@ -13,6 +13,7 @@ from pve_lab.guests.migrate.copy import Copy, take_snapshot
 from pve_lab.guests.migrate.transport import NO_ROUTE, Way, find_way
 from pve_lab.guests.replication.jobs import Job, replicatable_volumes, save, snapshot_name
 from pve_lab.pve.formats import GuestConfig, parse_property_string
+from pve_lab.pve.parts import is_down
 from pve_lab.pve.storage_status import activate
 from pve_lab.pve.zfs import Dataset
 from pve_lab.sim.engine import Sim
@@ -194,6 +195,9 @@ class Run:
             yield from steps.pause(NO_ROUTE)
             self._remote(f"ssh: connect to host {self.way.address} port 22: No route to host")
             raise Die(f"command '{words}' failed: exit code 255")
+        if is_down(cluster, target, "hostkey"):
+            self._remote("Host key verification failed.")
+            raise Die(f"command '{words}' failed: exit code 255")
         for storage in sorted({*scan, *(volid.partition(":")[0] for volid in volumes)}):
             try:
                 activate(cluster, storage, target.name)
@@ -203,7 +207,7 @@ class Run:
                 raise Die(f"command '{words}' failed: exit code {code}") from fault
         self._mishap("prepare", words)
         self._delete_stale(volumes, scan, last_sync)
-        return self._bases(volumes, last_sync, parent)
+        return self._bases(volumes, last_sync, config)
 
     def _complain(self, storage: str, reason: str) -> None:
         """A pool that is not there makes zfs complain twice before the plugin does (timelines 08b)."""
@@ -236,16 +240,22 @@ class Run:
                     self._remote(f"{self.job.id}: delete stale volume '{volid}'")
                     cluster.storages.free(volid, target)
 
-    def _bases(self, volumes: list[str], last_sync: int, parent: str | None) -> dict[str, str]:
-        """The newest snapshot that both sides have, told by its GUID."""
-        storages = self.steps.cluster.storages
+    def _bases(self, volumes: list[str], last_sync: int, config: GuestConfig) -> dict[str, str]:
+        """The newest snapshot of replication or of the guest that both sides have, told by its GUID.
+
+        A volume on the target that has none of them fails the run, also if it has no snapshot at all.
+        """
+        storages, parent = self.steps.cluster.storages, config.current.get("parent")
         bases, missing = {}, []
         for volid in volumes:
             here, there = storages.find(volid, self.steps.node.name), storages.find(volid, self.way.target.name)
             if here is None or there is None:
                 continue
             known = {snap.name: snap.guid for snap in there.snapshots}
-            common = [snap for snap in here.snapshots if known.get(snap.name) == snap.guid]
+            usable = (
+                snap for snap in here.snapshots if snap.name.startswith("__replicate_") or snap.name in config.snapshots
+            )
+            common = [snap for snap in usable if known.get(snap.name) == snap.guid]
             names = [snap.name for snap in common]
             if (last := snapshot_name(self.job.id, last_sync)) in names:
                 bases[volid] = last
@@ -253,7 +263,7 @@ class Run:
                 bases[volid] = str(parent)
             elif common:
                 bases[volid] = max(common, key=lambda snap: snap.created).name
-            elif there.snapshots:
+            else:
                 missing.append(volid)
         if missing:
             raise Die(

@@ -20,7 +20,7 @@ from ...planning.drift.found import DRIFTED, NETWORK, NO_NAMES, OK, PLACEMENT, R
 from ...planning.drift.ha_placement import ha_rule_items, ha_warnings
 from ...planning.drift.network import link_items, network_items
 from ...planning.drift.placement import placement_items
-from ...planning.drift.replicas import ha_items, ha_judgement, replica_items, uncovered
+from ...planning.drift.replicas import failure_warnings, ha_items, ha_judgement, replica_items, uncovered
 from ...planning.drift.storages import storage_items
 from ..changes import warnings_of
 from .debts import unfinished
@@ -51,7 +51,7 @@ def warnings_about(seen: Comparison) -> list[str]:
     for rule in seen.placement:
         if rule.ha and rule.keep and not rule.strict:
             warnings += [text for wanted in as_ha_rules(state, rule) for text in ha_warnings(state, rule, wanted)]
-    return warnings
+    return warnings + failure_warnings(seen.found.doubtful_replicas.values())
 
 
 def cluster_row(seen: Comparison) -> dict[str, Any]:

@@ -22,6 +22,7 @@ from .debts import guest_of, record_in
 from .disks import Emptying
 from .ha_placement import disabling_step, ha_rule_steps, outdated_rules, refused_rules
 from .placement import placement_steps
+from .repairs import RepairSteps
 from .replicas import ReplicaSteps, ha_steps
 from .resuming import record_steps, resume_steps
 from .run import ApplyRun, ApplyStep, impossible
@@ -32,6 +33,7 @@ def make_plan(run: ApplyRun) -> list[ApplyStep]:
     planner = _Planner(run)
     planner.add_storages()
     planner.add_replicas(None)
+    planner.add_repairs()
     moved = planner.add_moves()
     if moved:
         # A move may take a guest to a node that has no replica.
@@ -112,6 +114,11 @@ class _Planner:
             self._removals.setdefault(node, []).extend(steps)
         if seen.wanted.ha:
             self._add_ha_rules([vmid for vmid in seen.rules if only is None or vmid in only])
+
+    def add_repairs(self) -> None:
+        repairs = RepairSteps(self.run)
+        repairs.add()
+        self.steps += repairs.steps.values()
 
     def _add_ha_rules(self, vmids: Sequence[int]) -> None:
         judgement = ha_judgement(self._found, vmids)

@@ -2,27 +2,33 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Reads what an export or a comparison needs. The privileges of an auditor are enough.
 
-Requests: about 20 for the cluster and 3 for each node. Guests are read one by one only if a storage has to be emptied.
+Requests: about 20 for the cluster and 3 for each node. Guests are read one by one only if a storage has to be emptied,
+or if their replica may be broken.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from typing import Any
 
 from ...api.errors import NoQuorum, PermissionDenied
 from ...api.read import datacenter_options
 from ...api.session import Session
 from ...model.cluster import Resources
+from ...model.replica import judge_replica
 from ...model.state import ClusterState
 from ...model.storage_types import ZFS
 from ...planning.drift.found import NETWORK, PLACEMENT, REPLICAS, STORAGES, FoundCluster
+from ...planning.drift.replicas import Rules, jobs_that_should_work, replicas
 from ...work.record import Records
 from ..datacenter.network_info import node_networks
 from ..datacenter.newest_node import newest_host
 from ..guest.debts import review_all
+from ..replication.read import read_replicas
 from ..rights import hidden_guests_path
 from ..snapshot.collect import SnapshotParts, collect
+from ..snapshot.replicas import with_replica_evidence
 
 _PARTS = frozenset({"nodes", "guests", "cluster", "storages", "replication", "ha"})
 _NEEDS = {STORAGES: ("storages",), REPLICAS: ("guests", "replication"), PLACEMENT: ("guests",)}
@@ -55,6 +61,24 @@ def read_found(session: Session, empties: Callable[[Mapping[str, Any]], bool] = 
     return FoundCluster(
         state=state, definitions=definitions, options=options, networks=networks, records=records, hidden=hidden
     )
+
+
+def with_doubtful_replicas(session: Session, found: FoundCluster, rules: Rules) -> FoundCluster:
+    """Add the verdicts on the replicas whose job fails, or of which the target has nothing.
+
+    Only the guests of these are read one by one. A copy that lacks a new disk until its next run is no drift.
+    """
+    jobs = [job for item in replicas(found, rules, exact=False) for job in jobs_that_should_work(found, item)]
+    state = with_replica_evidence(session, replace(found.state, guest_configs=()), jobs)
+    verdicts = (judge_replica(state, job) for job in jobs)
+    doubtful = {
+        item.job.id: item.job.guest for item in verdicts if item.broken or (item.job.last_sync and not item.presumed)
+    }
+    if not doubtful:
+        return found
+    state = read_replicas(session, doubtful.values())
+    broken = {job.id: judge_replica(state, job) for job in state.replication_jobs if job.id in doubtful}
+    return replace(found, doubtful_replicas=broken)
 
 
 def why_unknown(state: ClusterState, *parts: str) -> str:

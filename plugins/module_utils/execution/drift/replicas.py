@@ -4,14 +4,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any
 
 from ...api.errors import Conflict, MobilityError, TaskFailed
+from ...api.read import replication_jobs
+from ...api.replication_log import read_failure
 from ...checks.effects import REPLICA_GOES
 from ...checks.replica_loss import ReplicaLoss
+from ...checks.replication_jobs import NO_BASE
 from ...compat.ha_groups import create_groups
 from ...model.grouped import grouped
 from ...model.quantity import few, joined
@@ -28,14 +31,15 @@ from ...work.engine import wait
 from ..replication import job as replication_job
 from ..replication import policy
 from ..replication.policy_request import PolicyRequest
-from ..replication.read import check_rights
+from ..replication.read import check_rights, volumes_left_by_removal
 from ..replication.request import ReplicationRequest
+from ..replication.runs import run_jobs
 from ..rights import read_rights, require
 from ..selector import Selector
 from ..snapshot.collect import SnapshotParts, collect
 from .debts import record_in
 from .read import read_found
-from .run import PLANNED, REMOVALS, ApplyRun, ApplyStep, impossible
+from .run import PLANNED, REMOVALS, REPAIRS, ApplyRun, ApplyStep, impossible
 
 POLL_S = 10.0
 _JOBS = frozenset({"nodes", "guests", "replication"})
@@ -143,13 +147,17 @@ class ReplicaSteps:
         for vmid, step in self.removals.items():
             if vmid in self.additions:
                 step.why = step.why or self.additions[vmid].why
+                step.needs |= self.additions[vmid].needs & {REPAIRS}
 
     def _note(self, planned: policy.PolicyPlan, storages: Mapping[str, ApplyStep], future: ClusterState) -> None:
         for plan in planned.plans:
             self.additions[plan.guest.vmid].warnings += plan.gaps
         for finding in planned.cannot:
             step, definition = self.additions[finding.guest or 0], future.storage(finding.storage or "")
-            if definition is not None and definition.id in storages and definition.on(str(finding.node)):
+            if finding.id == NO_BASE:
+                step.needs |= {REPAIRS}
+                step.warnings.append(f"{finding.message}. These volumes are set aside.")
+            elif definition is not None and definition.id in storages and definition.on(str(finding.node)):
                 step.rests_on([storages[definition.id]])
             else:
                 step.why = step.why or f"{finding.with_remedy}."
@@ -193,6 +201,14 @@ class ReplicaSteps:
                 ruled.append((item, removes))
             else:
                 problems[vmid] = _remove_all(run, item)
+        steps = self.additions
+        rebuilt = [
+            item for item, _removes in ruled if item.guest.vmid in steps and REPAIRS in steps[item.guest.vmid].needs
+        ]
+        if rebuilt:
+            _write(
+                run, replace(_request((item, False) for item in rebuilt), repair=True, timeout=run.options["timeout"])
+            )
         return problems | (_enforce(run, ruled) if ruled else {})
 
 
@@ -260,9 +276,10 @@ def _enforce(run: ApplyRun, items: Sequence[tuple[Replicas, bool]]) -> dict[int,
         result = _write(run, request)
         problems = _await_jobs(run, vmids)
         if result["waiting"]:
+            _complete_remaining_copies(run, items, {row["guest"] for row in result["waiting"]})
             result = _write(run, request)
             problems = _await_jobs(run, vmids)
-        problems = _not_written(run, items) | problems
+        problems = _not_removed(run, items) | _not_written(run, items) | problems
     except MobilityError as error:
         return dict.fromkeys(vmids, error.message)
     kept = {
@@ -270,6 +287,26 @@ def _enforce(run: ApplyRun, items: Sequence[tuple[Replicas, bool]]) -> dict[int,
     }
     cannot = {row["guest"]: f"{row['why']}; {row['remedy']}." for row in result["cannot"]}
     return kept | problems | cannot | {row["guest"]: row["msg"] for row in result["failed_jobs"]}
+
+
+def _complete_remaining_copies(run: ApplyRun, items: Sequence[tuple[Replicas, bool]], vmids: Collection[int]) -> None:
+    """Run the jobs that stay, for guests whose other replica waits for them. Their copies may lack a new disk."""
+    jobs = (job for item, _removes in items for target, job in item.jobs.items() if target in item.wanted)
+    if ids := [job.id for job in jobs if job.guest in vmids]:
+        run_jobs(run.session, ids, run.deadline, run)
+
+
+def _not_removed(run: ApplyRun, items: Sequence[tuple[Replicas, bool]]) -> dict[int, str]:
+    """Look whether the replicas that were to go are gone. Return by VMID why one is not."""
+    extra = [item.jobs[target] for item, removes in items if removes for target in item.extra]
+    if not extra:
+        return {}
+    jobs = {job.id: job for job in run.session.insist(partial(replication_jobs, run.session))}
+    problems = {job.guest: marked(job, job.target) for job in extra if job.id in jobs and jobs[job.id].removing}
+    nodes = {node.name for node in run.seen.found.state.nodes}
+    gone = [job for job in extra if job.id not in jobs and job.target in nodes]
+    left = run.session.insist(partial(volumes_left_by_removal, run.session, gone))
+    return problems | {job.guest: left[job.id] for job in gone if job.id in left}
 
 
 def _not_written(run: ApplyRun, items: Sequence[tuple[Replicas, bool]]) -> dict[int, str]:
@@ -306,17 +343,16 @@ def _await_jobs(run: ApplyRun, vmids: frozenset[int]) -> dict[int, str]:
         for job in list(unfinished):
             if job.removing and job.target not in online:
                 unfinished.remove(job)
-                run.warnings.append(marked(job, job.target))
         return not any(job.running or (not job.fail_count and {job.source, job.target} <= online) for job in unfinished)
 
     wait(over, run.session.clock, run.deadline, POLL_S, lambda: f"replication: {few([job.id for job in unfinished])}")
-    return {job.guest: _problem(job) for job in unfinished}
+    return {job.guest: _problem(run, job) for job in unfinished}
 
 
-def _problem(job: ReplicationJob) -> str:
+def _problem(run: ApplyRun, job: ReplicationJob) -> str:
     what = f"The {'removal of the' if job.removing else 'first'} copy on {job.target}"
     if job.fail_count:
-        return f"{what} failed: {' '.join((job.error or 'see the log of the job').split()).rstrip('.')}."
+        return f"{what} failed: {read_failure(run.session, job).with_cure}"
     return f"{what} is not complete yet. Proxmox VE goes on with it; replication_audit shows when it is."
 
 
@@ -325,9 +361,9 @@ def _remove_all(run: ApplyRun, item: Replicas) -> str:
     request = ReplicationRequest(str(item.guest.vmid), tuple(item.extra), present=False, timeout=run.options["timeout"])
     try:
         run.warnings += replication_job.run(run.session, request, run)["warnings"]
+        return _not_removed(run, [(item, True)]).get(item.guest.vmid, "")
     except MobilityError as error:
         return error.message
-    return ""
 
 
 # ---------------------------------------------------------------- HA

@@ -30,7 +30,7 @@ from ..guest.identity import read_occupants
 from ..replication.policy_request import PolicyRequest, answered, from_options
 from ..replication.read import check_schedule
 from .identity import require_own_cluster
-from .read import read_found
+from .read import read_found, with_doubtful_replicas
 from .wanted import Wanted
 
 
@@ -88,7 +88,7 @@ def look(session: Session, wanted: Wanted, *, lenient: bool = False) -> Comparis
     _refuse_apart_from_data(placement.rules, rules)
     return Comparison(
         wanted=wanted,
-        found=found,
+        found=with_doubtful_replicas(session, found, rules),
         roster=chooser.roster,
         storages=storages,
         leaving=leaving(found, storages, wanted.absent),

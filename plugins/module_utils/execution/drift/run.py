@@ -24,7 +24,7 @@ from ..guest.proofs import Proofs
 from .debts import KIND
 from .resolve import Comparison
 
-MOVES, STOPS, REMOVALS = ALLOWANCES = ("moves", "stops", "removals")
+MOVES, STOPS, REMOVALS, REPAIRS = ALLOWANCES = ("moves", "stops", "removals", "repairs")
 PLANNED, DONE, FAILED, NOT_ALLOWED, IMPOSSIBLE = "planned", "done", "failed", "not allowed", "impossible"
 _Value = TypeVar("_Value")
 

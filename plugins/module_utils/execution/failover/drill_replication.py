@@ -8,11 +8,11 @@ from dataclasses import dataclass
 
 from ...api import read
 from ...api.errors import MobilityError, NotFound
+from ...api.replication_log import read_failure
 from ...model.cluster import Guest
 from ...model.replication import ReplicationJob
 from ...work.steps import Steps
 from ..guest.start import POLL
-from ..replication.log import cause
 from .drill_steps import Site
 
 PATIENCE = 600.0
@@ -38,7 +38,9 @@ def catch_up(site: Site, guest: Guest, target: str, before: ReplicationJob | Non
         if job.disabled or job.removing:
             return CatchUp("disabled")
         if before is not None and not job.running and job.last_try == before.last_try:
-            return CatchUp(f"failing: {cause(site.session, job)}" if job.fail_count else "not due during the drill")
+            if not job.fail_count:
+                return CatchUp("not due during the drill")
+            return CatchUp(f"failing: {read_failure(site.session, job).with_cure}")
         stopped = job.fail_count > (before.fail_count if before is not None else 0)
         job = yield from _run(site, guest, job)
     except MobilityError as error:
@@ -46,7 +48,7 @@ def catch_up(site: Site, guest: Guest, target: str, before: ReplicationJob | Non
     if job is None:
         return CatchUp("has not caught up yet: its run after the drill is still due or in progress")
     if job.fail_count:
-        return CatchUp(f"failing: {cause(site.session, job)}", problem=worked)
+        return CatchUp(f"failing: {read_failure(site.session, job).with_cure}", problem=worked)
     return CatchUp("stopped during the drill, and has caught up" if stopped else "continued during the drill")
 
 

@@ -27,12 +27,12 @@ from ...model.recovery import holder
 from ...model.state import ClusterState
 from ...model.streams import reported_receivers
 from ...planning.failover.copies import Starts
-from ...planning.failover.loss import Copy, Demands, Outlook, Outlooks, newest_snapshots
+from ...planning.failover.loss import Copy, Demands, Outlook, Outlooks, reported_datasets
 from ...planning.replication.freshness import AgeLimits
 from ..guest.identity import read_deletions
 from ..locate import find_node
 from ..node.last_seen import died_at
-from ..replication.info import earlier_jobs, facts_by_host, offsite_rows, read, unread
+from ..replication.info import allowed_shells, earlier_jobs, facts_by_host, offsite_rows, read, unread
 from ..rights import hidden, read_rights
 from ..selector import Selector
 from ..snapshot.collect import SnapshotParts, collect
@@ -51,6 +51,7 @@ class FailoverRequest:
     previous: Mapping[str, Any] = field(default_factory=dict)
     node_facts: Mapping[str, Any] = field(default_factory=dict)
     offsite: Mapping[str, Any] = field(default_factory=dict)
+    shells: frozenset[str] | None = None
 
 
 def from_options(options: Mapping[str, Any]) -> FailoverRequest:
@@ -74,6 +75,7 @@ def from_options(options: Mapping[str, Any]) -> FailoverRequest:
         previous=options.get("previous") or {},
         node_facts=facts_by_host("node_facts", options),
         offsite=facts_by_host("offsite", options),
+        shells=allowed_shells(options),
     )
 
 
@@ -83,7 +85,7 @@ def run(session: Session, request: FailoverRequest) -> dict[str, Any]:
     if request.node is not None and not guests.nodes:
         guests = replace(guests, nodes=frozenset({request.node}))
     with Reader(session) as reader:
-        look = read(reader, session, guests, copied=False, more=["backup"])
+        look = read(reader, session, guests, request.shells, copied=False, more=["backup"])
         state = _with_configs(look.state, request.node_facts)
         judged = {guest.vmid for guest in state.guests}
         state = _with_device_holders(session, state, look.resources)
@@ -98,9 +100,8 @@ def run(session: Session, request: FailoverRequest) -> dict[str, Any]:
         now=look.now,
         starts=Starts(state),
         demands=request.demands,
-        contents=look.contents,
         died={node: died_at(session, state, node) for node in state.offline},
-        snapshots=newest_snapshots(request.node_facts),
+        reported=reported_datasets(request.node_facts),
         previous={key: last for key, (last, _runs) in earlier_jobs(request.previous).items() if last},
     )
     rows = [
@@ -234,10 +235,11 @@ def _copy(copy: Copy, now: int | None) -> dict[str, Any]:
     return {
         "node": copy.node,
         "online": copy.online,
-        "job": copy.job,
+        "job": copy.replica.job.id,
         "last_sync": copy.last_sync,
         "age_s": _age(copy.last_sync, now),
         "witness": copy.witness,
+        "evidence": copy.replica.evidence.value,
         "missing": list(copy.start.missing),
         "problem": copy.problem,
     }

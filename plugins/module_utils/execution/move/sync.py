@@ -19,6 +19,7 @@ from ...api.errors import (
     TaskFailed,
     TimedOut,
 )
+from ...api.replication_log import read_failure
 from ...api.session import Session
 from ...checks.finding import Finding, Severity
 from ...model.cluster import Guest
@@ -26,7 +27,6 @@ from ...model.move import MoveFacts
 from ...model.replication import ReplicationJob, replication_job
 from ...work.engine import wait
 from ..locate import offline
-from ..replication.log import about_receiver, cause
 from ..replication.writes import run_soon
 from .request import MoveRequest
 
@@ -98,11 +98,10 @@ def synced(session: Session, job: ReplicationJob) -> bool:
     """
     seen = replication_job(session.get(f"/nodes/{job.source}/replication/{job.id}/status"))
     if not seen.running and seen.last_sync <= job.last_sync and seen.fail_count > job.fail_count:
-        why = cause(session, seen)
+        failure = read_failure(session, seen)
         raise TaskFailed(
-            f"Replication job {job.id} from {job.source} to {job.target} failed before the move:"
-            f" {why}. The guest was not moved. See the log of the job on {job.source}."
-            + about_receiver(session, seen, why),
+            f"Replication job {job.id} from {job.source} to {job.target} failed before the move: {failure.cause}."
+            f" The guest was not moved. To fix that, {failure.cure}",
             job=job.id,
             node=job.source,
         )

@@ -52,6 +52,11 @@ def read_health(outputs: Sequence[Output]) -> dict[str, tuple[str, ...]]:
     return {part: _kept(part, names) for part, names in members.items()}
 
 
+def as_part(check: str, subject: str) -> str:
+    """Return the name of a part as the record keeps it, and as ``accept_checks`` takes it."""
+    return _UNSAFE.sub("_", f"{check}:{subject}")[:128]
+
+
 def _kept(part: str, names: Sequence[str]) -> tuple[str, ...]:
     """Disks only get numbers: their names can change with a boot, and would fill the record of a large round."""
     if part.startswith(("multipath:", "pools:")):

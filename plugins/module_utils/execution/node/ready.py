@@ -15,6 +15,7 @@ from typing import Any
 
 from ...api.errors import ApiError, Blocked, Invalid, MobilityError, TimedOut, TransientError
 from ...api.read import cluster_time, replication_on
+from ...api.replication_log import read_failure
 from ...api.session import Session
 from ...model.grouped import grouped
 from ...model.maintenance import maintenance
@@ -338,15 +339,16 @@ def _replication(session: Session, wanted: ReadyRequest, online: Collection[str]
                 continue
             if job.running and not job.last_sync and not job.fail_count and not wanted.first_runs:
                 continue
-            if problem := _job_problem(job, node, ahead, now):
+            if problem := _job_problem(session, job, node, ahead, now):
                 yield problem
 
 
-def _job_problem(job: ReplicationJob, node: str, ahead: str | None, now: int) -> Problem | None:
+def _job_problem(session: Session, job: ReplicationJob, node: str, ahead: str | None, now: int) -> Problem | None:
     """:param ahead: the job that is running on the node. The others wait for it, however late that makes them."""
     name, see_log = f"replication job {job.id} to {job.target}", f"see the log of job {job.id} on {node}"
     if job.fail_count or job.error:
-        return Problem("replication", f"{name} fails ({job.error or 'no reason given'})", see_log, node=node)
+        failure = read_failure(session, job)
+        return Problem("replication", f"{name} fails ({failure.cause})", failure.cure, node=node)
     if not job.last_sync:
         text = f"{name} {'has not finished its first run' if job.running else 'has never run'}"
         return Problem("replication", text, f"{WAIT_FOR_JOB} {ahead}" if ahead else see_log, node=node, passes=True)

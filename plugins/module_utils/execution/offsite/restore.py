@@ -140,6 +140,7 @@ class SiteRestore:
             target.require_same_guest(vmid, restore.copy)
         target.require_storage(restore.copy.type)
         restore.require_free_names()
+        restore.notes += target.replica_notes(vmid)
         outcome.against = self._broken_rules(outcome)
         if self.need == SpaceNeed():
             self.free = target.host.number(target.pool, "available")

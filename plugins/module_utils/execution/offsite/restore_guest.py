@@ -21,6 +21,8 @@ from ...model.identity import Sameness, from_marks, recognize
 from ...model.meant import meant
 from ...model.propstring import truth, words
 from ...model.quantity import gib
+from ...model.replica_failure import repair_command
+from ...model.replication import ReplicationJob, replication_job
 from ...model.storage import DISK_CONTENT, DISKS, takes_disks
 from ...model.zfs_space import ZfsPlace, block_size
 from ...planning.offsite.layout import Datasets
@@ -140,6 +142,22 @@ class Target:
     @cached_property
     def datasets(self) -> Datasets:
         return self.host.datasets(self.pool)
+
+    @cached_property
+    def _jobs(self) -> list[ReplicationJob]:
+        return [replication_job(row) for row in self.host.api("/cluster/replication")]
+
+    def replica_notes(self, vmid: int) -> list[str]:
+        """Return a sentence for each other node that has a replica of a guest. That may have newer data."""
+        notes = []
+        for job in self._jobs:
+            if job.guest != vmid or job.target == self.node:
+                continue
+            notes.append(
+                f"{job.target} is a replica of this guest, and may have newer data than this copy."
+                f" Job {job.id} fails until the replica is set aside, which keeps its data: {repair_command(vmid)}"
+            )
+        return notes
 
     def require_storage(self, *guest_types: str) -> None:
         """:raises Invalid: the node does not have the storage, or such guests could not start from it."""

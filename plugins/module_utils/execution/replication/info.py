@@ -3,28 +3,30 @@
 """``replication_info``: every job with its age, its lag, and what would be lost.
 
 Requests: two snapshots of the cluster (``collect``), one of them with the replicated guests; 1 for the time, 1 for each
-rhythm among the schedules, and 1 or 2 for each job.
+rhythm among the schedules, and those of :mod:`snapshot.replicas`.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import asdict, dataclass, field, replace
 from functools import cached_property, partial
 from typing import Any
 
 from ...api.errors import Invalid
 from ...api.read import cluster_time, replication_jobs
+from ...api.replication_log import read_job_log
 from ...api.session import Session
 from ...checks.replication import drills
 from ...model.cluster import Guest, Resources
 from ...model.grouped import grouped
 from ...model.offsite import noted_places
 from ...model.propstring import by_name, natural, size
+from ...model.replica import judge_replica
 from ...model.replication import ReplicationJob, replication_job
 from ...model.state import ClusterState
-from ...planning.failover.copies import PARTS, Contents, Start, Starts
+from ...planning.failover.copies import PARTS, Start, Starts
 from ...planning.offsite.copies import offsite_copies, offsite_guests, unread_servers
 from ...planning.replication.freshness import AgeLimits, Freshness, JobState, Run, freshness, worst
 from ...work.engine import wait
@@ -34,23 +36,27 @@ from ..locate import checked, read_resources
 from ..selector import Selector
 from ..snapshot.collect import SnapshotParts, collect
 from ..snapshot.reader import Reader
-from .log import contents
+from ..snapshot.replicas import read_logs, with_replica_evidence
 from .read import job_row, local_offset, longest_pauses
 
 PATIENCE, PAUSE = 30.0, 2.0
 """Seconds that runs in progress are waited for, and between two looks."""
-_ESTIMATE = re.compile(r": total estimated size is (\S+)")
+_ESTIMATE = re.compile(r"total estimated size is (\S+)")
 
 
 @dataclass(frozen=True, slots=True)
 class InfoRequest:
-    """:ivar previous: result of an earlier look. :ivar bytes: read the log of each job too. :ivar offsite: by host."""
+    """:ivar previous: result of an earlier look. :ivar bytes: read the log of each job too. :ivar offsite: by host.
+
+    :ivar shells: the nodes that may be asked by SSH, None for all.
+    """
 
     guests: Selector = field(default_factory=Selector)
     limits: AgeLimits = field(default_factory=AgeLimits)
     previous: Mapping[str, Any] = field(default_factory=dict)
     bytes: bool = False
     offsite: Mapping[str, Any] = field(default_factory=dict)
+    shells: frozenset[str] | None = None
 
 
 @dataclass
@@ -59,7 +65,7 @@ class Look:
 
     :ivar state: with the configurations of the chosen guests, but the jobs of all. :ivar now: Unix time in the cluster.
     :ivar offset: seconds by which its local time is ahead of UTC.
-    :ivar deltas: bytes that the last run of a job had to send. :ivar contents: of its copy.
+    :ivar deltas: bytes that the last run of a job had to send.
     """
 
     resources: Resources
@@ -68,7 +74,6 @@ class Look:
     now: int | None
     offset: int = 0
     deltas: dict[str, int] = field(default_factory=dict)
-    contents: dict[str, Contents] = field(default_factory=dict)
 
     @cached_property
     def on_node(self) -> dict[str, list[Guest]]:
@@ -77,7 +82,7 @@ class Look:
 
     def start(self, starts: Starts, job: ReplicationJob) -> Start:
         """Return whether the guest could start from the copy of a job."""
-        return starts.on(self.guests[job.guest], job.target, self.contents.get(job.id, Contents()))
+        return starts.on(self.guests[job.guest], job.target, judge_replica(self.state, job))
 
 
 def from_options(options: Mapping[str, Any]) -> InfoRequest:
@@ -94,7 +99,14 @@ def from_options(options: Mapping[str, Any]) -> InfoRequest:
         previous=options.get("previous") or {},
         bytes=bool(options.get("bytes")),
         offsite=facts_by_host("offsite", options),
+        shells=allowed_shells(options),
     )
+
+
+def allowed_shells(options: Mapping[str, Any]) -> frozenset[str] | None:
+    """Return the nodes that ``zfs_nodes`` names, with or without a domain. None allows all."""
+    hosts = options.get("zfs_nodes")
+    return None if hosts is None else frozenset(str(host).partition(".")[0] for host in hosts)
 
 
 def facts_by_host(name: str, options: Mapping[str, Any]) -> dict[str, Any]:
@@ -111,15 +123,19 @@ def run(session: Session, request: InfoRequest) -> dict[str, Any]:
     """Return the module's result."""
     earlier = {key: runs for key, (_last, runs) in earlier_jobs(request.previous).items()}
     with Reader(session) as reader:
-        look = read(reader, session, request.guests, also=offsite_guests(request.offsite))
-    jobs = look.state.replication_jobs
+        look = read(reader, session, request.guests, request.shells, also=offsite_guests(request.offsite))
+        jobs = look.state.replication_jobs
+        if request.bytes:
+            copies = [job for job in jobs if job.guest in look.guests and job.seen and job.last_sync]
+            reader.each([partial(_read_delta, reader, look, job) for job in copies])
+    replicas = {job.id: judge_replica(look.state, job) for job in jobs}
     schedules = {job.schedule for job in jobs if job.guest in look.guests}
     intervals = longest_pauses(session, schedules, look.now, look.offset)
     starts = Starts(look.state)
     rows, judged = [], []
-    for item in freshness(jobs, look.now, intervals, request.limits, earlier):
+    for item in freshness(replicas.values(), look.now, intervals, request.limits, earlier):
         if item.job.guest in look.guests:
-            start = look.start(starts, item.job)
+            start = starts.on(look.guests[item.job.guest], item.job.target, item.replica)
             state = item.state if item.state is JobState.PENDING else worst((item.state, _best(start)))
             judged.append(replace(item, state=state))
             rows.append(_row(judged[-1], start, look, request.bytes))
@@ -170,12 +186,14 @@ def read(
     reader: Reader,
     session: Session,
     guests: Selector,
+    shells: Collection[str] | None,
     copied: bool = True,
     more: Iterable[str] = (),
     also: Iterable[int] = (),
 ) -> Look:
     """Read all jobs of the cluster, because they delay each other, and the configurations of the chosen guests.
 
+    :param shells: the nodes that may be asked by SSH, None for all.
     :param copied: only read guests with jobs closely, and those in ``also``. :param more: parts of the cluster to read
         as well.
     """
@@ -194,11 +212,14 @@ def read(
     selector = Selector(vmids=closely or frozenset({0}))
     state = collect(session, SnapshotParts(PARTS | frozenset(more), selector, all_pending=not copied))
     state = replace(state, replication_jobs=everywhere, unknown=state.unknown + every.unknown)
+    judged = [job for job in jobs if job.removing is None]
+    if shells is not None:
+        shells = {node for job in judged for node in (job.source, job.target)}.intersection(shells)
+    state = with_replica_evidence(session, state, judged, shells)
     node = next((job.source for job in everywhere if job.seen), None)
     now, offset = local_offset(session, node) if node is not None else (None, 0)
     look = Look(resources, guests=chosen, state=state, now=now or cluster_time(session, None), offset=offset)
     copies = [job for job in jobs if job.seen and job.last_sync]
-    reader.each([partial(_read_log, reader, look, job) for job in copies])
     _wait_for_runs(reader, session, look, copies)
     return look
 
@@ -222,27 +243,18 @@ def _wait_for_runs(reader: Reader, session: Session, look: Look, copies: list[Re
 
     def known() -> bool:
         unsure = list(filter(is_unsure, running))
-        reader.each([partial(_read_log, reader, look, job) for job in unsure])
+        evidence = look.state.replica_evidence
+        evidence = replace(evidence, logs={**evidence.logs, **read_logs(reader, unsure)})
+        look.state = replace(look.state, replica_evidence=evidence)
         return not unsure
 
     wait(known, session.clock, session.clock.monotonic() + PATIENCE, PAUSE)
 
 
-def _read_log(reader: Reader, look: Look, job: ReplicationJob) -> None:
-    """Read what the last run has sent, and how many bytes it estimated.
-
-    After a migration to the copy, that log is on the node that the guest has left, which has the copy now.
-    """
-    for node in (job.source, job.target):
-        path = f"/nodes/{node}/replication/{job.id}/log"
-        lines = [str(row.get("t", "")) for row in reader.get("replication", path, {"limit": 500}) or ()]
-        found = contents(lines, job.last_sync)
-        if node == job.source:
-            look.deltas[job.id] = sum(size(match[1]) or 0 for match in map(_ESTIMATE.search, lines) if match)
-        if node == job.source or found.complete:
-            look.contents[job.id] = found
-        if found.complete:
-            return
+def _read_delta(reader: Reader, look: Look, job: ReplicationJob) -> None:
+    """Read how many bytes the last run has estimated."""
+    estimates = map(_ESTIMATE.match, read_job_log(reader.session(), job))
+    look.deltas[job.id] = sum(size(match[1]) or 0 for match in estimates if match)
 
 
 # ---------------------------------------------------------------- results
@@ -252,7 +264,7 @@ def _row(item: Freshness, start: Start, look: Look, with_bytes: bool) -> dict[st
     job, guest = item.job, look.guests[item.job.guest]
     forgotten = drills(guest, job, look.on_node.get(job.target, ()))
     return {
-        **job_row(job, look.now),
+        **job_row(item.replica, look.now),
         "guest": job.guest,
         "name": guest.name,
         "label": guest.label,
@@ -262,7 +274,6 @@ def _row(item: Freshness, start: Start, look: Look, with_bytes: bool) -> dict[st
         "trend": item.trend,
         "queue_s": item.queue,
         "backoff_s": item.backoff,
-        "missing": list(start.missing),
         "problems": [*start.problems, *(f"{found.message}: {found.remedy}" for found in forgotten)],
         "at_risk_s": item.age if not start.missing else None,
         "at_risk_worst_s": item.worst if not start.missing else None,

@@ -2,36 +2,40 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """``replication_policy``: plan the jobs of many guests, and write them, several guests at a time.
 
-Requests if nothing has to change: 3, 2 more for HA, and for guests that cannot be replicated their
-configurations and the storages of their nodes, because the obstacle may be gone.
+Requests if nothing has to change: 3, 2 more for HA, 1 for each node with replicated guests, and for guests that cannot
+be replicated their configurations and the storages of their nodes, because the obstacle may be gone.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-from dataclasses import asdict, dataclass
+from collections.abc import Iterable, Mapping
+from dataclasses import asdict, dataclass, replace
 from functools import partial
 from typing import Any
 
 from ...api import read
 from ...api.errors import MobilityError, NotImplementedByRelease
 from ...api.session import Session
-from ...checks.finding import Finding
+from ...checks.finding import Finding, Severity
 from ...checks.replication_jobs import UNSUPPORTED, obstacles
 from ...compat.ha_groups import GROUPS, create_groups
 from ...model.cluster import Resources, unnamed
 from ...model.ha_config import HaResource, HaRule, group_rules, ha_resource, ha_rule
 from ...model.quantity import count
+from ...model.replica import Replica
+from ...model.replication import ReplicationJob
 from ...planning.replication.ha_rules import HaJudgement, judge
 from ...planning.replication.policy import PolicyRule, plan_policy
 from ...planning.replication.replica_set import GuestPlan, JobChange, diff, listed, warnings
+from ...work.report import SILENT, Report
 from ..changes import refuse_blocking
 from ..datacenter.newest_node import newest_first
 from ..locate import find_node, read_resources
 from ..rights import Rights, read_rights, require
 from ..snapshot.reader import Reader
+from .policy_repairs import PolicyRepairs
 from .policy_request import PolicyRequest
-from .read import check_rights, check_schedule, read_disks, with_gaps, without_space
+from .read import check_rights, check_schedule, read_disks, with_copies, with_gaps, without_space
 from .writes import Raced, refuse_owed, write
 
 ROUNDS = 3
@@ -60,7 +64,7 @@ class PolicyPlan:
         return [item for item in self.plans if not item.migrating]
 
 
-def run(session: Session, request: PolicyRequest, check: bool = False) -> dict[str, Any]:
+def run(session: Session, request: PolicyRequest, check: bool = False, report: Report = SILENT) -> dict[str, Any]:
     """Return the module's result.
 
     :raises MobilityError: jobs could not be written; if it is only some of them, the details are the whole result.
@@ -75,6 +79,8 @@ def run(session: Session, request: PolicyRequest, check: bool = False) -> dict[s
     _check(session, first)
     refuse_owed(session, (change for item in first.plans for change in item.changes))
     resources, rules, kind = read_ha(session) if request.ha != "ignore" else ([], [], "rule")
+    repairs = PolicyRepairs(session, request, report)
+    repairs.prepare(first.resources, first.ready, check=check)
     done = [change for item in first.ready for change in item.due] if check else []
     failed: list[dict[str, Any]] = []
     for _round in range(0 if check else ROUNDS):
@@ -82,13 +88,17 @@ def run(session: Session, request: PolicyRequest, check: bool = False) -> dict[s
         if _write(session, todo.ready, done, failed):
             break
         todo = plan_jobs(session, request)
-    holders = {item.guest.sid: _holders(item) for item in todo.plans if item.replicas and item.after}
+    broken = repairs.finish(todo.plans, check=check)
+    holders = {item.guest.sid: _holders(item) for item in todo.plans if item.replicas and _jobs_afterwards(item)}
     ha = judge(holders, resources, rules)
     made = []
     if request.ha == "create" and not check:
         made = create_rules(session, ha) if kind == "rule" else create_groups(session, ha, rules)
     result = _result(todo, done) | {
-        "changed": bool(done or made) or (request.ha == "create" and bool(ha.proposals)),
+        "replicated": _replicated(todo, broken, failed),
+        "broken": broken,
+        "repaired": [repair.as_dict() for repair in repairs.done],
+        "changed": bool(done or made or repairs.done) or (request.ha == "create" and bool(ha.proposals)),
         "failed_jobs": failed,
         "ha": {"kind": kind, **_ha_row(ha, made)},
     }
@@ -119,25 +129,49 @@ def plan_jobs(session: Session, request: PolicyRequest) -> PolicyPlan:
         for item in plans
         if not item.replicas
     ]
-    changing = [item for item in plans if item.created or item.removed]
+    cannot += [
+        UNSUPPORTED.found(
+            f"{item.guest.label} is migrating, so its jobs were not changed",
+            "run this again when it has arrived",
+            guest=item.guest.vmid,
+        )
+        for item in plans
+        if item.migrating and item.changes
+    ]
+    changing = [item for item in plans if item.created or item.removed or (request.repair and item.wanted)]
     if changing:
         # Only the nodes of the guests know whether a superfluous copy is still needed.
         state = read_disks(session, resources, changing, "replication")
+        seen = {job.id: job for job in state.replication_jobs}
+        jobs = tuple(job.with_state(seen.get(job.id)) for job in jobs)
+        vmids = {item.guest.vmid for item in changing}
+        plans = plan_policy(resources.guests, rules, jobs, {}, nodes)
+        changing = with_copies(session, state, [item for item in plans if item.guest.vmid in vmids])
         refused: dict[int, frozenset[str]] = {}
         for item in changing:
             targets = [job.target for job in item.created]
             found = obstacles(state, item.guest, targets) if targets else []
             found += without_space(session, state, item.guest, targets)
+            if not found and not request.repair:
+                found = [finding for finding in item.old_volumes() if finding.severity is Severity.BLOCK]
             # A finding without a node is about the guest itself.
             refused[item.guest.vmid] = frozenset(
                 target for target in targets if any(finding.node in (None, target) for finding in found)
             )
             cannot += found
-        seen = {job.id: job for job in state.replication_jobs}
-        plans = plan_policy(resources.guests, rules, [job.with_state(seen.get(job.id)) for job in jobs], refused, nodes)
+        copies = {(copy.job.guest, copy.node): copy for item in changing for copy in item.copies.values()}
+        plans = [
+            _with_known_copies(item, copies) for item in plan_policy(resources.guests, rules, jobs, refused, nodes)
+        ]
         planned = [*jobs, *(job for item in plans for job in item.created)]
         plans = with_gaps(state, plans, planned)
     return PolicyPlan(resources, rules=rules, plans=plans, cannot=cannot)
+
+
+def _with_known_copies(plan: GuestPlan, copies: Mapping[tuple[int, str], Replica]) -> GuestPlan:
+    """Add verdicts to a plan that was made again, in which new jobs may have other numbers."""
+    known = (job for job in plan.wanted if (job.guest, job.target) in copies)
+    return replace(plan, copies={job.id: copies[job.guest, job.target] for job in known})
 
 
 def _check(session: Session, todo: PolicyPlan) -> None:
@@ -233,7 +267,7 @@ def _result(todo: PolicyPlan, done: Iterable[JobChange]) -> dict[str, Any]:
                 "node": item.guest.node,
                 "rule": todo.rules[item.guest.vmid].name,
                 "replicas": list(_holders(item)),
-                "schedules": {job.target: job.schedule for job in item.after.values()},
+                "schedules": {job.target: job.schedule for job in _jobs_afterwards(item)},
             }
             for item in todo.plans
             if item.replicas
@@ -259,6 +293,16 @@ def _result(todo: PolicyPlan, done: Iterable[JobChange]) -> dict[str, Any]:
     }
 
 
+def _replicated(
+    todo: PolicyPlan, broken: Iterable[Mapping[str, Any]], failed: Iterable[Mapping[str, Any]]
+) -> list[int]:
+    """Return the guests that have all jobs of their rule, none of which is known to be without a copy."""
+    others = {finding.guest for finding in todo.cannot}
+    others |= {row["guest"] for row in failed}
+    others |= {row["guest"] for row in broken if not row["has_copy"]}
+    return [item.guest.vmid for item in todo.plans if item.replicas and item.after and item.guest.vmid not in others]
+
+
 def _ha_row(found: HaJudgement, made: list[str]) -> dict[str, Any]:
     return {
         "proposals": [asdict(item) for item in found.proposals],
@@ -270,7 +314,14 @@ def _ha_row(found: HaJudgement, made: list[str]) -> dict[str, Any]:
 
 def _holders(item: GuestPlan) -> tuple[str, ...]:
     """Return the nodes that have the data of a guest, or will have it."""
-    return tuple(sorted({item.guest.node, *(job.target for job in item.after.values())}))
+    return tuple(sorted({item.guest.node, *(job.target for job in _jobs_afterwards(item))}))
+
+
+def _jobs_afterwards(item: GuestPlan) -> list[ReplicationJob]:
+    """Return the jobs that a guest has after this run. Those of a guest that is migrating are left alone."""
+    if item.migrating:
+        return [job for job in item.before.values() if job.removing is None]
+    return list(item.after.values())
 
 
 def _unseen(rights: Rights, request: PolicyRequest, resources: Resources) -> list[str]:

@@ -16,15 +16,23 @@ from ...model.snapshot import to_plain
 from ...planning.replication.policy import PolicyRule
 from ..selector import Selector
 from ..snapshot.collect import SnapshotParts, collect
-from .request import settings_from
+from .request import discarded_guests, settings_from
 
 
 @dataclass(frozen=True, slots=True)
 class PolicyRequest:
-    """``ha`` is ``ignore``, ``propose`` or ``create``."""
+    """The options of ``replication_policy``.
+
+    :ivar ha: ``ignore``, ``propose`` or ``create``.
+    :ivar discard: IDs or names of guests whose old volumes a repair deletes.
+    :ivar timeout: seconds that a repair waits for the copies; 0 for no limit.
+    """
 
     rules: tuple[tuple[Selector, PolicyRule], ...]
     ha: str = "propose"
+    repair: bool = False
+    discard: tuple[str, ...] = ()
+    timeout: float = 3600.0
 
     def by_guest(self, guests: Collection[Guest], *, lenient: bool = False) -> dict[int, PolicyRule | None]:
         """Return the first rule that matches each guest; None if that depends on its name, which is unknown.
@@ -59,7 +67,11 @@ def from_options(options: Mapping[str, Any]) -> PolicyRequest:
     if not rows:
         raise Invalid("rules is empty: a policy needs at least one rule with guests and replicas.")
     return PolicyRequest(
-        tuple(_rule(number, row) for number, row in enumerate(rows, 1)), options.get("ha") or "propose"
+        tuple(_rule(number, row) for number, row in enumerate(rows, 1)),
+        options.get("ha") or "propose",
+        repair=bool(options.get("repair")),
+        discard=discarded_guests(options),
+        timeout=options.get("timeout", 3600.0),
     )
 
 

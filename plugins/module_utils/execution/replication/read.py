@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import contextlib
 import itertools
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -17,10 +17,12 @@ from ...api import read
 from ...api.errors import ApiError, Invalid, NodeUnreachable
 from ...api.read import ANALYZE
 from ...api.session import Session
-from ...checks.finding import Finding
+from ...checks.finding import Finding, Severity
 from ...checks.replication_jobs import first_copy, gaps
 from ...model.cluster import Guest, Resources
+from ...model.quantity import are, joined
 from ...model.release import NEWEST_KNOWN, parse_version
+from ...model.replica import Replica, judge_replica, volumes_on_target
 from ...model.replication import ReplicationJob
 from ...model.schedule import longest_gap, normal_form
 from ...model.state import ClusterState
@@ -29,6 +31,7 @@ from ...planning.replication.replica_set import GuestPlan, effective
 from ..rights import read_rights, require
 from ..selector import Selector
 from ..snapshot.collect import SnapshotParts, collect
+from ..snapshot.replicas import with_replica_evidence
 
 PARTS = frozenset({"nodes", "guests", "guest_configs", "storages"})
 """What decides whether a guest can be replicated."""
@@ -49,8 +52,9 @@ def read_jobs(session: Session, guest: Guest, online: bool) -> dict[str, Replica
     return {job.id: job for job in effective(jobs, guest.node)}
 
 
-def job_row(job: ReplicationJob, now: int | None) -> dict[str, Any]:
-    """Return what all results have in common about a job. :param now: Unix time in the cluster."""
+def job_row(replica: Replica, now: int | None) -> dict[str, Any]:
+    """Return what all results have in common about a job and its copy. :param now: Unix time in the cluster."""
+    job, failure = replica.job, replica.failure
     return {
         "id": job.id,
         "source": job.source,
@@ -60,10 +64,15 @@ def job_row(job: ReplicationJob, now: int | None) -> dict[str, Any]:
         "enabled": not job.disabled,
         "running": job.running,
         "last_sync": job.last_sync,
-        "age_s": max(0, now - job.last_sync) if now and job.last_sync else None,
+        "age_s": replica.age(now),
         "duration_s": job.duration or None,
         "fail_count": job.fail_count,
         "error": " ".join(job.error.split()) if job.error else None,
+        "cause": failure.cause if failure else None,
+        "cure": failure.cure if failure else None,
+        "complete": replica.complete,
+        "missing": [disk.key for disk in replica.missing],
+        "evidence": replica.evidence.value,
     }
 
 
@@ -99,6 +108,46 @@ def read_disks(session: Session, resources: Resources, plans: list[GuestPlan], *
     return collect(session, SnapshotParts(PARTS | frozenset(more), guests, nodes=nodes, space=True), resources)
 
 
+def read_replicas(session: Session, vmids: Collection[int]) -> ClusterState:
+    """Read guests with their disks and jobs, and the best evidence about their replicas."""
+    # No guest has the number 0; an empty selector would choose all.
+    state = collect(session, SnapshotParts(PARTS | {"replication"}, Selector(frozenset(vmids or {0}))))
+    return with_replica_evidence(session, state, [job for job in state.replication_jobs if job.removing is None])
+
+
+def with_copies(session: Session, state: ClusterState, plans: Sequence[GuestPlan]) -> list[GuestPlan]:
+    """Return the plans with the verdict on the copy of each job that they keep or create.
+
+    :param state: from :func:`read_disks`.
+    """
+    state = with_replica_evidence(session, state, [job for plan in plans for job in plan.wanted])
+    return [replace(plan, copies={job.id: judge_replica(state, job) for job in plan.wanted}) for plan in plans]
+
+
+def volumes_left_by_removal(session: Session, jobs: Sequence[ReplicationJob]) -> dict[str, str]:
+    """Return a sentence for each removed job whose target still has volumes of the guest, by job ID.
+
+    Proxmox VE only deletes the volumes that still have a snapshot of the job.
+    """
+    if not jobs:
+        return {}
+    vmids = frozenset(job.guest for job in jobs)
+    nodes = frozenset(node for job in jobs for node in (job.source, job.target))
+    state = collect(session, SnapshotParts(PARTS, Selector(vmids), nodes=nodes))
+    # The log of a removed job says nothing about its copy.
+    state = with_replica_evidence(session, state, [replace(job, seen=False) for job in jobs])
+    left = {}
+    for job in jobs:
+        guest = state.guest(job.guest)
+        volids = volumes_on_target(state, job)
+        if volids and guest is not None and guest.node != job.target:
+            left[job.id] = (
+                f"Job {job.id} was removed, but {joined(volids)} of {guest.label} {are(volids)} still on {job.target}."
+                " Proxmox VE only deletes volumes that have a snapshot of the job. The audit says whether they can go."
+            )
+    return left
+
+
 def without_space(session: Session, state: ClusterState, guest: Guest, targets: Sequence[str]) -> list[Finding]:
     """Report targets that cannot take the data of a guest. One that has kept an old replica may only need changes."""
     found = (item for target in targets for item in first_copy(state, guest, target, {}))
@@ -122,6 +171,7 @@ def with_gaps(state: ClusterState, plans: Sequence[GuestPlan], jobs: Sequence[Re
     for plan in plans:
         found = [item for job in plan.created for item in gaps(state, plan.guest, job, jobs)]
         found += [item for job in plan.created for item in first_copy(state, plan.guest, job.target, taken)]
+        found += [item for item in plan.old_volumes() if item.severity is not Severity.BLOCK]
         texts = {f"{item.message} ({item.id}); {item.remedy}." for item in found}
         warned.append(replace(plan, gaps=tuple(sorted(texts))))
     return warned

@@ -2,59 +2,56 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Waiting for copies and removals of ``replication_job``.
 
-A running job has a ``pid``; afterwards it has a newer ``last_sync`` or a higher ``fail_count``. A removed job stays
-until its node has cleaned up, at a full minute.
+A removed job stays until its node has cleaned up, at a full minute.
 """
 
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from collections import Counter
+from collections.abc import Callable, Mapping
+from dataclasses import replace
 from typing import Any
 
-from ...api.errors import Conflict, Locked, NodeUnreachable, TaskFailed, TimedOut
+from ...api.errors import Conflict, NodeUnreachable, TaskFailed, TimedOut
 from ...api.progress import Progress
+from ...api.replication_log import read_failure, read_job_log
 from ...api.session import Session
 from ...model.cluster import Guest
+from ...model.replica import Replica, judge_replica
+from ...model.replica_failure import NO_BASE, JobFailure
 from ...model.replication import ReplicationJob
 from ...planning.replication.replica_set import GuestPlan, JobChange, listed, marked
 from ...work.report import Row
 from ..locate import read_resources
-from .log import about_receiver, cause, log_of
-from .read import read_jobs
+from .read import read_jobs, read_replicas
 from .request import ReplicationRequest
-from .writes import Raced, run_soon, write
+from .runs import POLL, AwaitedRun, RunOutcome
+from .writes import Raced, write
 
-POLL = 5.0
-"""Runs start at full minutes, so polling more often is useless."""
-
-
-@dataclass(slots=True)
-class AwaitedRun:
-    """A run to a node. ``after``: Unix time that its copy must exceed; ``fails``: failures of the job before.
-
-    :ivar ask: the run still has to be requested.
-    """
-
-    target: str
-    after: int
-    ask: bool
-    fails: int
+MOST_RUNS = 3
+"""Runs of one job. The one in progress may have started before a disk was added, and a repair may follow the next."""
 
 
 def awaited(plan: GuestPlan, request: ReplicationRequest) -> list[str]:
     """Return the targets whose copies the user waits for."""
-    copied = {job.target for job in plan.kept if job.last_sync}
     if request.sync_now:
         return list(plan.targets)
-    return [name for name in plan.targets if name not in copied] if request.wait_for_sync else []
+    if not request.awaits_copies:
+        return []
+    fine = {job.target for job in plan.kept if plan.proven(job)}
+    if request.repair:
+        fine -= {job.target for job in plan.to_repair}
+    return [name for name in plan.targets if name not in fine]
 
 
 class Replicator:
     """Waits until the jobs of a plan have done what is needed, and removes jobs that another copy replaces.
 
-    :ivar done: changes that were written. :ivar seen: jobs at the last look, by ID.
+    :ivar done: changes that were written.
+    :ivar seen: jobs at the last look, by ID.
+    :ivar runs: that are waited for, by target.
+    :ivar repair: gets the volumes out of the way on which a run has failed; None if that is not wanted.
     """
 
     def __init__(self, session: Session, request: ReplicationRequest, plan: GuestPlan, done: list[JobChange]) -> None:
@@ -62,7 +59,10 @@ class Replicator:
         self.seen: Mapping[str, ReplicationJob] = plan.before
         self.warnings: list[str] = []
         self.progress = Progress()
+        self.repair: Callable[[ReplicationJob], None] | None = None
         self._run, self._read = "", 0
+        self._ended_runs: Counter[str] = Counter()
+        self._completed: set[str] = set()
         self.runs = self._first_runs()
         self.going: dict[str, ReplicationJob] = {}
         """Jobs that are removed, as they were before. Without ``removing``, they wait for another copy."""
@@ -78,20 +78,15 @@ class Replicator:
             else:
                 self.going[job.id] = job
 
-    def _first_runs(self) -> list[AwaitedRun]:
+    def _first_runs(self) -> dict[str, AwaitedRun]:
         plan = self.plan
         names = set(awaited(plan, self.request))
         if plan.wait_before_removal:
-            names |= {name for name in plan.targets if plan.online(name)}
-        jobs = [plan.before.get(id, job) for id, job in plan.after.items() if job.target in names]
-        new = [job for job in jobs if not job.last_sync]
-        if self.request.sync_now or (plan.wait_before_removal and not new):
-            # Existing copies have to be updated.
-            return [
-                AwaitedRun(job.target, after=max(job.last_sync, job.last_try), ask=True, fails=job.fail_count)
-                for job in jobs
-            ]
-        return [AwaitedRun(job.target, after=0, ask=job.fail_count > 0, fails=job.fail_count) for job in new]
+            online = [job for job in plan.wanted if plan.online(job.target)]
+            new = [job for job in online if not job.last_sync]
+            names |= {job.target for job in new or online}
+        jobs = (job for job in plan.wanted if job.target in names)
+        return {job.target: AwaitedRun.next_of(job, new_snapshot=self.request.sync_now) for job in jobs}
 
     @property
     def guest(self) -> Guest:
@@ -121,15 +116,15 @@ class Replicator:
                 f"{guest.node}, the node of {guest.label}, went offline during its replication.", node=guest.node
             )
         self.seen = read_jobs(self.session, guest, online=True)
-        for run in list(self.runs):
-            self._look_at_run(run)
+        for target in list(self.runs):
+            self._look_at_run(target)
         for job in list(self.going.values()):
             self._look_at_removal(job)
 
     def rows(self) -> list[Row]:
         if self.over:
             return []
-        guest, targets = self.guest, [run.target for run in self.runs]
+        guest, targets = self.guest, list(self.runs)
         row: dict[str, Any] = {"vmid": guest.vmid, "name": guest.name, "state": "running", "source": guest.node}
         running = next((job for job in self.seen.values() if job.running and job.target in targets), None)
         if running is not None:
@@ -141,7 +136,7 @@ class Replicator:
 
     def too_late(self) -> TimedOut:
         """Return the error that lists what is missing."""
-        waiting = [f"the copy on {run.target}" for run in self.runs]
+        waiting = [f"the copy on {target}" for target in self.runs]
         waiting += [f"the removal of {job.id} to {job.target}" for job in self.going.values() if job.removing]
         kept = [f"{job.id} to {job.target}" for job in self.going.values() if not job.removing]
         stays = f" Until then, {', '.join(kept)} is kept." if kept else ""
@@ -155,52 +150,78 @@ class Replicator:
 
     # ------------------------------------------------ runs
 
-    def _look_at_run(self, run: AwaitedRun) -> None:
-        job = next((job for job in self.seen.values() if job.target == run.target), None)
-        if run.target == self.guest.node:
+    def _look_at_run(self, target: str) -> None:
+        job = next((job for job in self.seen.values() if job.target == target), None)
+        if target == self.guest.node:
             # The guest has moved there, so its data is there.
-            self.runs.remove(run)
-        elif job is None:
+            del self.runs[target]
+            return
+        if job is None:
             raise Conflict(
-                f"Another user removed the replication job of {self.guest.label} to {run.target} before its copy was"
+                f"Another user removed the replication job of {self.guest.label} to {target} before its copy was"
                 " complete. Run this again.",
                 node=self.guest.node,
             )
-        elif not job.seen:
-            return
-        elif job.running:
+        if job.running:
             self._follow(job)
-        elif job.last_sync > run.after:
-            self.runs.remove(run)
-        elif job.fail_count > run.fails:
-            self._fail(job, f"could not copy {self.guest.label} to {job.target}")
-        elif run.ask:
-            # Locked: a run or a migration has just started. The next poll asks again.
-            with contextlib.suppress(Locked):
-                run_soon(self.session, job)
-                run.ask = False
+        outcome = self.runs[target].advance(self.session, job)
+        if outcome is RunOutcome.SUCCEEDED:
+            self._verify(job)
+        elif outcome is RunOutcome.FAILED:
+            self._repair_or_fail(job)
+
+    def _verify(self, job: ReplicationJob) -> None:
+        """End the wait if the run has left a copy of all disks that the guest has now."""
+        replica = self._judge(job)
+        if not replica.missing:
+            del self.runs[job.target]
+            self._completed.add(job.target)
+        elif not self._run_again(job):
+            raise TaskFailed(
+                f"Replication job {job.id} has run, but the copy of {self.guest.label} on {job.target} is not"
+                f" complete: {replica.disk_problems[0]}. Run this again when its disks no longer change.",
+                job=job.id,
+                guest=self.guest.vmid,
+                node=self.guest.node,
+                target=job.target,
+            )
+
+    def _judge(self, job: ReplicationJob) -> Replica:
+        state = read_replicas(self.session, [job.guest])
+        current = next((item for item in state.replication_jobs if item.id == job.id), job)
+        return judge_replica(state, current)
+
+    def _repair_or_fail(self, job: ReplicationJob) -> None:
+        failure = read_failure(self.session, job)
+        if failure.kind == NO_BASE and self.repair is not None and self._run_again(job):
+            self.repair(job)
+        else:
+            self._fail(job, f"could not copy {self.guest.label} to {job.target}", failure)
+
+    def _run_again(self, job: ReplicationJob) -> bool:
+        """Wait for another run of a job, and return whether that is still allowed."""
+        self._ended_runs[job.target] += 1
+        self.runs[job.target] = AwaitedRun.next_of(job)
+        return self._ended_runs[job.target] < MOST_RUNS
 
     def _follow(self, job: ReplicationJob) -> None:
         run = f"{job.id} {job.last_try}"
         if run != self._run:
             self._run, self._read, self.progress = run, 0, Progress()
-        lines = log_of(self.session, job, self._read)
+        lines = read_job_log(self.session, job, self._read)
         self._read += len(lines)
         self.progress.feed(lines, self.session.clock.monotonic())
 
-    def _fail(self, job: ReplicationJob, what: str) -> None:
-        why = cause(self.session, job)
-        # This stays so until somebody removes the volumes.
-        later = "" if "No common base snapshot" in why else " Proxmox VE retries it automatically."
+    def _fail(self, job: ReplicationJob, what: str, failure: JobFailure) -> None:
+        cure = f" To fix that, {failure.cure}" if job.removing is None else " Proxmox VE retries it automatically."
         raise TaskFailed(
-            f"Replication job {job.id} {what}: {why}.{later} See the log of the job on {self.guest.node}."
-            + about_receiver(self.session, job, why),
+            f"Replication job {job.id} {what}: {failure.cause}.{cure}",
             job=job.id,
             guest=self.guest.vmid,
             node=self.guest.node,
             target=job.target,
             fail_count=job.fail_count,
-            cause=why,
+            cause=failure.cause,
         )
 
     # ------------------------------------------------ removals
@@ -209,10 +230,12 @@ class Replicator:
         job = self.seen.get(before.id)
         if job is None:
             del self.going[before.id]
+        elif not before.removing and not self.runs and not self._has_new_copy():
+            # The guest has moved to the awaited node, or that node has gone offline since its run.
+            others = (other for other in self.seen.values() if other.target in self.plan.targets)
+            self.runs = {other.target: AwaitedRun.next_of(other) for other in others}
         elif not before.removing:
-            waiting = {run.target for run in self.runs}
-            copies = [copy for copy in self.seen.values() if copy.target in self.plan.targets and not copy.running]
-            if any(self.plan.usable(copy) and copy.target not in waiting for copy in copies):
+            if self._has_new_copy():
                 change, cleanup = JobChange(job, None), self.plan.cleanup(job, self.request.cleanup)
                 # Raced: the next poll decides again.
                 with contextlib.suppress(Raced):
@@ -229,7 +252,13 @@ class Replicator:
             if not self.plan.online(job.target):
                 self._leave(job, job.target)
             else:
-                self._fail(job, f"to {job.target} could not be removed (cleanup: keep leaves the copy there)")
+                what = f"to {job.target} could not be removed (cleanup: keep leaves the copy there)"
+                self._fail(job, what, read_failure(self.session, job))
+
+    def _has_new_copy(self) -> bool:
+        """Whether a run of this task has left a complete copy on a declared node that is online."""
+        jobs = (job for job in self.seen.values() if job.target in self._completed and not job.fail_count)
+        return any(self.plan.online(job.target) for job in jobs)
 
     def _leave(self, job: ReplicationJob, node: str) -> None:
         """Do not wait for a removal that needs an offline node."""

@@ -23,7 +23,9 @@ class ReplicationRequest:
     """The options of ``replication_job``; units as in the module's documentation.
 
     :ivar nodes: the nodes that have the guest's data, including its own; for removal, the targets whose jobs are
-        removed, None for all. :ivar single: only the job to the one node given is meant.
+        removed, None for all. With ``present``, None means the enabled jobs that the guest has.
+    :ivar single: only the job to the one node given is meant.
+    :ivar discard: IDs or names of guests whose old volumes a repair deletes.
     """
 
     guest: str
@@ -34,8 +36,14 @@ class ReplicationRequest:
     cleanup: str = "full"
     wait_for_sync: bool = False
     sync_now: bool = False
+    repair: bool = False
+    discard: tuple[str, ...] = ()
     wait: bool = True
     timeout: float = 3600.0
+
+    @property
+    def awaits_copies(self) -> bool:
+        return self.wait_for_sync or self.sync_now or self.repair
 
 
 def from_options(options: Mapping[str, Any]) -> ReplicationRequest:
@@ -43,20 +51,21 @@ def from_options(options: Mapping[str, Any]) -> ReplicationRequest:
     present = options.get("state", "present") == "present"
     replicas, target = options.get("replicas"), str(options.get("target") or "").strip()
     nodes = None if replicas is None else tuple(str(name).strip() for name in replicas if str(name).strip())
-    waits = options.get("wait_for_sync") or options.get("sync_now")
+    waits = options.get("wait_for_sync") or options.get("sync_now") or options.get("repair")
     if replicas is not None and target:
         raise Invalid(
             "Use either replicas (all nodes with the guest's data) or target (the node of one job), not both."
         )
-    if present and replicas is None and not target:
+    if present and replicas is None and not target and not waits:
         raise Invalid("Set replicas or target, for example replicas: [pve1, pve2] or target: pve2.")
     if replicas is not None and not nodes:
         raise Invalid("replicas is empty. List the nodes, or remove all jobs with state: absent.")
     if not present and waits:
-        raise Invalid("wait_for_sync and sync_now cannot be used with state: absent.")
+        raise Invalid("wait_for_sync, sync_now and repair cannot be used with state: absent.")
     if options.get("enabled") is False and waits:
         raise Invalid(
-            "wait_for_sync and sync_now cannot be used with enabled: false, because a disabled job does not run."
+            "wait_for_sync, sync_now and repair cannot be used with enabled: false, because a disabled job does not"
+            " run."
         )
     return requested(
         ReplicationRequest,
@@ -66,7 +75,16 @@ def from_options(options: Mapping[str, Any]) -> ReplicationRequest:
         single=bool(target),
         settings=settings_from(options),
         present=present,
+        discard=discarded_guests(options),
     )
+
+
+def discarded_guests(options: Mapping[str, Any]) -> tuple[str, ...]:
+    """Return the guests that ``discard`` names. :raises Invalid: it is set without ``repair``."""
+    names = tuple(str(name).strip() for name in options.get("discard") or () if str(name).strip())
+    if names and not options.get("repair"):
+        raise Invalid("discard only applies to a repair. Add repair: true, or omit it.")
+    return names
 
 
 def settings_from(options: Mapping[str, Any]) -> Settings:

@@ -102,16 +102,17 @@ class ClusterReading:
             self._fields.pop("options", None)
 
     @property
+    def rights(self) -> Rights:
+        """The privileges of the user; none if they could not be read."""
+        return self._rights or Rights({})
+
+    @property
     def sees_all_volumes(self) -> bool:
         return self._rights is not None and self._rights.may("/storage", "Datastore.Allocate")
 
     def sees_volumes(self, storage: str, vmid: int) -> bool:
         """Return whether the user may ask about the volumes of a guest on a storage."""
-        rights, path = self._rights, f"/storage/{storage}"
-        return rights is not None and (
-            rights.may(path, "Datastore.Allocate")
-            or (rights.may(path, "Datastore.Audit") and rights.may(f"/vms/{vmid}", "VM.Config.Disk"))
-        )
+        return self._rights is not None and self._rights.sees_volumes(storage, vmid)
 
     def note_hidden_volumes(self) -> None:
         """Lists of volumes leave out what one may not touch."""

@@ -8,7 +8,7 @@ machine versions, and the processes of a node only where their machine version c
 another node, or a guest has a VNC clipboard. A local storage with cloud-init drives, or with hook scripts, is 1 more
 for each node, and so is one with unused disks or disks of stopped or HA guests, for their nodes. A guest with snapshots
 costs 1 more, and 1 for each snapshot. Nodes and guests alone are 1 request. Ceph is 7 more where the nodes run it.
-See also :mod:`usage`, :mod:`layouts` and ``FEW_GUESTS``.
+See also :mod:`replicas`, :mod:`usage`, :mod:`layouts` and ``FEW_GUESTS``.
 
 A guest that moves while it is being read is looked up again, once; one that vanishes is left out.
 """
@@ -37,6 +37,7 @@ from .layouts import LayoutReading
 from .nodes import NodeReading
 from .offsite import with_moved_disks
 from .reader import Reader
+from .replicas import with_evidence_for_plans
 from .usage import UsageReading
 from .volumes import VolumeReading
 
@@ -59,6 +60,7 @@ class SnapshotParts:
     :ivar space: also read what predicts the space of copies, as for moves. Without configurations, all layouts.
     :ivar all_processes: read those of all VMs, and not only where their version matters to a move.
     :ivar all_pending: read the pending changes of running containers, however many there are.
+    :ivar replicas: in a snapshot for moves, also read which disks the replicas have, and why jobs fail.
     """
 
     parts: frozenset[str] = EVERYTHING
@@ -69,6 +71,7 @@ class SnapshotParts:
     space: bool = False
     all_processes: bool = False
     all_pending: bool = False
+    replicas: bool = True
 
 
 def collect(session: Session, wanted: SnapshotParts, seen: Resources | None = None) -> ClusterState:
@@ -90,13 +93,16 @@ def collect(session: Session, wanted: SnapshotParts, seen: Resources | None = No
                 fields["ceph"] = ceph_part(reader, [node.name for node in seen.nodes], fields["node_facts"])
             unknown = reader.unknown
     kept = {name for part in wanted.parts for name in PARTS[part]}
-    return ClusterState(
+    state = ClusterState(
         parts=tuple(part for part in PARTS if part in wanted.parts),
         encrypted=partial(is_encrypted, session),
         all_guests=len(chosen) == len(seen.guests),
         unknown=tuple(sorted(set(unknown), key=lambda item: (item.part, item.node or "", item.vmid or 0, item.why))),
         **{name: value for name, value in fields.items() if name in kept},
     )
+    if wanted.replicas and wanted.parts >= EVERYTHING:
+        return with_evidence_for_plans(session, state, fields["rights"])
+    return state
 
 
 def _read(reader: Reader, wanted: SnapshotParts, asked: tuple[Node, ...], guests: tuple[Guest, ...]) -> dict[str, Any]:
@@ -152,6 +158,7 @@ def _read(reader: Reader, wanted: SnapshotParts, asked: tuple[Node, ...], guests
     return {
         **fields,
         **nodes.fields(cluster),
+        "rights": cluster.rights,
         "cordons": cordons(cluster.records),
         "guests": configs.guests(),
         "guest_configs": tuple(usage.measured(volumes.verified(configs.found[vmid])) for vmid in sorted(configs.found)),

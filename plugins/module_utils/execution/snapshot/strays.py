@@ -10,9 +10,11 @@ from functools import partial
 from ...api import read
 from ...api.errors import ApiError
 from ...api.session import Session
+from ...model.disk import volume_name
 from ...model.state import ClusterState
 from ...model.storage import DISKS, SeenVolume, takes_disks
-from ...model.strays import strays_among
+from ...model.strays import judge_disks
+from ...model.unused import VolumeUse, VolumeUsers
 from ..rights import read_rights
 from .collect import EVERYTHING
 from .reader import Reader
@@ -31,16 +33,24 @@ def with_strays(session: Session, state: ClusterState) -> ClusterState:
     if rights.lacking("/storage", "Datastore.Allocate") and rights.lacking("/vms", "VM.Config.Disk"):
         return replace(state, unsearched=tuple(sorted({name for name, _node in places})))
     volumes: list[SeenVolume] = []
-    failed: set[str] = set()
+    listings: dict[tuple[str, str], set[str]] = {}
+    unknown: set[str] = set()
 
     def search(name: str, node: str) -> None:
         try:
             listed = read.volumes(reader.session(), node, name)
         except ApiError:
-            failed.add(name)
+            unknown.add(name)
         else:
+            listings[node, name] = {volume_name(item.volid) for item in listed}
             volumes.extend([SeenVolume(node, item.volid) for item in listed if item.content in DISKS])
 
     with Reader(session) as reader:
         reader.each([partial(search, name, node) for (name, _where), node in places.items()])
-    return replace(state, strays=tuple(strays_among(state, volumes)), unsearched=tuple(sorted(failed)))
+    strays = []
+    for verdict in judge_disks(VolumeUsers(state, listings), volumes):
+        if verdict.use is VolumeUse.UNUSED:
+            strays.append(verdict.volume)
+        elif verdict.use is VolumeUse.MAYBE_SAME:
+            unknown.add(verdict.volume.volid.partition(":")[0])
+    return replace(state, strays=tuple(strays), unsearched=tuple(sorted(unknown)))

@@ -254,7 +254,7 @@ class StorageDrain:
         self._fill()
         if not self.movers.items and (not self.queue or self.closed):
             for row, mover in self._moved:
-                ended = finish(mover, FRESH)
+                ended = finish(mover, FRESH, self.reading.state)
                 row |= {key: ended[key] for key in ("orphans", "warnings")}
             self._moved.clear()
             self._look_again()

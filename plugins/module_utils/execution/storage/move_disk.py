@@ -17,6 +17,7 @@ from ...model.cluster import Guest
 from ...model.condition import guest_status
 from ...model.disk import DiskKind
 from ...model.guest_config import GuestConfig
+from ...model.state import ClusterState
 from ...work.engine import drive
 from ...work.report import SILENT, Report
 from ..guest.closing import close_failure, closed
@@ -101,14 +102,14 @@ def check_rights(session: Session, work: DiskWork) -> None:
         raise
 
 
-def finish(mover: DiskMover, fresh: float = 0.0) -> dict[str, Any]:
+def finish(mover: DiskMover, fresh: float = 0.0, others: ClusterState | None = None) -> dict[str, Any]:
     """Return what finished work adds to the result.
 
-    :param fresh: see :func:`find_orphans`.
+    :param fresh, others: see :func:`find_orphans`.
     """
     work = mover.work
     config = mover.last_config()
-    left = disk_outcome.left_behind(mover.session, work, config, fresh)
+    left = disk_outcome.left_behind(mover.session, work, config, fresh, others)
     return {
         "changed": bool(work.moves) or work.restart,
         "moves": work.moves,
@@ -124,7 +125,7 @@ def _volumes(guest: Guest, config: GuestConfig, left: Orphans, warnings: list[st
             {"volid": volume.volid, "storage": volume.volid.partition(":")[0], "size": volume.size}
             for volume in left.volumes
         ],
-        "warnings": [*warnings, *(orphan_warning(guest, volume) for volume in left.volumes)],
+        "warnings": [*warnings, *(orphan_warning(guest, left.verdicts[volume.volid]) for volume in left.volumes)],
     }
 
 

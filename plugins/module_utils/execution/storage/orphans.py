@@ -8,8 +8,8 @@ stays too. On the guest's own node such a volume is no replica: those are on oth
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-from dataclasses import dataclass
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 
 from ...api import read
 from ...api.errors import ApiError
@@ -17,15 +17,25 @@ from ...api.session import Session
 from ...model.cluster import Guest
 from ...model.disk_move import StoredVolume
 from ...model.guest_config import GuestConfig
-from ...model.storage import DISKS, same_volume
+from ...model.state import ClusterState
+from ...model.storage import DISKS, SeenVolume, same_volume
+from ...model.unused import VolumeUse, VolumeUsers, VolumeVerdict
+from ..snapshot.collect import SnapshotParts, collect
+
+_PARTS = frozenset({"nodes", "guests", "guest_configs", "storages", "replication"})
 
 
 @dataclass(frozen=True, slots=True)
 class Orphans:
-    """:ivar unseen: storages that could not be looked at."""
+    """Volumes that their guest does not use, and that no other guest is known to use.
+
+    :ivar unseen: storages that could not be looked at.
+    :ivar verdicts: whether each may be deleted, by volume ID.
+    """
 
     volumes: tuple[StoredVolume, ...] = ()
     unseen: tuple[str, ...] = ()
+    verdicts: Mapping[str, VolumeVerdict] = field(default_factory=dict)
 
 
 def snapshot_configs(session: Session, guest: Guest) -> dict[str, GuestConfig]:
@@ -41,10 +51,12 @@ def find_orphans(
     config: GuestConfig,
     storages: Iterable[str],
     fresh: float = 0.0,
+    others: ClusterState | None = None,
 ) -> Orphans:
     """Look on the storages of the guest's node.
 
     :param fresh: look at many guests, by lists of whole storages that are at most so many seconds old.
+    :param others: a snapshot with the other guests. Without it, they are read if a volume is found.
     """
     known = volids(config)
     found: list[StoredVolume] = []
@@ -65,18 +77,46 @@ def find_orphans(
             if not any(same_volume(definitions, item.volid, other) for other in known):
                 known.add(item.volid)
                 left.append(item)
-    return Orphans(tuple(left), tuple(unseen))
+    if not left:
+        return Orphans(unseen=tuple(unseen))
+    users = VolumeUsers(_with_config(others or _read_other_guests(session, guest, left), config))
+    verdicts = {item.volid: users.judge(SeenVolume(guest.node, item.volid)) for item in left}
+    unused = [item for item in left if verdicts[item.volid].use is not VolumeUse.IN_USE]
+    return Orphans(tuple(unused), tuple(unseen), verdicts)
+
+
+def _read_other_guests(session: Session, guest: Guest, volumes: Sequence[StoredVolume]) -> ClusterState:
+    """Read the guests that could use the volumes: those of the same node, unless other nodes may see a storage."""
+    names = {volume.volid.partition(":")[0] for volume in volumes}
+    nodes = None
+    if all(storage.can.node_local for storage in read.storages(session) if storage.id in names):
+        nodes = frozenset({guest.node})
+    return collect(session, SnapshotParts(_PARTS, nodes=nodes))
+
+
+def _with_config(state: ClusterState, config: GuestConfig) -> ClusterState:
+    """Return the snapshot with the disks and the lock that a guest has now."""
+    configs = [
+        replace(item, disks=config.disks, lock=config.lock) if item.vmid == config.vmid else item
+        for item in state.guest_configs
+    ]
+    return replace(state, guest_configs=tuple(configs))
 
 
 def volids(config: GuestConfig) -> set[str]:
     return {disk.volid for disk in config.disks}
 
 
-def orphan_warning(guest: Guest, volume: StoredVolume) -> str:
-    """Return a warning with the way to delete the volume."""
+def orphan_warning(guest: Guest, verdict: VolumeVerdict) -> str:
+    """Return a warning about an orphan. It has the command that deletes it only if nothing uses it."""
+    warning = (
+        f"{verdict.volume.volid} on {guest.node} belongs to {guest.label} according to its name, but the guest does"
+        " not use it. An earlier move could not delete it, or a copy was interrupted."
+    )
+    if not verdict.delete_command:
+        return f"{warning} Do not delete it yet: {verdict.reason}."
     tool = "qm" if guest.type == "qemu" else "pct"
     return (
-        f"{volume.volid} on {guest.node} belongs to {guest.label} according to its name, but the guest does not"
-        f" use it. An earlier move could not delete it, or a copy was interrupted. If nothing else uses it, delete it"
-        f" (pvesm free {volume.volid}), or add it to the guest as an unused disk ({tool} rescan --vmid {guest.vmid})."
+        f"{warning} If nobody needs its data, delete it ({verdict.delete_command}), or add it to the guest as an"
+        f" unused disk ({tool} rescan --vmid {guest.vmid})."
     )

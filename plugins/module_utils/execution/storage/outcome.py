@@ -13,6 +13,7 @@ from ...api.progress import Progress
 from ...api.session import Session
 from ...model.disk import Disk, DiskKind
 from ...model.guest_config import GuestConfig
+from ...model.state import ClusterState
 from ...work.engine import OUTAGE
 from ..guest.disk_note import LATELY
 from .orphans import Orphans, find_orphans
@@ -101,12 +102,14 @@ def changed_options(before: Disk, after: Disk) -> list[str]:
     ]
 
 
-def left_behind(session: Session, work: DiskWork, config: GuestConfig, fresh: float = 0.0) -> Orphans:
+def left_behind(
+    session: Session, work: DiskWork, config: GuestConfig, fresh: float = 0.0, others: ClusterState | None = None
+) -> Orphans:
     """Return orphans of the guest on the storages that this work has used."""
     used = {work.request.storage} | {str(row["from"]).partition(":")[0] for row in work.moves}
     used |= {str(step.disk.storage) for step in work.steps}
     try:
-        return find_orphans(session, work.guest, config, used, fresh)
+        return find_orphans(session, work.guest, config, used, fresh, others)
     except ApiError:
         return Orphans((), tuple(sorted(used)))
 

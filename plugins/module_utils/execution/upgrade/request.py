@@ -22,13 +22,14 @@ from ..accepting import check_minimum, requested
 from ..move.policy import UNITS
 from ..move.safeguards import Safeguards
 from ..node import health
+from ..node.keys import KEYS_CHECK
 from ..node.ready import CHECKS, NODE_CHECKS, SPARE
 from ..packages.major import is_acceptance
 from .policy import upgrade_policy
 
 GUESTS_CHECK = "guests"
 DKMS_CHECK = "dkms"
-PART_CHECKS = (*health.COMMANDS, DKMS_CHECK)
+PART_CHECKS = (*health.COMMANDS, KEYS_CHECK, DKMS_CHECK)
 """They are accepted as a whole, or for one part: ``ports:bond0``."""
 NEWEST = "newest"
 _BUILT_IN_TASKS = {"before": "", "install": "install.yml", "restart": "restart.yml", "after": ""}

@@ -10,6 +10,7 @@ from ...model.kernel import kernel_to_boot
 from ...model.quantity import are, few, several
 from ...work.engine import wait
 from ..node.health import LostPart, losses, unreadable
+from ..node.keys import LIST_KEYS, keys_baseline, lost_keys, unloaded_keys
 from ..node.own_parts import ALL_COMMANDS, Reading
 from ..packages import dkms
 from .request import DKMS_CHECK
@@ -26,7 +27,7 @@ def remember_health(run: UpgradeRun, name: str) -> None:
     node, accept = run.progress.nodes[name], run.request.accept_checks
     if node.health is not None or node.modified:
         return
-    kernel, status, *outputs = run.host.run(("uname", "-r"), dkms.STATUS, *ALL_COMMANDS)
+    kernel, status, keys, *outputs = run.host.run(("uname", "-r"), dkms.STATUS, LIST_KEYS, *ALL_COMMANDS)
     # A node of its own runs no corosync.
     alone = len(run.task.resources().nodes) == 1
     for check, why in unreadable(outputs[:-1]).items():
@@ -35,7 +36,7 @@ def remember_health(run: UpgradeRun, name: str) -> None:
     if DKMS_CHECK not in accept:
         # The update of a module removes its build for the running kernel.
         node.modules = tuple(dkms.modules_for(kernel.text.strip(), status, name))
-    node.health = dict(Reading(outputs).baseline())
+    node.health = {**Reading(outputs).baseline(), **keys_baseline(keys)}
 
 
 def require_modules(run: UpgradeRun, name: str) -> None:
@@ -69,14 +70,15 @@ def require_whole(run: UpgradeRun, name: str) -> None:
 
     def is_whole() -> bool:
         nonlocal lost, unused
-        outputs = run.host.run_on(run.session, name, *ALL_COMMANDS)
+        keys, *outputs = run.host.run_on(run.session, name, LIST_KEYS, *ALL_COMMANDS)
         if all(output.rc == _SSH_FAILED for output in outputs):
             raise MobilityError(f"It is unknown whether {name} is as whole as before: {outputs[0].reason}.")
         now = Reading(outputs)
         lost = losses(now.expected(before), now.working(), _peers(run), run.request.accept_checks)
-        storages = run.session.insist(lambda: read.storages(run.session)) if lost else []
+        storages = run.session.insist(lambda: read.storages(run.session)) if lost or unloaded_keys(keys) else []
         unused = [part for part in lost if now.not_attached(part.part, storages, name)]
         lost = [part for part in lost if part not in unused]
+        lost += lost_keys(before, keys, storages, name, run.request.accept_checks)
         return not lost
 
     until = clock.monotonic() + min(RECOVER_S, run.request.back_timeout)

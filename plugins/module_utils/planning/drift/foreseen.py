@@ -8,6 +8,7 @@ from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 from typing import Any
 
+from ...model.replica_evidence import ReplicaEvidence
 from ...model.replication import ReplicationJob
 from ...model.state import ClusterState
 from ...model.storage import StorageStatus, storage
@@ -49,7 +50,8 @@ def with_replicas(state: ClusterState, added: Iterable[Replicas], removed: Itera
     for item in removed:
         for target in item.extra:
             del jobs[item.guest.vmid, target]
-    return replace(state, replication_jobs=tuple(jobs.values()))
+    # What the targets have now says nothing about the copies that the steps will make.
+    return replace(state, replication_jobs=tuple(jobs.values()), replica_evidence=ReplicaEvidence())
 
 
 def with_ha_rules(state: ClusterState, judgement: HaJudgement) -> ClusterState:

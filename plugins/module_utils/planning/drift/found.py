@@ -13,6 +13,7 @@ from ...checks.migration_network import NodeNetwork
 from ...model import debts
 from ...model.cluster import Guest
 from ...model.record import EMPTIED, RESTORED, WorkRecord, cordons
+from ...model.replica import Replica
 from ...model.replication import ReplicationJob
 from ...model.state import ClusterState
 from ...model.storage_types import ZFS
@@ -46,6 +47,7 @@ class FoundCluster:
     """:ivar definitions: rows of ``GET /storage`` by ID. :ivar options: the answer of ``GET /cluster/options``.
 
     :ivar hidden: why an area cannot be seen in full, by area.
+    :ivar doubtful_replicas: the verdicts on wanted replicas that may be broken, by job ID.
     """
 
     state: ClusterState
@@ -54,6 +56,7 @@ class FoundCluster:
     networks: tuple[NodeNetwork, ...]
     records: tuple[WorkRecord, ...]
     hidden: Mapping[str, str]
+    doubtful_replicas: Mapping[str, Replica] = field(default_factory=dict)
 
     @cached_property
     def zfs(self) -> dict[str, Mapping[str, Any]]:

@@ -7,8 +7,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from ...checks.replication import replicated
 from ...model.propstring import words
+from ...model.replica import replicated_disks
 from ...model.zfs_storage import ZfsDefinition
 from .found import FoundCluster
 from .replicas import Rules, replicas
@@ -27,7 +27,7 @@ def cut_off_replicas(found: FoundCluster, wishes: Sequence[ZfsDefinition], rules
     """Yield a sentence for each wanted replica on a node that a wanted storage leaves out."""
     narrowed = {want.id: want.nodes for want in wishes if want.nodes and want.id in found.zfs}
     for item in replicas(found, rules, exact=False):
-        storages = {str(disk.storage) for disk in replicated(found.state, item.guest.vmid)}
+        storages = {str(disk.storage) for disk in replicated_disks(found.state, item.guest.vmid)}
         for name in sorted(storages & narrowed.keys()):
             for node in sorted(item.wanted.keys() - set(narrowed[name])):
                 yield (

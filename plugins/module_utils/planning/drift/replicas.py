@@ -12,6 +12,7 @@ from ...model.cluster import Guest
 from ...model.propstring import natural
 from ...model.quantity import joined
 from ...model.recovery import holder
+from ...model.replica import Replica
 from ...model.replication import ReplicationJob
 from ...model.state import ClusterState
 from ..replication.ha_rules import HaJudgement, judge
@@ -92,20 +93,44 @@ def _node(found: FoundCluster, guest: Guest, rule: PolicyRule) -> str:
 
 def replica_items(found: FoundCluster, rules: Rules, exact: bool) -> Iterator[Item]:
     for item in replicas(found, rules, exact):
-        yield _item(found.state, item)
+        yield _item(found, item)
     for guest in (guest for guest in found.state.guests if guest.vmid in rules and rules[guest.vmid] is None):
         yield Item(REPLICAS, guest.label, UNKNOWN, wanted="as its rule says", found=NO_NAMES)
 
 
-def _item(state: ClusterState, item: Replicas) -> Item:
-    guest, rule = item.guest, item.rule
+def jobs_that_should_work(found: FoundCluster, item: Replicas) -> list[ReplicationJob]:
+    """Return the wanted jobs that are enabled, and whose nodes are in service."""
+    away = found.state.offline | found.resting
+    jobs = (job for target, job in item.jobs.items() if target in item.wanted)
+    return [job for job in jobs if job.seen and not job.disabled and away.isdisjoint((job.source, job.target))]
+
+
+def is_lost(replica: Replica) -> bool:
+    """Return whether a doubtful replica is of no use, or can get no further update. Either is drift."""
+    if replica.blocking or replica.locked_by:
+        return True
+    return not replica.presumed and not (replica.job.running and not replica.broken)
+
+
+def _loss_in_words(replica: Replica) -> str:
+    what = f"the copy on {replica.node} cannot be used" if replica.presumed else f"{replica.node} has no complete copy"
+    if replica.failure is None:
+        return what
+    return f"{what}, and job {replica.job.id} fails: {replica.failure.with_cure}"
+
+
+def _item(cluster: FoundCluster, item: Replicas) -> Item:
+    state, guest, rule = cluster.state, item.guest, item.rule
     if rule is not None and item.outside:
         wanted = f"on a node of the sets of '{rule.name}'"
         return Item(REPLICAS, guest.label, DRIFTED, wanted=wanted, found=f"on {guest.node}")
     found = described(item.jobs.values())
     if cut_off := [job.target for job in item.jobs.values() if _lacks_storage(state, job)]:
         found += f"; a storage of its disks is not available on {joined(cut_off)}"
-    same = not item.drifted and not cut_off
+    doubtful = filter(None, (cluster.doubtful_replicas.get(job.id) for job in item.jobs.values()))
+    losses = [_loss_in_words(replica) for replica in doubtful if is_lost(replica) and replica.node not in cut_off]
+    found = "; ".join([found, *losses])
+    same = not item.drifted and not cut_off and not losses
     return compared(REPLICAS, guest.label, wanted=described(item.wanted_jobs.values()), found=found, same=same)
 
 
@@ -179,3 +204,12 @@ def ha_items(judgement: HaJudgement) -> Iterator[Item]:
             yield replace(usual, subject=f"HA of {sid}", state=DRIFTED, found="none")
     for other in judgement.contradictions:
         yield replace(usual, subject=f"HA of {other.resource}", state=DRIFTED, found=other.why)
+
+
+def failure_warnings(verdicts: Iterable[Replica]) -> list[str]:
+    """Return a warning for each job that fails although its target still has a copy."""
+    return [
+        f"Replication job {replica.job.id} to {replica.node} fails, so its copy gets older: {replica.failure.with_cure}"
+        for replica in verdicts
+        if replica.failure is not None and not is_lost(replica)
+    ]

@@ -8,10 +8,10 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
 from ...checks.judge import judge_start
-from ...checks.replication import replicated
 from ...model.cluster import Guest
 from ...model.guest_config import GuestConfig
 from ...model.move import Mode
+from ...model.replica import Replica
 from ...model.state import ClusterState
 from ..placement.moves import Movers
 from ..placement.options import Options
@@ -21,33 +21,15 @@ PARTS = frozenset({"nodes", "guests", "guest_configs", "node_facts", "storages",
 
 
 @dataclass(frozen=True, slots=True)
-class Contents:
-    """Volumes that are known to be in a copy, or not to be. ``complete``: there are no others than those."""
-
-    held: frozenset[str] = frozenset()
-    lacking: frozenset[str] = frozenset()
-    complete: bool = False
-
-    def has(self, volid: str) -> bool | None:
-        """Return whether the copy has a volume, None if unknown."""
-        if volid in self.held:
-            return True
-        return False if self.complete or volid in self.lacking else None
-
-
-NOTHING = Contents()
-
-
-@dataclass(frozen=True, slots=True)
 class Start:
     """Whether a guest can start on a node.
 
-    :ivar missing: keys of replicated disks that the copy lacks. :ivar unsure: those that it may lack.
-    :ivar hindrances: what else prevents the start. :ivar unknown: what would have to be known.
+    :ivar replica: the copy from which it would start; None if it needs none.
+    :ivar hindrances: what prevents the start, other than missing disks.
+    :ivar unknown: what would have to be known.
     """
 
-    missing: tuple[str, ...] = ()
-    unsure: tuple[str, ...] = ()
+    replica: Replica | None = None
     hindrances: tuple[str, ...] = ()
     unknown: tuple[str, ...] = ()
 
@@ -56,10 +38,19 @@ class Start:
         return not self.problems
 
     @property
+    def missing(self) -> tuple[str, ...]:
+        """The keys of the disks that the copy lacks."""
+        return tuple(disk.key for disk in self.replica.missing) if self.replica is not None else ()
+
+    @property
+    def unsure(self) -> bool:
+        """Whether the copy may lack a disk."""
+        return self.replica is not None and bool(self.replica.unsure)
+
+    @property
     def problems(self) -> tuple[str, ...]:
-        found = [f"it lacks {', '.join(self.missing)} until the next run of its job"] if self.missing else []
-        found += [f"it is unknown whether it has {', '.join(self.unsure)}"] if self.unsure else []
-        return (*found, *self.hindrances, *self.unknown)
+        about_disks = self.replica.disk_problems if self.replica is not None else ()
+        return (*about_disks, *self.hindrances, *self.unknown)
 
 
 class Starts:
@@ -73,13 +64,11 @@ class Starts:
         self._state = state
         self._movers = Movers(state, Options(), movers.foreseen if movers is not None else {})
 
-    def on(self, guest: Guest, name: str, contents: Contents = NOTHING) -> Start:
-        """Judge the start on a node. :param contents: of the copy there."""
+    def on(self, guest: Guest, name: str, replica: Replica | None = None) -> Start:
+        """Judge the start on a node. :param replica: the copy there."""
         config, node = self._state.config(guest.vmid), self._state.node(name)
         if config is None or node is None:
             return Start(unknown=(f"{guest.node} does not report which disks and devices {guest.label} has",))
-        disks = [disk for disk in replicated(self._state, guest.vmid) if disk.attached]
-        has = {disk.key: contents.has(disk.volid) for disk in disks}
         move = self._movers.move(replace(guest, status="stopped"), node, Mode.RESTART)
         # Nothing is moved, so what the HA manager would do with a move does not matter; its rules do.
         hindrances = [item.message for item in judge_start(replace(move, ha=None))]
@@ -87,12 +76,9 @@ class Starts:
             hindrances = [f"{text} (with its pending changes)" for text in hindrances]
         if node.maintenance and move.managed:
             hindrances.append(f"{name} is in maintenance mode, so the HA manager starts nothing there")
-        return Start(
-            tuple(key for key, there in has.items() if there is False),
-            unsure=tuple(key for key, there in has.items() if there is None),
-            hindrances=tuple(hindrances),
-            unknown=tuple(self._unseen(config, name)),
-        )
+        if replica is not None and replica.key_problem:
+            hindrances.append(replica.key_problem)
+        return Start(replica, hindrances=tuple(hindrances), unknown=tuple(self._unseen(config, name)))
 
     def _unseen(self, config: GuestConfig, node: str) -> Iterator[str]:
         """Return what the judgement needs but could not be read."""

@@ -7,43 +7,48 @@ The HA manager recovers guests without looking at copies or their age.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from functools import cached_property
 from typing import Any
 
-from ...checks.replication import replicated
 from ...model.cluster import Guest
+from ...model.datasets import Dataset, DatasetSnapshot, NodeDatasets
 from ...model.disk import Disk, DiskKind
+from ...model.grouped import grouped
 from ...model.guest_config import GuestConfig
 from ...model.ha_config import allowed_nodes
 from ...model.propstring import natural
 from ...model.quantity import duration
+from ...model.replica import Evidence, Replica, judge_replica, replicated_disks
+from ...model.replica_evidence import ReplicaEvidence
+from ...model.replication import ReplicationJob
 from ...model.state import ClusterState
-from ...model.storage_types import ZFS
-from .copies import Contents, Start, Starts
+from .copies import Start, Starts
 
-_SNAPSHOT = re.compile(r"^__replicate_(\d+)-\d+_(\d+)__$")
 _NO_DATA = frozenset({DiskKind.CDROM, DiskKind.CLOUDINIT, DiskKind.UNUSED})
 """Nothing of the guest is lost with them; a medium may still prevent its start."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Copy:
-    """A node that has, or should have, the data. ``last_sync``: Unix time, 0 for never, None when it is unknown.
+    """A node that has, or should have, the data.
 
-    :ivar witness: the source: ``job`` (the guest's node), ``snapshot`` (ZFS on the target), ``previous`` (an earlier
-        look; the copy is at least as fresh). :ivar start: whether the guest could start from it.
+    :ivar last_sync: Unix time of its data; 0 if it has none, None if that is unknown.
+    :ivar witness: of that time: ``job`` (the guest's node), ``snapshot`` (ZFS on the target), or ``previous`` (an
+        earlier look; the copy is at least as fresh).
+    :ivar start: whether the guest could start from it.
     """
 
-    node: str
+    replica: Replica
     online: bool
-    job: str
     last_sync: int | None
+    witness: str
     start: Start
-    witness: str = "job"
-    failing: bool = False
-    disabled: bool = False
+
+    @property
+    def node(self) -> str:
+        return self.replica.node
 
     @property
     def problem(self) -> str | None:
@@ -52,7 +57,7 @@ class Copy:
             return f"{self.node}, which has the copy, is offline" if self.last_sync != 0 else f"{self.node} is offline"
         if self.last_sync is None:
             return f"the age of the copy on {self.node} is unknown: set node_facts or previous"
-        if not self.last_sync:
+        if not self.last_sync and not (self.replica.job.last_sync and self.start.missing):
             return f"no copy on {self.node} is complete yet"
         return f"copy on {self.node}: {'; '.join(self.start.problems)}" if self.start.problems else None
 
@@ -131,36 +136,35 @@ class Demands:
         return min((self.by_tag[tag] for tag in guest.tags if tag in self.by_tag), default=self.rpo)
 
 
-def newest_snapshots(node_facts: Mapping[str, Mapping[str, Any]]) -> dict[tuple[int, str], dict[str, int]]:
-    """Return the newest copy of each dataset by guest and node, from results of ``zfs_info`` with all snapshots."""
-    found: dict[tuple[int, str], dict[str, int]] = {}
+def reported_datasets(node_facts: Mapping[str, Mapping[str, Any]]) -> dict[str, NodeDatasets]:
+    """Return the datasets that have snapshots by node, from results of ``zfs_info``. These have no GUIDs or keys."""
+    found: dict[str, NodeDatasets] = {}
     for node, facts in node_facts.items():
-        for row in facts.get("snapshots") or ():
-            match = _SNAPSHOT.match(str(row.get("name", "")))
-            if match:
-                volumes = found.setdefault((int(match[1]), node), {})
-                name = str(row.get("dataset", ""))
-                volumes[name] = max(volumes.get(name, 0), int(match[2]))
+        rows = facts.get("snapshots") or ()
+        snapshots = grouped((str(row.get("dataset")), DatasetSnapshot(str(row.get("name")), 0)) for row in rows)
+        found[node] = {name: Dataset(name, tuple(items)) for name, items in snapshots.items()}
     return found
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class Outlooks:
-    """Judges guests by one snapshot of the cluster, which has their jobs.
+    """Judges guests by one snapshot of the cluster, which has their jobs and the evidence about their replicas.
 
-    :ivar contents: of the copies that jobs have made, by job. :ivar snapshots: from :func:`newest_snapshots`.
-    :ivar previous: Unix time of the copy by guest and node, from an earlier look. Both help where the guest's node
-        does not answer. :ivar died: when offline nodes were last heard of; no work is lost after that.
+    :ivar reported: from :func:`reported_datasets`.
+    :ivar previous: Unix time of the copy by guest and node, from an earlier look. Like ``reported``, it helps where
+        the guest's node does not answer, and the target was not asked.
+    :ivar died: when offline nodes were last heard of; no work is lost after that.
+    :ivar trust_jobs: without other evidence, a job that works is taken to have copied all disks.
     """
 
     state: ClusterState
     now: int | None
     starts: Starts
-    contents: Mapping[str, Contents]
     demands: Demands = field(default_factory=Demands)
-    snapshots: Mapping[tuple[int, str], Mapping[str, int]] = field(default_factory=dict)
+    reported: Mapping[str, NodeDatasets] = field(default_factory=dict)
     previous: Mapping[tuple[int, str], int] = field(default_factory=dict)
     died: Mapping[str, int | None] = field(default_factory=dict)
+    trust_jobs: bool = False
 
     def of(self, guest: Guest, backup: int | None) -> Outlook:
         """Judge one guest. :param backup: Unix time of the newest visible one."""
@@ -193,37 +197,35 @@ class Outlooks:
         for job in sorted(self.state.jobs_of(guest.vmid), key=lambda job: natural(job.target)):
             if job.removing is not None or job.target == guest.node:
                 continue
-            key = (guest.vmid, job.target)
-            last: int | None = job.last_sync
-            witness, contents = "job", self.contents.get(job.id, Contents())
-            if not job.seen:
-                last, witness = self.previous.get(key), "previous"
-                if key in self.snapshots:
-                    last, contents = self._by_snapshots(guest, self.snapshots[key])
-                    witness = "snapshot"
-            start = self.starts.on(guest, job.target, contents)
+            replica = self._replica(job)
+            last_sync, witness = replica.synced_at, "job"
+            if last_sync is None:
+                last_sync, witness = self.previous.get((guest.vmid, job.target)), "previous"
+            elif not job.seen or last_sync != job.last_sync:
+                witness = "snapshot"
             target = self.state.node(job.target)
             yield Copy(
-                node=job.target,
+                replica=replica,
                 online=target is not None and target.online,
-                job=job.id,
-                last_sync=last,
-                start=start,
+                last_sync=last_sync,
                 witness=witness,
-                failing=job.fail_count > 0,
-                disabled=job.disabled,
+                start=self.starts.on(guest, job.target, replica),
             )
 
-    def _by_snapshots(self, guest: Guest, datasets: Mapping[str, int]) -> tuple[int, Contents]:
-        """Return the age and contents of a copy. Its volumes are only complete together."""
-        held = {
-            f"{storage.id}:{name.rpartition('/')[2]}": when
-            for name, when in datasets.items()
-            for storage in self.state.storages
-            if storage.type == ZFS and storage.where == name.rpartition("/")[0]
-        }
-        needed = {disk.volid for disk in replicated(self.state, guest.vmid)} or held.keys()
-        return min((held[volid] for volid in needed & held.keys()), default=0), Contents(frozenset(held), complete=True)
+    def _replica(self, job: ReplicationJob) -> Replica:
+        replica = judge_replica(self.state, job)
+        if replica.synced_at is None and job.target in self.reported:
+            copies = (dataset for dataset in self.reported[job.target].values() if dataset.owner == job.guest)
+            # zfs_info only lists the snapshots of replication on request.
+            if any(dataset.replicated_at for dataset in copies):
+                return judge_replica(self._reported_state, job)
+        if self.trust_jobs and replica.evidence is Evidence.JOB and replica.presumed and not replica.broken:
+            return replace(replica, unsure=())
+        return replica
+
+    @cached_property
+    def _reported_state(self) -> ClusterState:
+        return replace(self.state, replica_evidence=ReplicaEvidence(datasets=self.reported))
 
     def _data(self, config: GuestConfig | None, found: list[Copy]) -> tuple[str, list[Disk]]:
         """Return where the data is, and the disks that no job copies."""
@@ -232,7 +234,7 @@ class Outlooks:
         local = [disk for disk in config.disks if disk.kind not in _NO_DATA and self._is_local(disk)]
         if not local:
             return "shared", []
-        copied = replicated(self.state, config.vmid)
+        copied = replicated_disks(self.state, config.vmid)
         return ("copied", [disk for disk in local if disk not in copied]) if found else ("local", [])
 
     def _is_local(self, disk: Disk) -> bool:
@@ -249,7 +251,7 @@ class Outlooks:
         starts = resource.state == "started" and not disarmed and guest.hastate != "error"
         every = {node.name for node in self.state.nodes}
         allowed = allowed_nodes(self.state.rules_of(guest.sid), every)
-        holders = {guest.node, *(copy.node for copy in found if copy.last_sync)}
+        holders = {guest.node, *(copy.node for copy in found if copy.last_sync and not copy.start.missing)}
         nodes = sorted(allowed, key=natural) if allowed != every else None
         return HaView(True, nodes=nodes, ok=data == "shared" or allowed <= holders, starts=starts)
 
@@ -288,10 +290,12 @@ class Outlooks:
 
     def _about_the_rest(self, item: Outlook) -> None:
         for copy in item.copies:
-            if copy.failing:
-                item.warnings.append(f"job {copy.job} to {copy.node} fails")
-            if copy.disabled:
-                item.warnings.append(f"job {copy.job} to {copy.node} is disabled: its copy only gets older")
+            job, failure = copy.replica.job, copy.replica.failure
+            if failure is not None:
+                verb = "fails" if job.fail_count else "will fail"
+                item.warnings.append(f"job {job.id} to {copy.node} {verb}: {failure.with_cure}")
+            if job.disabled:
+                item.warnings.append(f"job {job.id} to {copy.node} is disabled: its copy only gets older")
         if item.ha.managed and not item.ha.ok:
             words = "on any node" if item.ha.nodes is None else f"on {', '.join(item.ha.nodes)}"
             (item.blocks if self.demands.ha else item.warnings).append(

@@ -25,7 +25,6 @@ from ...checks.node_failure import (
     no_quorum,
     not_restarted,
 )
-from ...checks.replication import replicated
 from ...model.cluster import Guest
 from ...model.ha import HaStatus
 from ...model.ha_config import allowed_nodes
@@ -34,7 +33,7 @@ from ...model.state import ClusterState
 from ..placement.affinity import Affinity, is_running
 from ..placement.capacity import Ledger, ResourceNeed
 from ..placement.moves import Movers
-from .copies import Contents, Starts
+from .copies import Starts
 from .loss import Outlook, Outlooks
 
 
@@ -111,13 +110,7 @@ class NodeFailures:
 
     def __init__(self, movers: Movers) -> None:
         state = self._state = movers.state
-        # The last good run of a job has copied all disks; why another one failed is not known.
-        contents = {
-            job.id: Contents(frozenset(disk.volid for disk in replicated(state, job.guest)))
-            for job in state.replication_jobs
-            if job.last_sync and not job.fail_count
-        }
-        self._outlooks = Outlooks(state, state.collected_at, Starts(state, movers), contents=contents)
+        self._outlooks = Outlooks(state, state.collected_at, Starts(state, movers), trust_jobs=True)
         self._affinity = Affinity.of(state)
         self._ledger = Ledger.of(state, movers.options.thresholds)
         self._ledger.relaxed = True

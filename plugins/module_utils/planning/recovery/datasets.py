@@ -1,222 +1,33 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The ZFS datasets of a node, the snapshots that they share, and the space that is left beside them.
-
-Data is kept in a dataset of its own, under a name that Proxmox VE ignores. A snapshot would not survive the next run of
-replication, and a clone would make replication fail.
-"""
+"""The datasets of a node, as a recovery plans with them. They are defined in :mod:`model.datasets`."""
 
 from __future__ import annotations
 
-import re
-import shlex
-from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
-from datetime import datetime, timezone
-
-from ...model.grouped import grouped
-
-_REPLICATED = re.compile(r"__replicate_\d+-\d+_(\d+)__")
-_OWNER = re.compile(r"(?:vm|base|subvol|basevol)-(\d+)-\S+")
-_KEPT = re.compile(r"(?<=/)kept-\d{8}-\d{6}-(?=[^/]+$)")
-_COLUMNS = (
-    *("name", "type", "guid", "clones", "userrefs", "keystatus", "encryptionroot", "written", "used", "available"),
-    *("referenced", "refreservation", "usedbyrefreservation", "createtxg"),
+from ...model.datasets import (
+    Dataset,
+    DatasetSnapshot,
+    NodeDatasets,
+    PoolRoom,
+    SpaceNeed,
+    lacking_space,
+    listing,
+    locked_roots,
+    newest_common,
+    parse_datasets,
+    unpin_commands,
 )
 
-
-@dataclass(frozen=True, slots=True)
-class DatasetSnapshot:
-    """:ivar written: bytes since the snapshot before, None if unknown. :ivar holds: their tags, once they are read."""
-
-    name: str
-    guid: int
-    written: int | None = 0
-    referenced: int = 0
-    held: bool = False
-    holds: tuple[str, ...] = ()
-    clones: tuple[str, ...] = ()
-
-    @property
-    def pinned(self) -> bool:
-        """Whether ZFS refuses to destroy it."""
-        return self.held or bool(self.clones)
-
-    @property
-    def time(self) -> int:
-        """When replication took it; 0 for other snapshots."""
-        match = _REPLICATED.fullmatch(self.name)
-        return int(match[1]) if match else 0
-
-
-@dataclass(frozen=True, slots=True)
-class Dataset:
-    """Sizes in bytes.
-
-    :ivar snapshots: oldest first. :ivar written: since the last one, None if unknown.
-    :ivar unused_reservation: the part of ``used`` that is only reserved.
-    :ivar locked_by: the encryption root whose key is not loaded.
-    :ivar only_touched: ZFS counts written bytes, but the data is that of the last snapshot.
-    :ivar left_at: when a live move has left it, if it and the other disks of its VM are still as they were then.
-    """
-
-    name: str
-    snapshots: tuple[DatasetSnapshot, ...] = ()
-    written: int | None = 0
-    used: int = 0
-    available: int = 0
-    referenced: int = 0
-    reservation: int = 0
-    unused_reservation: int = 0
-    filesystem: bool = False
-    locked_by: str = ""
-    only_touched: bool = False
-    left_at: int = 0
-
-    @property
-    def parent(self) -> str:
-        return self.name.rpartition("/")[0]
-
-    @property
-    def owner(self) -> int | None:
-        match = _OWNER.fullmatch(self.name.rpartition("/")[2])
-        return int(match[1]) if match else None
-
-    @property
-    def kept_from(self) -> str | None:
-        """The dataset whose data it keeps, if a recovery has made it."""
-        name, found = _KEPT.subn("", self.name)
-        return name if found else None
-
-    @property
-    def replica_size(self) -> int:
-        """Bytes that a new replica takes: the data of all snapshots, and the whole reservation on top."""
-        return self.used - self.unused_reservation + self.reservation
-
-    @property
-    def replicated_at(self) -> int:
-        """The time of its newest replication snapshot; 0 if it has none."""
-        return max((item.time for item in self.snapshots), default=0)
-
-    @property
-    def ahead(self) -> bool:
-        """Whether it has, or may have, data that replication has not sent or brought."""
-        last = next((item for item in reversed(self.snapshots) if item.time), None)
-        return last is None or self.beyond(last.name) != 0
-
-    def after(self, snapshot: str) -> tuple[DatasetSnapshot, ...]:
-        return self.snapshots[[item.name for item in self.snapshots].index(snapshot) + 1 :]
-
-    def beyond(self, snapshot: str) -> int | None:
-        """Return the bytes that were written after a snapshot, None if unknown."""
-        sizes = [self.written, *(item.written for item in self.after(snapshot))]
-        return None if None in sizes else sum(size or 0 for size in sizes)
-
-    def shared_with(self, other: Dataset | None) -> DatasetSnapshot | None:
-        """Return the newest snapshot from which replication could go on."""
-        guids = {item.guid for item in other.snapshots} if other is not None else set()
-        return next((item for item in reversed(self.snapshots) if item.time and item.guid in guids), None)
-
-    def kept_name(self, time: int) -> str:
-        stamp = datetime.fromtimestamp(time, timezone.utc).strftime("%Y%m%d-%H%M%S")
-        return f"{self.parent}/kept-{stamp}-{self.name.rpartition('/')[2]}"
-
-
-NodeDatasets = Mapping[str, Dataset]
-
-
-def listing(pool: str) -> list[str]:
-    """Return the command whose output :func:`parse_datasets` reads."""
-    return ["zfs", "list", "-Hp", "-d", "2", "-t", "filesystem,volume,snapshot", "-o", ",".join(_COLUMNS), pool]
-
-
-def parse_datasets(text: str) -> dict[str, Dataset]:
-    lines = (line.split("\t") for line in text.splitlines())
-    rows = {words[0]: dict(zip(_COLUMNS, words, strict=True)) for words in lines if len(words) == len(_COLUMNS)}
-    ordered = sorted(rows.items(), key=lambda item: _number(item[1]["createtxg"]))
-    snapshots = grouped((name.partition("@")[0], _snapshot(row)) for name, row in ordered if "@" in name)
-    return {name: _dataset(row, snapshots.get(name, ())) for name, row in ordered if "@" not in name}
-
-
-def _number(text: str) -> int:
-    return int(text) if text.isdigit() else 0
-
-
-def _snapshot(row: Mapping[str, str]) -> DatasetSnapshot:
-    return DatasetSnapshot(
-        name=row["name"].partition("@")[2],
-        guid=int(row["guid"]),
-        written=int(row["written"]) if row["written"].isdigit() else None,
-        referenced=_number(row["referenced"]),
-        held=_number(row["userrefs"]) > 0,
-        clones=tuple(name for name in row["clones"].split(",") if name not in ("", "-")),
-    )
-
-
-def _dataset(row: Mapping[str, str], snapshots: Iterable[DatasetSnapshot]) -> Dataset:
-    return Dataset(
-        name=row["name"],
-        snapshots=tuple(snapshots),
-        written=int(row["written"]) if row["written"].isdigit() else None,
-        used=_number(row["used"]),
-        available=_number(row["available"]),
-        referenced=_number(row["referenced"]),
-        reservation=_number(row["refreservation"]),
-        unused_reservation=_number(row["usedbyrefreservation"]),
-        filesystem=row["type"] == "filesystem",
-        locked_by=row["encryptionroot"] if row["keystatus"] == "unavailable" else "",
-    )
-
-
-def newest_common(disks: Sequence[Dataset]) -> DatasetSnapshot | None:
-    """Return the newest run of replication that all disks have received. They are sent one after the other."""
-    names = set.intersection(*({item.name for item in disk.snapshots} for disk in disks))
-    return next((item for item in reversed(disks[0].snapshots) if item.time and item.name in names), None)
-
-
-def locked_roots(names: Iterable[str], there: NodeDatasets) -> list[str]:
-    """Return the encryption roots whose keys a node has to load before it can use, or create, these datasets."""
-    found = (there.get(name) or there.get(name.rpartition("/")[0]) for name in names)
-    return sorted({dataset.locked_by for dataset in found if dataset and dataset.locked_by})
-
-
-def unpin_commands(disk: Dataset, snapshots: Iterable[DatasetSnapshot]) -> list[str]:
-    """Return what the operator can type to remove the holds and the clones of these snapshots."""
-    commands = []
-    for item in snapshots:
-        name = f"{disk.name}@{item.name}"
-        commands += [shlex.join(["zfs", "release", tag, name]) for tag in item.holds or ["TAG"] * item.held]
-        commands += [shlex.join(["zfs", "destroy", "-r", clone]) for clone in item.clones]
-    return commands
-
-
-SpaceNeed = tuple[str, int]
-"""A dataset, and the bytes that appear beside it. They are negative if space becomes free."""
-
-
-@dataclass(slots=True)
-class PoolRoom:
-    """The free space of a node's pools, less what earlier steps of a plan will take."""
-
-    there: NodeDatasets
-    taken: Counter[str] = field(default_factory=Counter)
-
-    def lacking(self, needs: Iterable[SpaceNeed]) -> int:
-        """Return the bytes that are missing for all of these."""
-        lack = 0
-        for pool, group in grouped((need[0].partition("/")[0], need) for need in needs).items():
-            parents = (self.there.get(name.rpartition("/")[0]) for name, _size in group)
-            free = min(parent.available if parent else 0 for parent in parents) - self.taken[pool]
-            if any(size > 0 for _name, size in group):
-                lack += max(0, sum(size for _name, size in group) - free)
-        return lack
-
-    def take(self, needs: Iterable[SpaceNeed]) -> None:
-        for name, size in needs:
-            self.taken[name.partition("/")[0]] += size
-
-
-def lacking_space(disks: Iterable[Dataset], there: NodeDatasets) -> int:
-    """Return the bytes that a node lacks for a new replica of each of these."""
-    return PoolRoom(there).lacking((disk.name, disk.replica_size) for disk in disks)
+__all__ = [
+    "Dataset",
+    "DatasetSnapshot",
+    "NodeDatasets",
+    "PoolRoom",
+    "SpaceNeed",
+    "lacking_space",
+    "listing",
+    "locked_roots",
+    "newest_common",
+    "parse_datasets",
+    "unpin_commands",
+]

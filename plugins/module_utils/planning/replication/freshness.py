@@ -13,6 +13,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
+from ...model.replica import Replica
 from ...model.replication import ReplicationJob
 
 MINUTE = 60
@@ -63,7 +64,7 @@ class Freshness:
     :ivar worst: the age that the copy has at worst before the next one is there.
     """
 
-    job: ReplicationJob
+    replica: Replica
     state: JobState
     age: int | None
     interval: int | None
@@ -74,6 +75,10 @@ class Freshness:
     runs: tuple[Run, ...]
     trend: str | None
 
+    @property
+    def job(self) -> ReplicationJob:
+        return self.replica.job
+
 
 def backoff(fails: int) -> int:
     """Return the seconds from a failed try to the next."""
@@ -83,32 +88,33 @@ def backoff(fails: int) -> int:
 
 
 def freshness(
-    jobs: Iterable[ReplicationJob],
+    replicas: Iterable[Replica],
     now: int | None,
     intervals: Mapping[str, int | None],
     limits: AgeLimits,
     remembered: Mapping[tuple[int, str], Sequence[Run]],
 ) -> list[Freshness]:
-    """Judge jobs.
+    """Judge how fresh replicas are.
 
     :param intervals: longest pause by schedule. :param remembered: runs of earlier looks by guest and target.
     """
-    known = [job for job in jobs if job.removing is None]
+    known = [replica for replica in replicas if replica.job.removing is None]
     busy: dict[str, float] = defaultdict(float)
-    for job in known:
+    for job in (replica.job for replica in known):
         busy[job.source] += 0 if job.disabled else job.duration
     found = []
-    for job in known:
+    for replica in known:
+        job = replica.job
         interval = intervals.get(job.schedule)
-        age = max(0, now - job.last_sync) if now is not None and job.last_sync and job.seen else None
+        age = replica.age(now)
         queue = busy[job.source] - (0 if job.disabled else job.duration)
         wait = backoff(job.fail_count)
         endless = interval is None or job.disabled or job.waits_for_target
         runs = _runs(job, remembered.get((job.guest, job.target), ()))
         found.append(
             Freshness(
-                job=job,
-                state=_state(job, age, interval, queue, limits),
+                replica=replica,
+                state=_state(replica, age, interval, queue, limits),
                 age=age,
                 interval=interval,
                 lag=None if age is None or interval is None else max(0, age - interval),
@@ -122,21 +128,24 @@ def freshness(
     return found
 
 
-def _state(job: ReplicationJob, age: int | None, interval: int | None, queue: float, limits: AgeLimits) -> JobState:
+def _state(replica: Replica, age: int | None, interval: int | None, queue: float, limits: AgeLimits) -> JobState:
+    job = replica.job
     if not job.seen:
         return JobState.UNKNOWN
+    if age is None and replica.broken:
+        return JobState.FAILING
     if not job.last_sync:
-        if job.fail_count:
+        if replica.broken:
             return JobState.FAILING
         return JobState.NEVER if job.disabled or (job.last_try and not job.running) else JobState.PENDING
     if age is None:
-        return JobState.FAILING if job.fail_count else JobState.UNKNOWN
+        return JobState.NEVER if replica.synced_at == 0 else JobState.UNKNOWN
     usual = None if interval is None else interval + job.duration + queue + MINUTE
     warn = limits.warn if limits.warn is not None else usual
     crit = limits.crit
     if crit is None and usual is not None and interval is not None:
         crit = round(max(usual, limits.warn or 0) + MISSED_RUNS * interval)
-    return by_age(age, warn, crit, failing=job.fail_count > 0)
+    return by_age(age, warn, crit, failing=replica.broken)
 
 
 def by_age(age: int, warn: float | None, crit: float | None, *, failing: bool) -> JobState:

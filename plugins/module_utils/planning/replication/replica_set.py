@@ -10,15 +10,17 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Collection, Iterable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import cast
 
 from ...checks.effects import REPLICA_GOES
 from ...checks.finding import Finding
 from ...checks.replica_loss import ReplicaLoss
+from ...checks.replication_jobs import old_volumes
 from ...model.cluster import Guest, Node
 from ...model.quantity import few
 from ...model.recovery import command, holder
+from ...model.replica import Replica
 from ...model.replication import ReplicationJob
 from ...model.schedule import same
 
@@ -66,6 +68,7 @@ class GuestPlan:
 
     :ivar replicas: nodes that should have its data, including its own; empty if nothing is declared.
     :ivar nodes: all nodes of the cluster. :ivar gaps: warnings about disks that its new jobs will not copy.
+    :ivar copies: the verdict on the copy of each of :attr:`wanted`, by job ID. It is only read where it matters.
     """
 
     guest: Guest
@@ -74,6 +77,7 @@ class GuestPlan:
     after: Mapping[str, ReplicationJob]
     nodes: Mapping[str, Node]
     gaps: tuple[str, ...] = ()
+    copies: Mapping[str, Replica] = field(default_factory=dict)
 
     @property
     def targets(self) -> tuple[str, ...]:
@@ -84,6 +88,17 @@ class GuestPlan:
     def kept(self) -> list[ReplicationJob]:
         """Existing jobs to declared nodes."""
         return [job for job in self.before.values() if job.target in self.targets]
+
+    @property
+    def wanted(self) -> list[ReplicationJob]:
+        """Existing and new jobs to declared nodes."""
+        return [*self.kept, *self.created]
+
+    @property
+    def to_repair(self) -> list[ReplicationJob]:
+        """Jobs that fail or will fail, and those that have run without leaving a proven copy."""
+        enabled = (job for job in self.wanted if job.id in self.copies and not self.after[job.id].disabled)
+        return [job for job in enabled if self.copies[job.id].broken or (job.last_sync and not self.proven(job))]
 
     @property
     def held(self) -> list[ReplicationJob]:
@@ -136,9 +151,19 @@ class GuestPlan:
     def online(self, node: str) -> bool:
         return node in self.nodes and self.nodes[node].online
 
+    def proven(self, job: ReplicationJob) -> bool:
+        """Whether a job has run, and the guest could start from its copy. Without a verdict, it could not."""
+        return bool(job.last_sync) and job.id in self.copies and self.copies[job.id].proven
+
     def usable(self, job: ReplicationJob) -> bool:
-        """Whether the copy of a job is complete, up to date, and on a node that is online."""
-        return bool(job.last_sync) and not job.fail_count and self.online(job.target)
+        """Whether the copy of a job can replace another one: it is proven, its job works, and its node is online."""
+        return self.proven(job) and not self.copies[job.id].broken and self.online(job.target)
+
+    def old_volumes(self) -> list[Finding]:
+        """Report the volumes that new jobs would fail on."""
+        holders = sorted({self.guest.node, *(job.target for job in self.after.values())})
+        replicas = (self.copies[job.id] for job in self.created if job.id in self.copies)
+        return [finding for replica in replicas for finding in old_volumes(self.guest, replica, holders)]
 
     def objections_to_removal(self) -> list[Finding]:
         """A job whose guest is gone protects nothing."""

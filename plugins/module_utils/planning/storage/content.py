@@ -10,15 +10,16 @@ from __future__ import annotations
 
 import enum
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from ...model.cluster import Guest
-from ...model.disk import Disk
+from ...model.disk import Disk, volume_name
 from ...model.disk_move import StoragePlace, StoredVolume
 from ...model.guest_config import GuestConfig
 from ...model.propstring import natural
 from ...model.state import ClusterState
-from ...model.storage import DISKS, same_backing
+from ...model.storage import DISKS, SeenVolume, StorageStatus, same_backing
+from ...model.unused import VolumeUse, VolumeUsers, VolumeVerdict
 
 
 class What(enum.Enum):
@@ -35,7 +36,7 @@ class What(enum.Enum):
     STRANGER = "stranger"
     """Its guest does not exist."""
     UNKNOWN = "unknown"
-    """A guest whose configuration could not be read may use it."""
+    """A guest may use or need it, although no configuration on its node is known to name it."""
     FILE = "file"
     """An image, template, backup or the like."""
     MISSING = "missing"
@@ -69,6 +70,7 @@ class Found:
 
     :ivar guest: the one that uses it, or else the one that it belongs to by name.
     :ivar holders: snapshots and jobs that need it, other guests that use it, or nodes whose guests may use it.
+    :ivar verdict: whether it may be deleted; None for files, and for disks that a guest or a snapshot has.
     """
 
     what: What
@@ -77,6 +79,7 @@ class Found:
     volume: StoredVolume | None = None
     guest: Guest | None = None
     holders: tuple[str, ...] = ()
+    verdict: VolumeVerdict | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -103,7 +106,32 @@ def classify(state: ClusterState, inventory: Inventory) -> list[Found]:
         for node in sorted(inventory.volumes, key=natural)
         for volume in sorted(inventory.volumes[node], key=lambda item: item.volid)
     ]
-    return [*found, *_missing(inventory, users)]
+    judge = _volume_users(state, inventory)
+    return [*(_with_verdict(item, judge) for item in found), *_missing(inventory, users)]
+
+
+def _volume_users(state: ClusterState, inventory: Inventory) -> VolumeUsers:
+    """Return the judge of unused volumes, with what the inventory has seen of the storage."""
+    statuses = [
+        StorageStatus(place.id, node, active=place.active, total=place.total, used=place.total - place.avail)
+        for node in inventory.places
+        if (place := inventory.place_on(node)) is not None
+    ]
+    listings = {
+        (node, inventory.storage): {volume_name(volume.volid) for volume in volumes}
+        for node, volumes in inventory.volumes.items()
+    }
+    return VolumeUsers(replace(state, storage_status=tuple(statuses)), listings)
+
+
+def _with_verdict(item: Found, judge: VolumeUsers) -> Found:
+    """Add whether a volume may be deleted. An orphan that a guest may use or need is unknown instead."""
+    if item.what not in (What.REPLICA, What.ORPHAN, What.STRANGER, What.UNKNOWN):
+        return item
+    verdict = judge.judge(SeenVolume(item.node, item.volid))
+    if item.what is What.REPLICA or verdict.use in (VolumeUse.UNUSED, VolumeUse.UNKNOWN):
+        return replace(item, verdict=verdict)
+    return replace(item, what=What.UNKNOWN, verdict=verdict)
 
 
 _Users = dict[tuple[str, str], list[tuple[Guest, Disk]]]

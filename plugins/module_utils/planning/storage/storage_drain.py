@@ -168,7 +168,10 @@ def _need(moves: Sequence[DiskMove]) -> int:
 
 def _kept(inventory: Inventory, item: Found) -> tuple[str, str]:
     """Return why a volume stays that is no disk in use, and how to fix it."""
-    name, free = item.guest.label if item.guest is not None else "", f"(pvesm free {item.volid} on {item.node})"
+    name = item.guest.label if item.guest is not None else ""
+    command = item.verdict.delete_command if item.verdict is not None else ""
+    objection = item.verdict.reason if item.verdict is not None else ""
+    free = f"({command} on {item.node})"
     listed = ", ".join(item.holders)
     match item:
         case FoundDisk(what=What.OTHER_ID, disk=disk):
@@ -181,15 +184,20 @@ def _kept(inventory: Inventory, item: Found) -> tuple[str, str]:
         case Found(what=What.SNAPSHOT):
             return f"only snapshots of {name} hold it ({listed})", f"delete these snapshots: {listed}"
         case Found(what=What.REPLICA):
-            there = inventory.volumes.get(item.guest.node) if item.guest is not None else None
-            if there is not None and item.volid not in {volume.volid for volume in there}:
+            if command:
                 why = f"it is an old replica: the volume of {name} is no longer on {inventory.storage} (job {listed})"
                 return why, f"delete it if it is still there after the next successful run of the job {free}"
             why = f"it is the replica of a volume of {name} (job {listed})"
             return why, "it is deleted together with the original volume, or with the job"
+        case Found(what=What.UNKNOWN) if not item.holders:
+            return objection, "do not delete it"
         case Found(what=What.UNKNOWN):
             why = f"the configurations of guests on {listed} could not be read, so it may be in use"
             return why, f"do not delete it; run this again when {listed} can be read"
+        case Found(what=What.STRANGER) if not command:
+            return f"no guest has this VMID, but {objection}", "do not delete it unless you can rule that out"
+        case Found(what=What.ORPHAN) if not command:
+            return f"{name} does not seem to use it, but {objection}", "do not delete it; run this again later"
         case Found(what=What.STRANGER):
             return "no guest has this VMID", f"delete it if nothing uses it {free}"
     return (

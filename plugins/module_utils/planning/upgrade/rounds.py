@@ -10,6 +10,7 @@ from collections.abc import Collection, Mapping, Sequence
 from ...model.errors import Invalid
 from ...model.propstring import natural
 from ...model.release import Version
+from ...model.replica import judge_replica
 from ...model.state import ClusterState
 from ..placement.affinity import Affinity, is_running
 from ..placement.capacity import Ledger
@@ -134,8 +135,8 @@ def _groups(state: ClusterState, affinity: Affinity, policy: UpgradePolicy) -> d
     }
     for guest in state.guests:
         if replicas := state.replicas_of(guest):
-            # A replica that was never completed is no copy.
-            empty = {job.target for job in state.jobs_of(guest.vmid) if job.seen and not job.last_sync}
+            verdicts = (judge_replica(state, job) for job in state.jobs_of(guest.vmid))
+            empty = {replica.node for replica in verdicts if replica.complete is False}
             copies = online & ((replicas - empty or replicas) | {guest.node})
             groups.setdefault(copies, f"all copies of {guest.label} would be away")
         if guest.vmid in affinity.places and is_running(guest):

@@ -1,0 +1,63 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The log of a replication job. Runs are no tasks, and only the last one has a log (docs/proxmox-ve.md §6.6)."""
+
+from __future__ import annotations
+
+import contextlib
+import re
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from ..model.replica_failure import JobFailure, explain_failure
+from ..model.replication import ReplicationJob
+from .errors import ApiError
+from .session import Session
+from .tasks import explain_exit_code
+
+MOST_LINES = 500
+_LINE = re.compile(r"^\S+ \S+ \d+-\d+: (?:\(\S+\) )?(.*)$", re.DOTALL)
+_TROUBLE = re.compile(
+    r"error|fail|cannot|could not|unable|refused|denied|timed out|no route|no such|no common|busy"
+    r"|out of space|modified",
+    re.IGNORECASE,
+)
+_SENDING = re.compile(r"(?:full|incremental) sync '(\S+)'")
+
+
+def read_job_log(session: Session, job: ReplicationJob, start: int = 0) -> list[str]:
+    """Return the log after ``start`` lines; none if it cannot be read, or before the first run."""
+    with contextlib.suppress(ApiError):
+        rows = session.get(f"/nodes/{job.source}/replication/{job.id}/log", {"start": start, "limit": MOST_LINES})
+        return log_lines(row for row in rows or () if int(row.get("n", start + 1)) > start)
+    return []
+
+
+def log_lines(rows: Iterable[Mapping[str, Any]]) -> list[str]:
+    """Return the messages of a log, without their times and the ID of the job."""
+    lines = []
+    for row in rows:
+        text = str(row.get("t", ""))
+        match = _LINE.match(text)
+        lines.append(match[1] if match else text)
+    if lines and lines[0].startswith("unable to open file"):
+        return []
+    return lines
+
+
+def cause_in_log(job: ReplicationJob, log: Iterable[str]) -> str:
+    """Return why the last run failed. The job's error is often only a command and its exit code."""
+    lines = [line for line in log if not line.startswith("end replication")]
+    error = " ".join((job.error or "no reason given").split())
+    cause = explain_exit_code(error, lines)
+    if cause == error and "command '" in error:
+        cause = next((line for line in reversed(lines) if _TROUBLE.search(line)), error)
+    sent = [match[1] for match in map(_SENDING.match, lines) if match]
+    if sent and "dataset is busy" in cause:
+        cause = f"{sent[-1]} was not received ({cause})"
+    return cause
+
+
+def read_failure(session: Session, job: ReplicationJob) -> JobFailure:
+    """Return the cause and the cure for a job whose last run has failed, with one request."""
+    return explain_failure(job, cause_in_log(job, read_job_log(session, job)))

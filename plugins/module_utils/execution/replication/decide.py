@@ -1,0 +1,210 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Decide what ``replication_job`` has to change, and refuse what cannot be done. Nothing is written here."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Mapping
+from dataclasses import replace
+
+from ...api import tasks
+from ...api.errors import (
+    ApiError,
+    Blocked,
+    Conflict,
+    Invalid,
+    NodeUnreachable,
+    NotFound,
+    PermissionDenied,
+    Unsupported,
+)
+from ...api.read import replication_jobs
+from ...api.session import Session
+from ...checks.finding import Severity
+from ...checks.replication_jobs import obstacles
+from ...model.cluster import Guest, Resources
+from ...model.recovery import holder
+from ...model.replication import ReplicationJob
+from ...model.schedule import same
+from ...model.state import ClusterState
+from ...planning.replication.replica_set import GuestPlan, plan
+from ..locate import find_guest, find_node, read_resources
+from ..rights import explained
+from .read import (
+    check_rights,
+    check_schedule,
+    read_disks,
+    read_jobs,
+    with_copies,
+    with_gaps,
+    without_space,
+)
+from .replicator import awaited
+from .request import ReplicationRequest
+from .writes import refuse_owed
+
+
+def decide_jobs(session: Session, request: ReplicationRequest) -> GuestPlan:
+    """Read the guest and its jobs, and check what has to change.
+
+    :raises MobilityError: it cannot be done, or must not.
+    """
+    resources = read_resources(session)
+    nodes = {node.name: node for node in resources.nodes}
+    guest = _guest(session, resources, request)
+    jobs = read_jobs(session, guest, guest.node in nodes and nodes[guest.node].online)
+    if not guest.node:
+        # No node would finish a removal that was marked before.
+        jobs = {id: replace(job, removing=None) for id, job in jobs.items()}
+    replicas = request.nodes or () if request.present else ()
+    for name in replicas:
+        find_node(resources, name)
+    _refuse_other_guests(guest, request)
+    # Jobs to other nodes are removed, unless only a single job is meant.
+    remove = None if request.present else request.nodes
+    if request.present and request.single:
+        replicas, remove = (guest.node, _target(session, guest, replicas[0], jobs)), ()
+    if request.present and request.nodes is None:
+        replicas, remove = _own_replicas(guest, jobs), ()
+    todo = plan(guest, replicas, jobs.values(), request.settings, nodes, remove=remove)
+    schedule = request.settings.schedule
+    if request.present and schedule is not None and not any(same(job.schedule, schedule) for job in jobs.values()):
+        check_schedule(session, schedule)
+    if todo.changes or (request.sync_now and todo.kept):
+        check_rights(session, [todo.guest])
+    if todo.wanted and (todo.created or todo.removed or request.awaits_copies):
+        todo = _with_disks(session, resources, request, todo)
+    if not todo.changes and not request.sync_now and any(job.last_sync for job in awaited_jobs(todo, request)):
+        check_rights(session, [todo.guest])
+    if request.awaits_copies and (held := [job for job in todo.held if job in todo.kept]):
+        raise Conflict(f"Job {held[0].id} cannot run while a recovery holds it. See pve.mobility.status.")
+    _refuse_unreachable(todo, request)
+    _refuse_last_copy(todo, request)
+    refuse_owed(session, todo.changes)
+    return todo
+
+
+def awaited_jobs(todo: GuestPlan, request: ReplicationRequest) -> list[ReplicationJob]:
+    return [job for job in todo.kept if job.target in awaited(todo, request)]
+
+
+def _with_disks(session: Session, resources: Resources, request: ReplicationRequest, todo: GuestPlan) -> GuestPlan:
+    """Return the plan with the verdict on each copy. :raises MobilityError: a new job could not work."""
+    state = read_disks(session, resources, [todo])
+    (todo,) = with_copies(session, state, [todo])
+    if not todo.created:
+        return todo
+    _refuse_impossible(session, state, todo, request)
+    cloned = any(config.bases for config in state.guest_configs)
+    (todo,) = with_gaps(state, [todo], replication_jobs(session) if cloned else ())
+    return todo
+
+
+def _own_replicas(guest: Guest, jobs: Mapping[str, ReplicationJob]) -> tuple[str, ...]:
+    """Return the node of a guest and the targets of its enabled jobs. :raises Invalid: it has no such job."""
+    targets = [job.target for job in jobs.values() if job.removing is None and (holder(job) or not job.disabled)]
+    if not targets:
+        raise Invalid(
+            f"{guest.label} has no enabled replication job. Set replicas or target, for example replicas: [pve1, pve2]."
+        )
+    return (guest.node, *targets)
+
+
+def _refuse_other_guests(guest: Guest, request: ReplicationRequest) -> None:
+    """:raises Invalid: ``discard`` has something else than the ID or the name of this guest."""
+    for name in request.discard:
+        if name not in (str(guest.vmid), guest.name):
+            raise Invalid(f"discard must name the guest whose old volumes are deleted: {guest.vmid}, not {name}.")
+
+
+def _guest(session: Session, resources: Resources, request: ReplicationRequest) -> Guest:
+    """Return the guest; without a node if it no longer exists and its jobs are to be removed.
+
+    :raises PermissionDenied: it may exist, but the user cannot see it.
+    """
+    try:
+        return find_guest(resources, request.guest)
+    except NotFound as error:
+        if request.present or not request.guest.isdigit():
+            raise
+        unseen = explained(session, error)
+        if isinstance(unseen, PermissionDenied):
+            raise unseen from None
+        return Guest(int(request.guest), "qemu", "")
+
+
+def _target(session: Session, guest: Guest, target: str, jobs: Mapping[str, ReplicationJob]) -> str:
+    """Return the node that should get a copy: if the guest has moved to the target, the one that it came from."""
+    if target != guest.node:
+        return target
+    existing = [job for job in jobs.values() if job.removing is None]
+    for job in existing:
+        with contextlib.suppress(ApiError):
+            rows = tasks.listed(session, job.target, vmid=guest.vmid)
+            if any(row.get("type") == guest.task_type and row.get("status") == "OK" for row in rows):
+                return job.target
+    if guest.managed and len(existing) == 1:
+        # The HA manager may have recovered it here, which leaves no task.
+        return existing[0].target
+    raise Invalid(
+        f"{guest.label} is on {target}, and a guest cannot be replicated to its own node. Choose another node, or use"
+        f" replicas, which stays valid when the guest moves."
+    )
+
+
+def _refuse_impossible(session: Session, state: ClusterState, todo: GuestPlan, request: ReplicationRequest) -> None:
+    """:raises Unsupported: Proxmox VE refuses any job of it. :raises Blocked: a target lacks a storage or space."""
+    targets = [job.target for job in todo.created]
+    found = obstacles(state, todo.guest, targets) or without_space(session, state, todo.guest, targets)
+    if not found and not request.repair:
+        found = [item for item in todo.old_volumes() if item.severity is Severity.BLOCK]
+    if found:
+        raise (Blocked if found[0].node else Unsupported)(
+            f"{todo.guest.label} cannot be replicated: {'; '.join(item.message for item in found)} ({found[0].id}):"
+            f" {found[0].remedy}.",
+            guest=todo.guest.vmid,
+            node=todo.guest.node,
+            findings=[item.as_dict() for item in found],
+        )
+
+
+def _refuse_unreachable(todo: GuestPlan, request: ReplicationRequest) -> None:
+    """:raises MobilityError: a copy is needed now, and cannot be made."""
+    home, label = todo.guest.node, todo.guest.label
+    wanted = awaited(todo, request)
+    offline = [name for name in wanted if not todo.online(name)]
+    what = f"The copy of {label} on {', '.join(wanted)} cannot be completed now"
+    fix = "omit wait_for_sync, sync_now and repair; the jobs then run when it is back"
+    if not offline and todo.wait_before_removal:
+        lost = ", ".join(job.target for job in todo.removed)
+        what = f"The only usable copy of {label} is on {lost}, which is no longer in replicas, and no other can be made"
+        fix = f"keep {lost} in replicas until then"
+        if request.settings.enabled is False:
+            raise Invalid(
+                f"{what} with enabled: false. Add the new nodes without enabled: false first, or remove all jobs with"
+                " state: absent."
+            )
+        wanted = list(todo.targets)
+        offline = wanted if not any(map(todo.online, wanted)) else []
+    if wanted and not todo.online(home):
+        offline = [home]
+    if offline:
+        raise NodeUnreachable(
+            f"{what}, because {', '.join(offline)} is offline. Bring it back, or {fix}.",
+            node=offline[0],
+            guest=todo.guest.vmid,
+        )
+
+
+def _refuse_last_copy(todo: GuestPlan, request: ReplicationRequest) -> None:
+    """:raises NodeUnreachable: the guest's own disks are out of reach, and no other job would keep a copy in reach."""
+    guest = todo.guest
+    if request.cleanup == "keep":
+        return
+    for found in todo.objections_to_removal():
+        raise NodeUnreachable(
+            f"{found.message} ({found.id}); {found.remedy}. cleanup: keep leaves the copy there.",
+            node=guest.node,
+            guest=guest.vmid,
+        )

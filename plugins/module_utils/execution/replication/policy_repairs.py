@@ -1,0 +1,98 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Find the broken replicas among the guests of a policy, and repair them on request."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+from ...api.session import Session
+from ...model.cluster import Guest, Resources
+from ...model.replica import Replica, judge_replica
+from ...planning.replication.repair import ReplicaRepair
+from ...planning.replication.replica_set import GuestPlan
+from ...work.report import Report
+from ..locate import find_guest
+from ..selector import Selector
+from ..snapshot.collect import SnapshotParts, collect
+from .policy_request import PolicyRequest
+from .read import check_rights, read_replicas
+from .repair import make_way, plan_repairs
+from .runs import run_jobs, why_not_repaired
+
+
+@dataclass
+class PolicyRepairs:
+    """The repairs of one run.
+
+    :ivar done: those that were started or, in check mode, would be.
+    :ivar refused: those that cannot be done.
+    """
+
+    session: Session
+    request: PolicyRequest
+    report: Report
+    done: list[ReplicaRepair] = field(default_factory=list)
+    refused: list[ReplicaRepair] = field(default_factory=list)
+
+    def prepare(self, resources: Resources, plans: Sequence[GuestPlan], *, check: bool) -> None:
+        """Get old volumes out of the way, before new jobs could fail on them."""
+        if not self.request.repair:
+            return
+        discard = {find_guest(resources, name).vmid for name in self.request.discard}
+        jobs = [
+            job for plan in plans if plan.online(plan.guest.node) for job in plan.to_repair if plan.online(job.target)
+        ]
+        for repair in plan_repairs(self.session, jobs, discard):
+            (self.refused if repair.refusal else self.done).append(repair)
+        if not self.done:
+            return
+        check_rights(self.session, [repair.guest for repair in self.done])
+        make_way(self.session, self.done, self.report, check=check)
+
+    def finish(self, plans: Sequence[GuestPlan], *, check: bool) -> list[dict[str, Any]]:
+        """Run the repaired jobs and wait for them. Return a row for each replica that is still broken."""
+        guests = {plan.guest.vmid: plan.guest for plan in plans}
+        rows = [
+            _row(repair.guest, repair.replica, f"It cannot be repaired: {repair.refusal}.") for repair in self.refused
+        ]
+        if self.done and not check:
+            timeout = self.request.timeout
+            deadline = self.session.clock.monotonic() + timeout if timeout else None
+            ids = [repair.replica.job.id for repair in self.done]
+            for replica in run_jobs(self.session, ids, deadline, self.report):
+                if why := why_not_repaired(replica):
+                    rows.append(_row(guests[replica.job.guest], replica, why))
+        handled = {repair.replica.job.id for repair in (*self.done, *self.refused)}
+        ids = [job.id for plan in plans for job in plan.kept if job.id not in handled]
+        for replica in _failing_replicas(self.session, ids, guests):
+            rows.append(_row(guests[replica.job.guest], replica, why_not_repaired(replica)))
+        return rows
+
+
+def _failing_replicas(session: Session, ids: Sequence[str], guests: dict[int, Guest]) -> list[Replica]:
+    """Return the verdicts on those of the jobs whose last run failed. Only their guests are read closely."""
+    if not ids:
+        return []
+    state = collect(session, SnapshotParts(frozenset({"replication"}), Selector(frozenset(guests))))
+    wanted = set(ids)
+    jobs = (job for job in state.replication_jobs if job.id in wanted and not job.disabled and not job.running)
+    failing = {job.id: job.guest for job in jobs if job.fail_count}
+    if not failing:
+        return []
+    state = read_replicas(session, failing.values())
+    replicas = (judge_replica(state, job) for job in state.replication_jobs if job.id in failing)
+    return [replica for replica in replicas if why_not_repaired(replica)]
+
+
+def _row(guest: Guest, replica: Replica, why: str) -> dict[str, Any]:
+    return {
+        "guest": guest.vmid,
+        "label": guest.label,
+        "job": replica.job.id,
+        "target": replica.node,
+        "has_copy": replica.presumed and not replica.locked_by,
+        "why": why,
+    }

@@ -1,0 +1,169 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Get the volumes out of the way that make a replication job fail. Its next run then sends them again."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Collection, Sequence
+
+from ...api.errors import Blocked, Conflict, MobilityError, TaskFailed
+from ...api.read import cluster_time
+from ...api.session import Session
+from ...model.left_behind import MOST_REMINDERS, kept_datasets, recorded
+from ...model.record import REMINDER
+from ...model.replica import judge_replica
+from ...model.replication import ReplicationJob
+from ...model.state import ClusterState
+from ...model.streams import receiver_advice
+from ...model.zfs_facts import pool_errors
+from ...planning.replication.repair import NodeProof, OldVolume, RepairPlanner, ReplicaRepair
+from ...work.engine import wait
+from ...work.record import Records
+from ...work.report import Report
+from ..locate import read_resources
+from ..node.host import Host
+from ..node.processes import LIST_GUESTS, running_guests
+from ..selector import Selector
+from ..snapshot.collect import SnapshotParts, collect
+from ..snapshot.replicas import with_replica_evidence
+from ..zfs import output as zfs_output
+from .read import PARTS
+
+FAILING_RUN_S = 60.0
+"""How long a run of a failing job is waited for. It ends within seconds unless it sends data."""
+_PROOF_COMMANDS = (
+    ("zpool", "list", "-H", "-p", "-o", ",".join(zfs_output.POOL_COLUMNS)),
+    ("zpool", "status"),
+    ("zfs", "list", "-H", "-o", "name,mountpoint"),
+    LIST_GUESTS,
+)
+_READABLE_POOLS = ("ONLINE", "DEGRADED")
+
+
+def plan_repairs(
+    session: Session, jobs: Sequence[ReplicationJob], discard: Collection[int] = (), *, just_failed: bool = False
+) -> list[ReplicaRepair]:
+    """Read the guests and both nodes of these jobs again, and return the repair of each. A job need not exist yet.
+
+    :param discard: guests whose old volumes are deleted instead of set aside.
+    :param just_failed: the jobs have run a moment ago, so their errors are current.
+    """
+    if not jobs:
+        return []
+    state = _read_when_quiet(session, jobs)
+    known = {job.id: job for job in state.replication_jobs}
+    current = [known.get(job.id, job) for job in jobs]
+    state = with_replica_evidence(session, state, current)
+    replicas = [judge_replica(state, job) for job in current]
+    blocked = {node for replica in replicas if replica.blocking for node in (replica.job.source, replica.node)}
+    proofs = {node: _read_proof(session, node) for node in sorted(blocked & state.replica_evidence.datasets.keys())}
+    planner = RepairPlanner(
+        state, proofs, discard=discard, now=cluster_time(session, None) or 0, just_failed=just_failed
+    )
+    repairs = []
+    for planned, replica in zip(jobs, replicas, strict=True):
+        guest = state.guest(planned.guest)
+        if guest is None or (guest.node, replica.node) != (planned.source, planned.target):
+            raise Conflict(f"Guest {planned.guest} was moved or deleted before its repair. Run this again.")
+        repairs.append(planner.plan(guest, replica))
+    return repairs
+
+
+def refusal_of(repair: ReplicaRepair) -> Blocked:
+    """Return the error for a repair that cannot be done."""
+    return Blocked(
+        f"The replica of {repair.guest.label} on {repair.replica.node} cannot be repaired: {repair.refusal}.",
+        guest=repair.guest.vmid,
+        node=repair.replica.node,
+        job=repair.replica.job.id,
+    )
+
+
+def make_way(session: Session, repairs: Sequence[ReplicaRepair], report: Report, *, check: bool = False) -> None:
+    """Print repairs that were planned a moment ago, and set aside or delete their old volumes.
+
+    :raises TaskFailed: a command failed. The volumes before it are out of the way.
+    """
+    for repair in repairs:
+        report.say(f"  {repair.guest.label}  {'would repair' if check else 'repair'}: {repair.describe()}")
+    if check:
+        return
+    _note_kept_datasets(session, repairs, report)
+    for repair in repairs:
+        for old in repair.old:
+            _remove_from_way(session, repair, old)
+
+
+def _read_when_quiet(session: Session, jobs: Sequence[ReplicationJob]) -> ClusterState:
+    """Read the guests, and those on their targets. While a job runs, a volume without snapshots may be its new copy."""
+    resources = read_resources(session)
+    vmids, ids = frozenset(job.guest for job in jobs), {job.id for job in jobs}
+
+    def is_quiet() -> bool:
+        seen = collect(session, SnapshotParts(frozenset({"replication"}), Selector(vmids)), resources)
+        return not any(job.id in ids and job.running and job.fail_count for job in seen.replication_jobs)
+
+    wait(is_quiet, session.clock, session.clock.monotonic() + FAILING_RUN_S, 2.0, "a replication run to end")
+    nodes = frozenset(node for job in jobs for node in (job.source, job.target))
+    targets = {job.target for job in jobs}
+    configs = vmids | {guest.vmid for guest in resources.guests if guest.node in targets}
+    return collect(session, SnapshotParts(PARTS | {"replication"}, nodes=nodes, configs=configs))
+
+
+def _host(session: Session, node: str) -> Host:
+    if session.host_of is None:
+        raise MobilityError(f"The inventory has no host for {node}.")
+    host: Host = session.host_of(session, node)
+    return host
+
+
+def _read_proof(session: Session, node: str) -> NodeProof:
+    """:raises MobilityError: the node does not answer, or a command fails."""
+    listing, status, mounts, processes = _host(session, node).run(*_PROOF_COMMANDS)
+    for output in (listing, status, mounts):
+        if output.rc:
+            raise MobilityError(f"ZFS cannot be read on {node}, so nothing is repaired: {output.reason}.")
+    pools = zfs_output.pools(listing.text, status.text)
+    damaged = {pool: f"has {errors}" for pool, errors in pool_errors({"pools": pools}).items() if "permanent" in errors}
+    damaged |= {row["name"]: f"is {row['health']}" for row in pools if row["health"] not in _READABLE_POOLS}
+    rows = zfs_output.rows(mounts.text, ("name", "mountpoint"))
+    return NodeProof(
+        damaged_pools=damaged,
+        running=running_guests(node, processes),
+        mountpoints={row["name"]: row["mountpoint"] for row in rows if row["mountpoint"]},
+    )
+
+
+def _remove_from_way(session: Session, repair: ReplicaRepair, old: OldVolume) -> None:
+    target = repair.replica.node
+    for command in old.commands:
+        session.written.made = True
+        (output,) = _host(session, target).run(command)
+        if output.rc:
+            busy = "dataset is busy" in output.text
+            advice = receiver_advice(old.dataset.name.rpartition("/")[2], target) if busy else ""
+            raise TaskFailed(
+                f"The repair of the replica of {repair.guest.label} stopped, because {shlex.join(command)} failed on"
+                f" {target}: {output.reason}. Fix the cause and run this again.{advice}",
+                guest=repair.guest.vmid,
+                node=target,
+            )
+
+
+def _note_kept_datasets(session: Session, repairs: Sequence[ReplicaRepair], report: Report) -> None:
+    """Record the datasets that will be kept, so that ``status`` names them without a shell."""
+    kept = [
+        item
+        for repair in repairs
+        for item in kept_datasets(repair.replica.node, (old.kept_as for old in repair.old if old.kept_as))
+    ]
+    if not kept:
+        return
+    try:
+        with Records(session).acquire(REMINDER) as lease:
+            known = recorded([lease.record])
+            flags = tuple(item.flag for item in sorted({*known, *kept}, reverse=True)[:MOST_REMINDERS])
+            lease.save(step="waiting for the administrator", flags=flags)
+    except Conflict as error:
+        report.say(f"  pve.mobility.status needs SSH to list the kept volumes: {error.message}", "yellow")

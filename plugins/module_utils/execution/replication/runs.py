@@ -1,0 +1,118 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Run replication jobs, and wait for them.
+
+A running job has a ``pid``. Afterwards it has a newer ``last_sync`` or a higher ``fail_count``.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import enum
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from ...api import read
+from ...api.errors import Locked
+from ...api.session import Session
+from ...model.quantity import few
+from ...model.replica import Replica, judge_replica
+from ...model.replication import ReplicationJob
+from ...work.engine import wait
+from ...work.report import Report
+from ..locate import read_resources
+from .read import read_replicas
+from .writes import run_soon
+
+POLL = 5.0
+"""Runs start at full minutes, so polling more often is useless."""
+
+
+class RunOutcome(enum.Enum):
+    """What has become of a run that is waited for."""
+
+    WAITING = "waiting"
+    SUCCEEDED = "succeeded"
+    FAILED = "failed"
+
+
+@dataclass(slots=True, kw_only=True)
+class AwaitedRun:
+    """A run of a job that is waited for.
+
+    :ivar after: Unix time that its copy must exceed.
+    :ivar fails: the failures of the job that do not count.
+    :ivar ask: the run still has to be requested.
+    """
+
+    after: int
+    fails: int
+    ask: bool
+
+    @classmethod
+    def next_of(cls, job: ReplicationJob, *, new_snapshot: bool = False) -> AwaitedRun:
+        """Wait for the next good run. One that is in progress counts, unless a ``new_snapshot`` is wanted.
+
+        A job that has never run is due anyway. A failing job that is running may have started before its repair.
+        """
+        return cls(
+            after=max(job.last_sync, job.last_try) if new_snapshot else job.last_sync,
+            fails=job.fail_count + 1 if job.running and job.fail_count else job.fail_count,
+            ask=new_snapshot or bool(job.last_sync or job.fail_count),
+        )
+
+    def advance(self, session: Session, job: ReplicationJob) -> RunOutcome:
+        """Judge the job as it is now, and request its run if that is due."""
+        if not job.seen or job.running:
+            return RunOutcome.WAITING
+        if job.last_sync > self.after:
+            return RunOutcome.SUCCEEDED
+        if job.fail_count > self.fails:
+            return RunOutcome.FAILED
+        if self.ask:
+            # Locked: a run or a migration has just started. The next poll asks again.
+            with contextlib.suppress(Locked):
+                run_soon(session, job)
+                self.ask = False
+        return RunOutcome.WAITING
+
+
+def run_jobs(session: Session, ids: Sequence[str], deadline: float | None, report: Report) -> list[Replica]:
+    """Run the jobs of many guests side by side, and return the verdict on each replica afterwards.
+
+    The wait for a job ends when it has run, when one of its nodes is offline, or at the deadline.
+    """
+    runs: dict[str, AwaitedRun] = {}
+    waiting = set(ids)
+
+    def all_have_run() -> bool:
+        report.show([])
+        resources = read_resources(session)
+        online = {node.name for node in resources.nodes if node.online}
+        guests = filter(None, (resources.guest(_guest_of(id)) for id in waiting))
+        sources = sorted({guest.node for guest in guests} & online)
+        jobs = [job for node in sources for job in read.replication_on(session, node) if job.id in waiting]
+        waiting.clear()
+        for job in jobs:
+            run = runs.setdefault(job.id, AwaitedRun.next_of(job))
+            if job.target in online and not job.disabled and run.advance(session, job) is RunOutcome.WAITING:
+                waiting.add(job.id)
+        return not waiting
+
+    wait(all_have_run, session.clock, deadline, POLL, lambda: f"replication: {few(sorted(waiting))}")
+    state = session.insist(lambda: read_replicas(session, {_guest_of(id) for id in ids}))
+    return [judge_replica(state, job) for job in state.replication_jobs if job.id in ids]
+
+
+def why_not_repaired(replica: Replica) -> str:
+    """Return what is wrong with a replica after a run of its job, as a sentence; empty if it is complete."""
+    job = replica.job
+    if replica.failure is not None and not job.running:
+        return f"Job {job.id} to {job.target} fails: {replica.failure.with_cure}"
+    if not replica.presumed:
+        return f"The copy on {job.target} is not complete yet. Run this again to wait for it."
+    return ""
+
+
+def _guest_of(job_id: str) -> int:
+    return int(job_id.partition("-")[0])

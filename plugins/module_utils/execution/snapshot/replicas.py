@@ -1,0 +1,172 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Read the evidence about replicas: the datasets of nodes, or else their volumes in the API, and the logs of jobs.
+
+Each node's shell is asked once. Volumes cost one request for each storage of each target, and a log one or two.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import re
+from collections.abc import Collection, Iterable, Sequence
+from dataclasses import replace
+from functools import partial
+
+from ...api import read
+from ...api.errors import ApiError, MobilityError, NotFound
+from ...api.replication_log import MOST_LINES, cause_in_log, log_lines
+from ...api.session import Session
+from ...model.datasets import NodeDatasets, listing, parse_datasets
+from ...model.disk import volume_name
+from ...model.grouped import grouped
+from ...model.replica import judge_replica, replicated_disks
+from ...model.replica_evidence import LoggedVolumes, ReplicaEvidence, logged_volumes
+from ...model.replication import ReplicationJob
+from ...model.state import ClusterState
+from ...model.storage_types import ZFS
+from ..node.host import Host
+from ..rights import Rights, read_rights
+from .reader import Reader
+
+FAILED_LOGINS = 2
+"""After this many, no further node is tried: each may cost the timeout of SSH."""
+_NO_SUCH_DATASET = re.compile(r"does not exist|no such pool")
+
+
+def with_replica_evidence(
+    session: Session, state: ClusterState, jobs: Sequence[ReplicationJob], shells: Collection[str] | None = None
+) -> ClusterState:
+    """Return the snapshot with the best evidence about the copies of these jobs that this task can get.
+
+    :param state: has the nodes, the storages, and the configurations of the guests if their disks are to be judged.
+    :param shells: the nodes to ask by SSH; None for those of the jobs that the inventory has.
+    """
+    nodes = {name for job in jobs for name in (job.source, job.target)} if shells is None else shells
+    datasets = _read_all_datasets(session, state, nodes)
+    state = replace(state, replica_evidence=ReplicaEvidence(datasets=datasets))
+    # A run that ends between the looks at its two nodes leaves them without a common snapshot.
+    doubtful = [job for job in jobs if job.target in datasets and judge_replica(state, job).missing]
+    again = {name for job in doubtful for name in (job.source, job.target)} & datasets.keys()
+    datasets |= _read_all_datasets(session, state, again)
+    others = [job for job in jobs if job.target not in datasets]
+    with Reader(session) as reader:
+        volumes = read_target_volumes(reader, state, others, read_rights(session)) if others else {}
+        evidence = ReplicaEvidence(
+            datasets=datasets,
+            volumes=volumes,
+            logs=read_logs(reader, [job for job in others if state.config(job.guest) is not None]),
+            causes=read_causes(reader, jobs),
+            booted_at=_read_boot_times(session, {job.target for job in others} - {node for node, _id in volumes}),
+        )
+    return replace(state, replica_evidence=evidence)
+
+
+def with_evidence_for_plans(session: Session, state: ClusterState, rights: Rights | None = None) -> ClusterState:
+    """Return the snapshot with the evidence that costs no login, and no request for a guest whose jobs work."""
+    jobs = [job for job in state.replication_jobs if job.removing is None and state.config(job.guest) is not None]
+    if not jobs:
+        return state
+    with Reader(session) as reader:
+        volumes = read_target_volumes(reader, state, jobs, rights or read_rights(session))
+        evidence = ReplicaEvidence(volumes=volumes, causes=read_causes(reader, jobs))
+    return replace(state, replica_evidence=evidence)
+
+
+def read_datasets(host: Host, state: ClusterState) -> NodeDatasets:
+    """Return the datasets of a node's ZFS storages, without pools that it lacks.
+
+    :raises MobilityError: the node does not answer, or ``zfs`` fails there.
+    """
+    pools = sorted({storage.where for storage in state.storages if storage.type == ZFS and storage.where})
+    outputs = host.run(*map(listing, pools))
+    for output in outputs:
+        if output.rc and not _NO_SUCH_DATASET.search(output.text):
+            raise MobilityError(f"The datasets of {host.name} cannot be read: {output.reason}.")
+    return parse_datasets("\n".join(output.text for output in outputs))
+
+
+def _read_all_datasets(session: Session, state: ClusterState, names: Collection[str]) -> dict[str, NodeDatasets]:
+    """Return the datasets of those nodes that have a shell that answers."""
+    found: dict[str, NodeDatasets] = {}
+    if session.host_of is None or not any(storage.type == ZFS for storage in state.storages):
+        return found
+    failures = 0
+    for node in state.nodes:
+        if node.name not in names or not node.online or failures >= FAILED_LOGINS:
+            continue
+        try:
+            found[node.name] = read_datasets(session.host_of(session, node.name), state)
+        except NotFound:
+            continue
+        except MobilityError:
+            failures += 1
+    return found
+
+
+def read_target_volumes(
+    reader: Reader, state: ClusterState, jobs: Iterable[ReplicationJob], rights: Rights
+) -> dict[tuple[str, str], frozenset[str]]:
+    """List the ZFS storages of the targets, except those on which the API would hide the disks of these guests."""
+    every_storage = [storage.id for storage in state.storages if storage.type == ZFS]
+    wanted = []
+    for job in jobs:
+        used = [disk.storage or "" for disk in replicated_disks(state, job.guest)]
+        wanted += [((job.target, storage), job.guest) for storage in used or every_storage]
+    found: dict[tuple[str, str], frozenset[str]] = {}
+
+    def list_volumes(node: str, storage: str) -> None:
+        with contextlib.suppress(ApiError):
+            listed = read.volumes(reader.session(), node, storage)
+            found[node, storage] = frozenset(volume_name(volume.volid) for volume in listed)
+
+    steps = []
+    for (node, storage), vmids in grouped(wanted).items():
+        status = state.storage_on(storage, node)
+        if status is not None and status.active and all(rights.sees_volumes(storage, vmid) for vmid in vmids):
+            steps.append(partial(list_volumes, node, storage))
+    reader.each(steps)
+    return found
+
+
+def read_logs(reader: Reader, jobs: Iterable[ReplicationJob]) -> dict[str, LoggedVolumes]:
+    """Return what the last good run of each job has sent.
+
+    After a migration to the copy, that log is on the node that the guest has left, which has the copy now.
+    """
+    found: dict[str, LoggedVolumes] = {}
+
+    def read_log(job: ReplicationJob) -> None:
+        found[job.id] = logged_volumes(read_log_on(reader, job.source, job), job.last_sync)
+        if not found[job.id].complete:
+            earlier = logged_volumes(read_log_on(reader, job.target, job), job.last_sync)
+            if earlier.complete:
+                found[job.id] = earlier
+
+    reader.each([partial(read_log, job) for job in jobs if job.seen and job.last_sync])
+    return found
+
+
+def read_causes(reader: Reader, jobs: Iterable[ReplicationJob]) -> dict[str, str]:
+    """Return why each of the failing jobs has failed."""
+    found: dict[str, str] = {}
+
+    def read_cause(job: ReplicationJob) -> None:
+        found[job.id] = cause_in_log(job, read_log_on(reader, job.source, job))
+
+    reader.each([partial(read_cause, job) for job in jobs if job.seen and job.fail_count])
+    return found
+
+
+def read_log_on(reader: Reader, node: str, job: ReplicationJob) -> list[str]:
+    """Return the log that a node has of a job; none if it cannot be read."""
+    return log_lines(reader.get("replication", f"/nodes/{node}/replication/{job.id}/log", {"limit": MOST_LINES}) or ())
+
+
+def _read_boot_times(session: Session, names: Collection[str]) -> dict[str, int]:
+    """Return the Unix time at which each of these nodes has booted. That needs Sys.Audit on the node."""
+    now = read.cluster_time(session, None) if names else None
+    if now is None:
+        return {}
+    rows = session.get("/cluster/resources", {"type": "node"}) or ()
+    return {row["node"]: now - int(row["uptime"]) for row in rows if row["node"] in names and row.get("uptime")}

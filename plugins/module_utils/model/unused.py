@@ -1,0 +1,230 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Decide whether anything uses a volume. Whatever calls a volume a leftover, or advises deleting it, asks here.
+
+``pvesm free`` does not check whether a guest uses the volume, and people paste what we print.
+"""
+
+from __future__ import annotations
+
+import enum
+import re
+import shlex
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import dataclass, field
+from functools import cached_property
+
+from .disk import Disk, DiskKind, owner_of, volume_name
+from .grouped import grouped
+from .guest_config import GuestConfig
+from .state import ClusterState
+from .storage import SeenVolume, Storage, same_backing
+from .storage_types import ZFS
+
+Listings = Mapping[tuple[str, str], Collection[str]]
+"""The names of the volumes that were listed, by node and storage ID."""
+
+_ANONYMOUS_DEVICE = re.compile(r"/dev/(?:zd|dm-)\d")
+_SIZE_TOLERANCE = 0.01
+"""Share of a storage's size by which two nodes may disagree about it, because they are not asked at the same time."""
+
+
+class VolumeUse(enum.Enum):
+    """What is known about the use of a volume. Only an unused one may be deleted."""
+
+    UNUSED = "unused"
+    IN_USE = "in-use"
+    REPLICA = "replica"
+    ONLY_COPY = "only-copy"
+    """A guest on another node needs it, and that node is not known to have it."""
+    MAYBE_SAME = "maybe-same"
+    """It may be what a guest uses on another node, or under a path."""
+    UNKNOWN = "unknown"
+    """A guest that may use it could not be read, or is being changed."""
+    ABSENT = "absent"
+
+
+@dataclass(frozen=True, slots=True)
+class VolumeVerdict:
+    """The use of a volume, and the reason as a part of a sentence."""
+
+    volume: SeenVolume
+    use: VolumeUse
+    reason: str = ""
+
+    @property
+    def delete_command(self) -> str:
+        """The command that deletes it on its node. It is empty unless the volume is proven to be unused."""
+        if self.use is not VolumeUse.UNUSED:
+            return ""
+        return f"pvesm free {shlex.quote(self.volume.volid)}"
+
+
+@dataclass(frozen=True)
+class VolumeUsers:
+    """Judges volumes by one snapshot, which has the guests with their configurations, jobs and storages.
+
+    :ivar listings: what the nodes have. Without them, the snapshot is believed about the disks that guests lack.
+    :ivar mountpoints: of ZFS datasets by node and name, where a shell has shown them.
+    """
+
+    state: ClusterState
+    listings: Listings | None = None
+    mountpoints: Mapping[tuple[str, str], str] = field(default_factory=dict)
+
+    def judge(self, volume: SeenVolume) -> VolumeVerdict:
+        """Return the first objection to deleting a volume, or that it is unused."""
+        storage = self.state.storage(volume.volid.partition(":")[0])
+        if storage is None:
+            return VolumeVerdict(volume, VolumeUse.UNKNOWN, "the definition of its storage could not be read")
+        for use, reason in self._objections(volume, storage):
+            return VolumeVerdict(volume, use, reason)
+        return VolumeVerdict(volume, VolumeUse.UNUSED)
+
+    def _objections(self, volume: SeenVolume, storage: Storage) -> Iterator[tuple[VolumeUse, str]]:
+        node, name = volume.node, volume_name(volume.volid)
+        if self._is_listed(node, storage, name) is False:
+            yield VolumeUse.ABSENT, f"{node} does not have it"
+        users = self._users_of(volume, storage)
+        for config, _disk in users:
+            if storage.shared or config.node == node:
+                yield VolumeUse.IN_USE, f"{self._label(config)} uses it"
+        for who, path in self._paths:
+            if re.search(rf"{re.escape(name)}(?!\d)", path.replace("--", "-")):
+                yield VolumeUse.IN_USE, f"{who} uses it by its path"
+        for config, disk in users:
+            yield from self._objections_of_other_node(volume, storage, config, disk)
+        yield from self._objections_of_mounts(node, storage, name)
+        yield from self._objections_of_unread_guests(volume, storage)
+
+    def _users_of(self, volume: SeenVolume, storage: Storage) -> list[tuple[GuestConfig, Disk]]:
+        """Return the guests of all nodes that name a volume. Files of one name may lie in the folders of two guests."""
+        name, owner = volume_name(volume.volid), owner_of(volume.volid)
+        users = (user for alias in self._aliases[storage.id] for user in self._users.get((alias, name), ()))
+        return [(config, disk) for config, disk in users if disk.base == name or owner_of(disk.volid) == owner]
+
+    def _objections_of_other_node(
+        self, volume: SeenVolume, storage: Storage, config: GuestConfig, disk: Disk
+    ) -> Iterator[tuple[VolumeUse, str]]:
+        """Judge a volume that has the name of a disk whose guest is on another node."""
+        label = self._label(config)
+        jobs = self.state.jobs_of(config.vmid)
+        if storage.type == ZFS and any(volume.node in (job.source, job.target) for job in jobs):
+            yield VolumeUse.REPLICA, f"it is the replica of {label}"
+        if self._may_be_shared(storage, volume.node, config.node):
+            yield (
+                VolumeUse.MAYBE_SAME,
+                f"it may be the disk that {label} uses on {config.node}, if {storage.id} is shared without that mark",
+            )
+        if disk.kind is not DiskKind.CLOUDINIT and not self._has_disk(config, disk, storage):
+            yield VolumeUse.ONLY_COPY, f"{label} needs it, and its node {config.node} is not known to have it"
+
+    def _objections_of_mounts(self, node: str, storage: Storage, name: str) -> Iterator[tuple[VolumeUse, str]]:
+        """Judge the paths that guests of the node use, and that could lead to the volume without naming it."""
+        is_dataset = storage.type == ZFS and name.startswith(("subvol-", "basevol-"))
+        mountpoint = self.mountpoints.get((node, f"{storage.where}/{name}"))
+        for config, disk in self._mounts.get(node, ()):
+            label = self._label(config)
+            if _ANONYMOUS_DEVICE.match(disk.volid):
+                yield VolumeUse.MAYBE_SAME, f"it may be {disk.volid}, which {label} uses"
+            elif not is_dataset or disk.volid.startswith("/dev/"):
+                continue
+            elif mountpoint is None:
+                yield VolumeUse.MAYBE_SAME, f"it may be mounted at {disk.volid}, which {label} uses"
+            elif f"{disk.volid}/".startswith(f"{mountpoint}/"):
+                yield VolumeUse.IN_USE, f"{label} uses it as {disk.volid}"
+
+    def _objections_of_unread_guests(self, volume: SeenVolume, storage: Storage) -> Iterator[tuple[VolumeUse, str]]:
+        state = self.state
+        if not state.knows("guests") or not state.all_guests:
+            yield VolumeUse.UNKNOWN, "not all guests can be seen (VM.Audit on /vms)"
+        for node in self._unread_nodes:
+            if storage.shared or node == volume.node:
+                yield VolumeUse.UNKNOWN, f"the configurations of guests on {node} could not be read"
+        owner = state.guest(owner_of(volume.volid) or 0)
+        if owner is None:
+            others = (node.name for node in state.nodes if node.name != volume.node and storage.on(node.name))
+            if storage.shared or any(self._may_be_shared(storage, volume.node, other) for other in others):
+                yield VolumeUse.UNKNOWN, f"a guest of another cluster may use it, if {storage.id} is shared with one"
+            return
+        config = state.config(owner.vmid)
+        if config is None or (config.snapshot is not None and config.snapshot_disks is None):
+            yield VolumeUse.UNKNOWN, f"the configuration of {owner.label} could not be read"
+        elif config.lock or state.tasks_of(owner.vmid):
+            yield VolumeUse.UNKNOWN, f"{owner.label} is locked, or has a running task"
+        if not state.knows("replication"):
+            yield VolumeUse.UNKNOWN, "the replication jobs could not be read"
+
+    def _has_disk(self, config: GuestConfig, disk: Disk, storage: Storage) -> bool:
+        """Return whether the node of a guest is known to have one of its disks."""
+        status = self.state.storage_on(storage.id, config.node)
+        if disk.volid in config.absent or (status is not None and not status.active):
+            return False
+        return self.listings is None or bool(self._is_listed(config.node, storage, volume_name(disk.volid)))
+
+    def _is_listed(self, node: str, storage: Storage, name: str) -> bool | None:
+        """Return whether a node lists a volume, under any ID of its storage. None if it was not asked."""
+        listings = self.listings or {}
+        asked = [listings[node, alias] for alias in self._aliases[storage.id] if (node, alias) in listings]
+        if not asked:
+            return None
+        return any(name in names for names in asked)
+
+    def _may_be_shared(self, storage: Storage, node: str, other: str) -> bool:
+        """Return whether two nodes may see the same volumes. ``shared`` is only a mark, and it is off by default."""
+        if storage.can.node_local:
+            return False
+        here, there = self.state.storage_on(storage.id, node), self.state.storage_on(storage.id, other)
+        if here is None or there is None or not here.total or not there.total:
+            return True
+        tolerance = _SIZE_TOLERANCE * here.total
+        return abs(here.total - there.total) <= tolerance and abs(here.used - there.used) <= tolerance
+
+    def _label(self, config: GuestConfig) -> str:
+        guest = self.state.guest(config.vmid)
+        return guest.label if guest is not None else str(config.vmid)
+
+    @cached_property
+    def _aliases(self) -> dict[str, frozenset[str]]:
+        """All IDs of each storage."""
+        return {storage.id: same_backing(self.state.storages, storage.id) for storage in self.state.storages}
+
+    @cached_property
+    def _users(self) -> dict[tuple[str, str], list[tuple[GuestConfig, Disk]]]:
+        """The guests that name a volume, also as the base of a linked clone, by storage ID and name."""
+        return grouped(
+            ((disk.storage, name), (config, disk))
+            for config in self.state.guest_configs
+            for disk in config.all_disks
+            for name in (volume_name(disk.volid), disk.base)
+            if disk.storage and name
+        )
+
+    @cached_property
+    def _mounts(self) -> dict[str, list[tuple[GuestConfig, Disk]]]:
+        """Bind mounts and devices, by node."""
+        return grouped(
+            (config.node, (config, disk))
+            for config in self.state.guest_configs
+            for disk in config.all_disks
+            if disk.volid.startswith("/")
+        )
+
+    @cached_property
+    def _paths(self) -> list[tuple[str, str]]:
+        """Each text in which a guest or a directory storage could name a volume by its path, and who has it."""
+        paths = [(f"storage {item.id}", item.where or "") for item in self.state.storages if item.type == "dir"]
+        for config in self.state.guest_configs:
+            texts = [disk.volid for disk in config.all_disks if disk.volid.startswith("/")]
+            texts += [device.value for device in config.devices if device.kind == "dev"]
+            texts += [config.args or "", config.ties.get("lxc.mount.entry", "")]
+            paths += [(self._label(config), text) for text in texts if text]
+        for mapping in self.state.mappings:
+            if mapping.kind == "dir":
+                paths += [(f"mapping {mapping.name}", device.path or "") for device in mapping.devices]
+        return paths
+
+    @cached_property
+    def _unread_nodes(self) -> list[str]:
+        """Nodes that have a guest whose configuration is not in the snapshot."""
+        return sorted({guest.node for guest in self.state.guests if self.state.config(guest.vmid) is None})
