@@ -29,7 +29,7 @@ description:
 notes:
   - "Privileges: C(VM.Audit) and C(VM.Replicate) on C(/vms/{vmid}). C(Datastore.Audit) on the storages of the disks, to
     check first whether they exist on the target. C(Sys.Audit) on C(/nodes/{node}) only helps with O(target), if another
-    user has migrated the guest to its replica. The API only lists the volumes of a copy with C(VM.Config.Disk)."
+    user has migrated the guest to its replica."
   - If nothing has to change and the task does not wait for copies, this costs four requests.
   - If the guest is migrating, the module waits for that before it changes jobs. Other locks of the guest do not matter.
   - Existing jobs to the given nodes are used, and only the settings you give are changed. If such a job is being

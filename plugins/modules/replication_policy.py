@@ -25,7 +25,7 @@ description:
 notes:
   - "Privileges: C(VM.Audit) and C(VM.Replicate) on the guests. C(Datastore.Audit) on the storages. C(Sys.Audit) on C(/)
     to read HA rules, and C(Sys.Console) on C(/) to create them."
-  - If nothing has to change, this costs six requests, one for each node with replicated guests, and two more for HA.
+  - If nothing has to change, this costs three requests, one for each node with replicated guests, and two more for HA.
     Guests that cannot be replicated, or have waiting or failing jobs, are checked each time. That costs one request for
     each guest and about two for each node.
 extends_documentation_fragment:

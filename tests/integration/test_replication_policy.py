@@ -117,8 +117,9 @@ def test_it_is_made_true_and_then_rests() -> None:
     again = enforce(lab)
     assert not again["changed"]
     assert again["created"] == again["updated"] == again["removed"] == []
-    # Three of them ask whether the stopped guests that cannot be replicated have their disks.
-    assert again["requests"] <= len(NODES) + 13
+    # Three of them ask whether the stopped guests that cannot be replicated have their disks, and three what
+    # their targets have. Each node is also asked whether its jobs fail.
+    assert again["requests"] <= 2 * len(NODES) + 16
 
 
 def test_the_jobs_of_a_node_do_not_fire_in_the_same_minute() -> None:

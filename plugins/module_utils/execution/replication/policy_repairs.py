@@ -4,19 +4,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any
 
 from ...api.session import Session
 from ...model.cluster import Guest, Resources
 from ...model.replica import Replica, judge_replica
+from ...model.replication import replication_job
 from ...planning.replication.repair import ReplicaRepair
 from ...planning.replication.replica_set import GuestPlan
 from ...work.report import Report
 from ..locate import find_guest
-from ..selector import Selector
-from ..snapshot.collect import SnapshotParts, collect
+from ..snapshot.reader import Reader
 from .policy_request import PolicyRequest
 from .read import check_rights, read_replicas
 from .repair import make_way, plan_repairs
@@ -66,20 +67,26 @@ class PolicyRepairs:
                 if why := why_not_repaired(replica):
                     rows.append(_row(guests[replica.job.guest], replica, why))
         handled = {repair.replica.job.id for repair in (*self.done, *self.refused)}
-        ids = [job.id for plan in plans for job in plan.kept if job.id not in handled]
-        for replica in _failing_replicas(self.session, ids, guests):
+        jobs = [job for plan in plans if plan.online(plan.guest.node) for job in plan.kept if job.id not in handled]
+        for replica in _failing_replicas(self.session, {job.id: guests[job.guest].node for job in jobs}):
             rows.append(_row(guests[replica.job.guest], replica, why_not_repaired(replica)))
         return rows
 
 
-def _failing_replicas(session: Session, ids: Sequence[str], guests: dict[int, Guest]) -> list[Replica]:
-    """Return the verdicts on those of the jobs whose last run failed. Only their guests are read closely."""
-    if not ids:
-        return []
-    state = collect(session, SnapshotParts(frozenset({"replication"}), Selector(frozenset(guests))))
-    wanted = set(ids)
-    jobs = (job for job in state.replication_jobs if job.id in wanted and not job.disabled and not job.running)
-    failing = {job.id: job.guest for job in jobs if job.fail_count}
+def _failing_replicas(session: Session, nodes: Mapping[str, str]) -> list[Replica]:
+    """Return the verdicts on the jobs whose last run failed. Only their guests are read closely.
+
+    :param nodes: the node of each job's guest, by job ID.
+    """
+    failing: dict[str, int] = {}
+
+    def read_node(node: str) -> None:
+        for job in map(replication_job, reader.get("replication", f"/nodes/{node}/replication") or ()):
+            if job.id in nodes and job.fail_count and not job.disabled and not job.running:
+                failing[job.id] = job.guest
+
+    with Reader(session) as reader:
+        reader.each([partial(read_node, node) for node in sorted(set(nodes.values()))])
     if not failing:
         return []
     state = read_replicas(session, failing.values())

@@ -57,7 +57,9 @@ def with_replica_evidence(
             volumes=volumes,
             logs=read_logs(reader, [job for job in others if state.config(job.guest) is not None]),
             causes=read_causes(reader, jobs),
-            booted_at=_read_boot_times(session, {job.target for job in others} - {node for node, _id in volumes}),
+            booted_at=_read_boot_times(
+                session, {job.target for job in others if job.last_sync} - {node for node, _id in volumes}
+            ),
         )
     return replace(state, replica_evidence=evidence)
 
