@@ -11,6 +11,7 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Conflict, MobilityError
 from ansible_collections.pve.mobility.plugins.module_utils.execution.offsite import info
+from tests.integration.by_token import run_printed_repair
 from tests.integration.inprocess import Killed
 from tests.integration.offsite_site import Site
 from tests.integration.recovery_case import bring_back, kill
@@ -106,6 +107,16 @@ def test_an_old_replica_is_kept_and_the_remedy_works(site):
     site.do("pve2", re.search(r"\((zfs .*)\)", refusal.value.message)[1])
     site.restore(108, "pve2")
     assert site.volumes("pve2").keys() == {"tank/vm-108-disk-0", "tank/old-vm-108-disk-0"}
+
+
+def test_a_restore_names_the_replica_of_another_node_and_the_repair_keeps_it(site):
+    site.steps("pve1", 108)
+    site.lose(108)
+    (warning,) = (text for text in site.restore(108, "pve3")["warnings"] if "replica" in text)
+    assert "pve2 is a replica of this guest, and may have newer data" in warning
+    site.lab.advance(20)
+    run_printed_repair(site.lab, warning)
+    assert sorted(name.startswith("tank/kept-") for name in site.volumes("pve2")) == [False, True]
 
 
 def test_an_interrupted_restore_keeps_complete_disks(site):

@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 import json
+import re
 from contextlib import nullcontext
 from unittest import mock
 
@@ -13,6 +14,7 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.own_parts import Reading
 from pve_lab.pve.parts import set_state
 from tests.integration import test_upgrade_steps as steps
+from tests.integration.by_token import sh
 from tests.integration.lab_host import LabHost
 from tests.integration.test_upgrade_steps import CLUSTER, VM, job, killed
 from tests.integration.upgrade_job import Job, outdated
@@ -159,3 +161,24 @@ def test_no_restart_into_a_kernel_without_a_module(start, remedy):
     done = job(lab, accept_checks=["dkms:r8125"] if remedy == "accept" else []).succeed()
     assert ("It has not tried kernel 7.0.2-1-pve" in done.text) == (remedy == "pin")
     assert node.kernel == ("6.17.4-1-pve" if remedy == "pin" else "7.0.2-1-pve")
+
+
+def test_a_node_is_not_back_before_it_has_the_keys_that_it_had(start):
+    encrypted = {name: {"type": "zfspool", "pool": f"{name}/safe", "encrypted": True} for name in ("tank", "spare")}
+    lab = start(storages=CLUSTER["storages"] | encrypted, guests={100: VM}, ceph=None, ha=None)
+    node = lab.cluster.nodes["pve1"]
+    sh(lab, "pve1", "zfs unload-key spare/safe")
+
+    def lose_key_at_boot():
+        boot = node.boot_time
+        while node.boot_time == boot:
+            yield lab.engine.sleep(1)
+        lab.cluster.storages.backing("tank", "pve1").key_loaded = False
+
+    lab.engine.spawn(lose_key_at_boot())
+    error = job(lab).run().error
+    assert "the key of tank/safe is not loaded" in error and "spare" not in error
+    assert "pve1 stays out of service" in error and "accept_checks=keys:tank_safe" in error
+    sh(lab, "pve1", re.search(r"run there: ([^)]+)", error)[1])
+    job(lab).succeed()
+    assert outdated(lab) == []
