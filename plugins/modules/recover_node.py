@@ -14,8 +14,9 @@ author: pve.mobility contributors (@pve-mobility)
 description:
   - Starts the VMs and containers that HA does not recover, from their replicas or from shared storage. Each goes to the
     node with the newest complete copy that it can start from. Check mode shows what each would lose.
-  - Nothing is recovered without O(powered_off), or while the node shows a sign of life. Never run it automatically; for
-    that, use HA, with a QDevice if there are two nodes.
+  - A guest that HA has put on a node without its disks is brought to a node that has them, also when the node is back.
+  - Nothing else is recovered without O(powered_off), or while the node shows a sign of life. Never run it
+    automatically; for that, use HA, with a QDevice if there are two nodes.
   - Replication to the dead node is held, because it would overwrite what the node wrote last as soon as it returns.
   - The guide R(Recover a dead node, ansible_collections.pve.mobility.docsite.recovery) describes all steps.
 notes:
@@ -88,7 +89,8 @@ options:
   accept_old_copy:
     description:
       - Guests, written like O(guests), that may start from a copy that is too old.
-      - That is one which is 30 minutes older than another copy, or than three intervals of its schedule.
+      - That is one which is 30 minutes older than another copy, or than three intervals of its schedule. For a
+        guest whose node lacks its disks, it is any replica if no node is offline.
     type: raw
   discard:
     description:

@@ -16,8 +16,10 @@ description:
     guests that are away or shut down, the flags that it has set, and the command that finishes it.
   - It also lists what finished work has left behind, such as kept datasets and kept sources, and guests that have
     left their backup job or their offsite copies behind.
+  - It names guests of HA or replication whose node lacks their disks.
 notes:
-  - To see whether a kept dataset still exists, it connects to that node as root, if the inventory has it.
+  - To see whether a kept dataset still exists, or the disks of a guest that is off, it connects to that node as root,
+    if the inventory has it.
   - "Privileges: C(Pool.Audit) on C(/pool/pve-mobility) to see the records, and C(VM.Audit) to see where guests are."
 extends_documentation_fragment:
   - pve.mobility.api

@@ -8,7 +8,13 @@ import random
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.execution.recovery import holds, receivers, recover, run
+from ansible_collections.pve.mobility.plugins.module_utils.execution.recovery import (
+    holds,
+    receivers,
+    recover,
+    run,
+    takeover,
+)
 from ansible_collections.pve.mobility.plugins.module_utils.planning.recovery import plan, set_back
 from tests.chaos.operator import ACTIONS, Operator
 from tests.chaos.recovery import Night
@@ -25,7 +31,7 @@ def test_nothing_runs_twice_and_nothing_is_lost(seed):
     ("harm", "first_seed", "guards"),
     [
         ("twice", 13, [(recover, "require_off")]),
-        ("mixed", 21, [(recover, "align_commands")]),
+        ("mixed", 21, [(takeover, "align_commands")]),
         ("lost", 21, [(holds, "holds_for"), (holds, "holds_for_others")]),
         ("lost", 50, [(receivers, "receivers")]),
         ("untrue", 11, [(set_back.SetBack, "obstacle")]),

@@ -12,6 +12,7 @@ from types import ModuleType
 from ..model.disk_move import DiskMove
 from ..model.move import MoveFacts
 from . import (
+    absent_disks,
     backup,
     capacity,
     cluster,
@@ -64,6 +65,7 @@ SCOPE_CHECKS: tuple[ScopeCheck, ...] = (
     links.links,
     cluster.options,
     ha_recovery.recovery,
+    absent_disks.absent_disks,
     placement.broken,
     placement.gone,
     placement.unknown_to_ha,

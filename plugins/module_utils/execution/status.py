@@ -10,8 +10,10 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
+from ..api import read
 from ..api.errors import MobilityError, PermissionDenied
 from ..api.session import Session
+from ..checks.absent_disks import is_replicating, without_disks
 from ..checks.condition import failed_after_move, left_off, left_paused, maybe_left_paused
 from ..checks.finding import Finding
 from ..checks.left_behind import outstanding
@@ -40,7 +42,7 @@ from ..model.record import (
     summaries,
     utc,
 )
-from ..model.recovery import RETIRING, is_retiring
+from ..model.recovery import AWAITED, FROM_HA, RETIRING, is_retiring, local_disks
 from ..work.record import Records
 from ..work.report import label_of
 from .drain.hooks import owed_lines
@@ -77,6 +79,8 @@ _FLAGS = {
     "noout": "Ceph's noout is set for: {}",
     "onboot": "Start at boot is turned off for: {}",
     HELD: "Disabled replication jobs: {}",
+    AWAITED: "Replication jobs that have not made their new copy: {}",
+    FROM_HA: "Ignored by HA, with the state that they get again: {}",
     DETACHED: "Taken out of HA and replication: {}",
 }
 _DRAIN_VARIABLES = {
@@ -161,7 +165,47 @@ def _left_behind(
         with contextlib.suppress(MobilityError):
             if host_of is not None:
                 datasets[node] = host_of(session, node).read(*LIST_DATASETS).splitlines()
-    return [*_left_down(session, records, resources), *outstanding(state, datasets), *unprotected(state, homes)]
+    found = [*_left_down(session, records, resources), *outstanding(state, datasets), *unprotected(state, homes)]
+    lacking = _without_disks(session, records, resources, host_of)
+    needy = {item.guest for item in lacking}
+    return [*lacking, *(_to_keep(item) if item.guest in needy else item for item in found)]
+
+
+def _without_disks(
+    session: Session, records: Sequence[WorkRecord], resources: Resources, host_of: HostOf | None
+) -> list[Finding]:
+    """Only guests that are off are read, and of them only those that HA or replication may have misplaced."""
+    online = {node.name for node in resources.nodes if node.online}
+    off = [guest for guest in resources.guests if guest.node in online and not guest.running]
+    replicated: set[int] = set()
+    if any(guest.hastate is None for guest in off):
+        with contextlib.suppress(PermissionDenied):
+            replicated = {job.guest for job in read.replication_jobs(session)}
+    suspects = [guest for guest in off if guest.hastate is not None or guest.vmid in replicated]
+    if not suspects:
+        return []
+    wanted = SnapshotParts(
+        frozenset({"nodes", "guests", "cluster", "guest_configs", "storages", "replication", "tasks"}),
+        nodes=frozenset(guest.node for guest in suspects),
+        configs=frozenset(guest.vmid for guest in suspects),
+        space=True,
+    )
+    state = replace(collect(session, wanted, resources), work=summaries(records))
+    datasets = {}
+    wanted_by_ha = {guest.vmid for guest in suspects if guest.hastate not in (None, "stopped", "disabled", "ignored")}
+    doubtful = (one for one in state.guest_configs if one.vmid in wanted_by_ha or not is_replicating(state, one.vmid))
+    for node in sorted({config.node for config in doubtful if local_disks(config, state.storages)}):
+        with contextlib.suppress(MobilityError):
+            if host_of is not None:
+                datasets[node] = host_of(session, node).read(*LIST_DATASETS).splitlines()
+    return list(without_disks(state, datasets))
+
+
+def _to_keep(item: Finding) -> Finding:
+    """Return the finding about a guest that lacks its disks without any advice to destroy a dataset."""
+    if not item.evidence.get("dataset"):
+        return item
+    return replace(item, remedy="keep it: the guest lacks its disks, and this may be its only current data")
 
 
 def _away_from_home(records: Sequence[WorkRecord], resources: Resources, rules: Sequence[WantedRule]) -> list[Finding]:

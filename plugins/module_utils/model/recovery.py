@@ -5,16 +5,25 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
 from .codec import Malformed, built
+from .disk import Disk, DiskKind
 from .errors import Invalid
+from .guest_config import GuestConfig
 from .record import HELD, RecordedGuest, WorkRecord
 from .replication import ReplicationJob
+from .storage import Storage
 
 KIND = "recovery"
 RETIRING = "retiring"
 """The first word of the step, from ``state=retired`` on."""
+FROM_HA = "ha-ignored"
+"""The flag of a service that HA was told to ignore, with the state that it is to get again: ``vm:100 started``."""
+AWAITED = "copy-awaited"
+"""The flag of a job that was enabled again, and has not made its copy yet."""
+_SERVICE = re.compile(r"((?:vm|ct):\d+) (started|stopped|disabled)", re.ASCII)
 _MARK = re.compile(r" ?\[held by the recovery of ([A-Za-z0-9-]+)\]")
 
 
@@ -38,6 +47,23 @@ def unsaved_copies(record: WorkRecord) -> tuple[RecordedGuest, ...]:
 def held_jobs(record: WorkRecord) -> set[str]:
     """Return the IDs of the jobs to enable again."""
     return {flag.subject for flag in record.flags if flag.kind == HELD}
+
+
+def awaited_jobs(record: WorkRecord) -> set[str]:
+    return {flag.subject for flag in record.flags if flag.kind == AWAITED}
+
+
+def taken_from_ha(record: WorkRecord) -> dict[str, str]:
+    """Return the state that each service is to get again. Edited entries are ignored: they become commands."""
+    matches = (_SERVICE.fullmatch(flag.subject) for flag in record.flags if flag.kind == FROM_HA)
+    return {match[1]: match[2] for match in matches if match}
+
+
+def local_disks(config: GuestConfig, storages: Iterable[Storage]) -> list[Disk]:
+    """Return the volumes that a node must have to start a guest. A cloud-init drive is made anew."""
+    local = {storage.id for storage in storages if not storage.shared}
+    attached = (disk for disk in config.disks if disk.attached and disk.kind is not DiskKind.CLOUDINIT)
+    return [disk for disk in attached if disk.storage in local]
 
 
 def holder(job: ReplicationJob) -> str:

@@ -3,8 +3,20 @@
 """A node dies and returns."""
 
 from pve_lab import control
-from tests.integration.recovery_case import DISK, alive, bring_back, copies, dead, half_replicated, kill, running, vm
+from tests.integration.recovery_case import (
+    DISK,
+    alive,
+    bring_back,
+    copies,
+    dead,
+    half_replicated,
+    job_states,
+    kill,
+    running,
+    vm,
+)
 from tests.integration.test_recover_datasets import CONTAINER, FIRST, SUBVOL, TWO_DISKS, kept, sh, use
+from tests.integration.test_recover_misplaced import misplaced
 from tests.real.waiting import until
 
 RECEIVER = """#!/bin/bash
@@ -75,3 +87,12 @@ def test_a_node_that_starts_its_guest_first_gets_it_back(start, monkeypatch):
     monkeypatch.setitem(control._SHELL, "zfs rollback", just_too_late)
     assert "is back on pve1" in cluster.play("recover_node", node="pve1", powered_off="pve1")
     assert (running(lab), lab.cluster.guest(100).node) == ([(100, "pve1")], "pve1")
+
+
+def test_a_guest_that_ha_has_put_on_a_node_without_its_disks(start):
+    lab = misplaced()
+    cluster = start(lab)
+    assert "its node pve3 lacks scsi0" in cluster.play("status")
+    cluster.play("recover_node", node="pve1", guests=100)
+    assert running(lab) == [(100, "pve2"), (130, "pve2")]
+    assert (lab.cluster.ha.resources()["vm:100"].state, job_states(lab)) == ("started", {"100-0": ("pve1", "disabled")})

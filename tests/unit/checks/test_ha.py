@@ -18,6 +18,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.guest_config im
 from ansible_collections.pve.mobility.plugins.module_utils.model.ha import Service
 from ansible_collections.pve.mobility.plugins.module_utils.model.ha_config import HaResource, HaRule, allowed_nodes
 from ansible_collections.pve.mobility.plugins.module_utils.model.move import MoveFacts
+from ansible_collections.pve.mobility.plugins.module_utils.model.zfs_facts import ZfsFacts
 
 from .fixtures import Fixture, ids
 from .made import CEPH, STORAGES, VM, VM_DISK, job, managed, move, scope, stopped
@@ -77,6 +78,18 @@ def recovered(config: dict[str, Any], *rules: HaRule, **more: Any) -> Scope:
     return scope(VM, config, **managed(VM, *rules), **more)
 
 
+DATASET = "tank/data/vm-104-disk-0"
+NO_DATASET = {"last_sync": 0, "fail_count": 1, "error": f"zfs error: cannot open '{DATASET}': dataset does not exist"}
+
+
+def off(*jobs, **guest):
+    return scope(replace(stopped(VM), **guest), {"scsi0": "tank:vm-104-disk-0,size=8G"}, replication_jobs=jobs)
+
+
+def listed(situation, dataset):
+    return replace(situation, zfs={"pve1": ZfsFacts({}, datasets=(dataset,))})
+
+
 FIXTURES = [
     Fixture("ha-disarmed", lambda: disarmed("freeze"), lambda: disarmed(None)),
     Fixture("ha-error", lambda: in_state("error"), lambda: in_state("started")),
@@ -130,6 +143,11 @@ FIXTURES = [
         lambda: recovered(LOCAL, home("pve1", "pve2", strict=False), replication_jobs=(job(),)),
         lambda: recovered(LOCAL, replication_jobs=(job(), job("pve3"))),
     ),
+    Fixture("guest-without-disks", lambda: off(job(**NO_DATASET)), lambda: off(job())),
+    Fixture("guest-without-disks", lambda: off(job(**NO_DATASET)), lambda: off(job(**NO_DATASET), status="running")),
+    Fixture("guest-without-disks", lambda: off(hastate="error"), lambda: off(hastate="stopped")),
+    Fixture("guest-without-disks", lambda: off(hastate="error"), lambda: off(job(), hastate="error")),
+    Fixture("guest-without-disks", lambda: listed(off(), "tank"), lambda: listed(off(hastate="error"), DATASET)),
     Fixture("ha-local-disk", lambda: recovered(LOCAL), lambda: recovered(VM_DISK)),
     Fixture(
         "ha-storage-missing",

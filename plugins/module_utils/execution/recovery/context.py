@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
 from contextlib import ExitStack
 from dataclasses import dataclass, field, replace
 from typing import Any
@@ -18,7 +18,7 @@ from ...model.codec import plain
 from ...model.guest_config import config_path
 from ...model.quantity import few
 from ...model.record import HELD, RecordedGuest, RecordFlag, WorkRecord
-from ...model.recovery import KIND, RETIRING, held_jobs, is_retiring
+from ...model.recovery import AWAITED, FROM_HA, KIND, RETIRING, held_jobs, is_retiring
 from ...model.state import ClusterState
 from ...planning.recovery.plan import Casualty, casualty
 from ...work.record import Lease, Records
@@ -98,11 +98,21 @@ class Recovery(Report):
         return self.lease
 
     def save(
-        self, *, held: Collection[str] | None = None, unsaved: Collection[RecordedGuest] | None = None, **changes: Any
+        self,
+        *,
+        held: Collection[str] | None = None,
+        awaited: Collection[str] | None = None,
+        from_ha: Mapping[str, str] | None = None,
+        unsaved: Collection[RecordedGuest] | None = None,
+        **changes: Any,
     ) -> None:
         """Change the record, in check mode only here. The node takes no guests while it has unsaved data."""
-        if held is not None:
-            changes["flags"] = tuple(RecordFlag(HELD, job) for job in sorted(held))
+        services = None if from_ha is None else [f"{sid} {state}" for sid, state in from_ha.items()]
+        for kind, subjects in ((HELD, held), (AWAITED, awaited), (FROM_HA, services)):
+            if subjects is not None:
+                flags = [flag for flag in changes.get("flags", self.record.flags) if flag.kind != kind]
+                flags += [RecordFlag(kind, subject) for subject in subjects]
+                changes["flags"] = tuple(sorted(flags, key=lambda flag: (flag.kind, flag.subject)))
         if unsaved is not None:
             changes["data"] = {"unsaved": plain(_sorted(unsaved))} if unsaved else {}
             changes["cordoned"] = (self.node,) if any(copy.node == self.node for copy in unsaved) else ()
@@ -121,7 +131,7 @@ class Recovery(Report):
             return f"moving guests back to {self.node}"
         if self.request.state == "retired" or is_retiring(self.record):
             return f"{RETIRING} {self.node}"
-        if set(record.stopped) & set(record.away):
+        if set(record.stopped) & set(record.away) or any(flag.kind == FROM_HA for flag in record.flags):
             return "starting its guests"
         return f"waiting for {self.node} to return or to be retired"
 

@@ -14,7 +14,7 @@ from ...api.errors import ApiError, Lost, TaskFailed
 from ...model.cluster import Guest
 from ...model.quantity import count, few
 from ...model.record import RecordedGuest
-from ...model.recovery import held_jobs, holder, unsaved_copies, with_holder
+from ...model.recovery import awaited_jobs, held_jobs, holder, unsaved_copies, with_holder
 from ...model.replication import ReplicationJob
 from ...planning.recovery.plan import Rescue
 from ...planning.replication.replica_set import JobChange, effective
@@ -23,7 +23,8 @@ from ..move import sync
 from ..replication.log import cause
 from ..replication.writes import write
 from .context import Recovery
-from .old_disks import NodeDisks, make_way
+from .finder import DiskFinder
+from .old_disks import NodeDisks, make_way, require_successors
 
 Hold = tuple[ReplicationJob, str]
 """A job, and the node on which it would overwrite data."""
@@ -49,7 +50,11 @@ def holds_for(run: Recovery, rescue: Rescue) -> list[Hold]:
     if rescue.state != "planned":
         return []
     newer = [(job, job.target) for job in jobs if job.target in rescue.newer_on]
-    return newer + [(job, run.node) for job in jobs if job.target in (rescue.target, run.node)]
+    # If HA has taken the guest to another replica first, that job is reversed already.
+    turned = {job.id for job in run.state.jobs_of(rescue.guest.vmid) if job.target == run.node}
+    if turned and all(job.source != run.node for job in run.state.jobs_of(rescue.guest.vmid)) and not rescue.newer_on:
+        return [(job, run.node) for job in jobs if job.id in turned]
+    return newer + [(job, run.node) for job in jobs if job.target in (rescue.target, run.node) or job.id in turned]
 
 
 def holds_for_others(run: Recovery) -> list[Hold]:
@@ -103,11 +108,12 @@ def release(run: Recovery, nodes: Collection[str]) -> list[ReplicationJob]:
             resumed.append(job)
         elif holder(job) == run.node:
             change_job(run, job, with_holder(job, ""))
-    run.save(held=held - {job.id for job in resumed})
+    ids = {job.id for job in resumed}
+    run.save(held=held - ids, awaited=awaited_jobs(run.record) | ids if run.request.state == "returned" else None)
     if resumed:
-        ids = few([job.id for job in resumed])
+        listed = few([job.id for job in resumed])
         run.result.notes.append(
-            f"{'Would enable' if run.check else 'Enabled'} {count(len(resumed), 'replication job')} again: {ids}."
+            f"{'Would enable' if run.check else 'Enabled'} {count(len(resumed), 'replication job')} again: {listed}."
         )
     return resumed
 
@@ -123,7 +129,7 @@ def _make_way(run: Recovery, nodes: Collection[str], jobs: Collection[Replicatio
     def disks_on(node: str) -> NodeDisks:
         return NodeDisks(run, node, {copy.vmid for copy in unsaved if copy.node == node})
 
-    blocked = set()
+    blocked, finder = set(), DiskFinder(run)
     for copy in sorted(unsaved | waiting, key=lambda item: (item.vmid, item.node)):
         guest = run.state.guest(copy.vmid)
         if guest is None:
@@ -135,6 +141,8 @@ def _make_way(run: Recovery, nodes: Collection[str], jobs: Collection[Replicatio
             )
             continue
         try:
+            if copy in unsaved:
+                require_successors(run, finder, guest, copy.node)
             old, live = disks_on(copy.node), disks_on(guest.node)
             make_way(run, guest, old=old, live=live, discard=guest.vmid in discard, replicated=copy in replicated)
         except (Lost, TaskFailed) as error:

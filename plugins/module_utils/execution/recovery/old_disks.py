@@ -16,12 +16,13 @@ from ...api.errors import TaskFailed
 from ...model.cluster import Guest
 from ...model.grouped import grouped
 from ...model.ha import MOVING
-from ...model.quantity import few, gib
+from ...model.quantity import few, gib, joined
 from ...planning.recovery.datasets import Dataset, NodeDatasets, PoolRoom, SpaceNeed, locked_roots, unpin_commands
 from ...planning.recovery.old_disks import Command, OldDisk, set_aside, unreserve
 from ...planning.recovery.plan import dataset_name
 from .context import Recovery
 from .details import with_details
+from .finder import DiskFinder
 
 
 @dataclass
@@ -52,6 +53,22 @@ class NodeDisks:
 
     def kept_of(self, vmid: int) -> list[Dataset]:
         return [item for item in self._by_guest.get(vmid, ()) if item.kept_from]
+
+
+def require_successors(run: Recovery, finder: DiskFinder, guest: Guest, old_node: str) -> None:
+    """:raises Lost, TaskFailed: the guest's node is not proven to have its disks, so the old ones may be current."""
+    row = run.result.guests.get(guest.vmid)
+    if run.check and row is not None and row.target:
+        # Its move is only planned, and the plan has found its disks.
+        return
+    items = run.read_configs([guest])
+    if not items:
+        raise TaskFailed("It has just been moved. Run this again.")
+    if lacking := [disk.key for disk in finder.lacking(items[0].config, guest.node)]:
+        raise TaskFailed(
+            f"Its node {guest.node} lacks {joined(lacking)}, so its disks on {old_node} may be the only current ones."
+            " They are unchanged."
+        )
 
 
 def make_way(run: Recovery, guest: Guest, *, old: NodeDisks, live: NodeDisks, discard: bool, replicated: bool) -> None:

@@ -25,13 +25,14 @@ END_S = 120.0
 class WaitingReceivers:
     """:ivar found: by node. :ivar unsafe: why no guest may start from the replicas of a node."""
 
-    def __init__(self, run: Recovery) -> None:
+    def __init__(self, run: Recovery, also: Collection[int] = ()) -> None:
+        """:param also: guests whose jobs no longer name the node."""
         self._run = run
         self.found: dict[str, list[StreamReceiver]] = {}
         self.unsafe: dict[str, str] = {}
         state = run.state
         jobs = [job for job in state.replication_jobs if run.node in (job.source, job.target)]
-        self._guests = {job.guest for job in jobs} | {guest.vmid for guest in state.guests_on(run.node)}
+        self._guests = {job.guest for job in jobs} | {guest.vmid for guest in state.guests_on(run.node)} | set(also)
         self._pools = {item.where for item in state.storages if item.type == ZFS}
         holders = {name for vmid in self._guests for job in state.jobs_of(vmid) for name in (job.source, job.target)}
         for node in state.nodes:

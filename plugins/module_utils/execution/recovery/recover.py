@@ -8,22 +8,22 @@ So a guest that has left the node has disks of one time, and replication cannot 
 
 from __future__ import annotations
 
-import shlex
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 
+from ...api import read
 from ...api.errors import Blocked, Conflict, Lost
+from ...model.cluster import Guest
 from ...model.grouped import grouped
-from ...model.guest_config import config_path
 from ...model.left_behind import failback_command
 from ...model.mapped_devices import wanted
 from ...model.quantity import count, few, gib, joined
 from ...model.record import RecordedGuest, utc
 from ...model.recovery import command, held_jobs, unsaved_copies
 from ...planning.recovery.ha import failbacks, standstills
-from ...planning.recovery.old_disks import OldDisk
+from ...planning.recovery.misplaced import Misplaced, with_guests_on
 from ...planning.recovery.plan import Casualty, Rescue, RescuePlanner, RescuePolicy
-from ...planning.recovery.set_back import align_commands
 from ..guest.debts import debt_to, departures
 from ..locate import read_resources
 from ..move.policy import for_cluster
@@ -32,11 +32,16 @@ from . import holds
 from .backups import name_backups
 from .context import Recovery, read_state
 from .details import with_details
+from .finder import DiskFinder
+from .ha import await_recovery, give_back_to_ha
 from .live_moves import with_live_moves
+from .misplaced import may_be_misplaced, put_back
 from .proof import require_fit_to_fence, require_off, require_quorum
 from .receivers import WaitingReceivers
 from .redundancy import restore_redundancy
+from .reunion import misplaced_from_dead_node, reunite
 from .starts import Starter, owed_starts, unsettled_starts
+from .takeover import takeover_line
 
 COPY_LEASE_S = 6 * 3600
 """The lease cannot be renewed while a command copies a disk."""
@@ -47,45 +52,137 @@ def recover(run: Recovery) -> None:
     node, result = run.node, run.result
     dead = node in run.state.offline
     if not dead and run.record.settled:
-        raise Blocked(
-            f"{node} is online, so there is nothing to recover. Move its guests with pve.mobility.evacuate_node, or see"
-            " what its failure would cost with pve.mobility.failover_check."
-        )
+        _recover_while_online(run)
+        return
     result.died_at = died_at(run.session, run.state, node) if dead else None
     since = f"has been offline since {utc(result.died_at)}" if result.died_at else "is offline"
     result.headline = f"{node} {since}." if dead else f"{node} is online again."
     result.failures += standstills(run.state)
+    ha_works = not result.failures
     items = _with_starts(run, run.read_configs(run.state.guests_on(node) if dead else ()))
-    receivers = WaitingReceivers(run)
-    rescues, owed = _plan(run, items, receivers.unsafe)
-    if not rescues and not owed:
-        result.headline += f" No {'selected ' * bool(run.request.guests)}guest is left to recover."
-    _prove(run, rescues, owed)
+    _learn_names(run, [item.guest for item in items])
+    taken_by_ha = dead and len(items) < len(run.state.guests_on(node))
+    if dead:
+        misplaced = misplaced_from_dead_node(run)
+    else:
+        misplaced = []
+        reunite(run)
+    rescues = _rescue(run, items, misplaced)
     if run.request.fencing == "planned":
-        if result.needs_proof:
-            require_fit_to_fence(run, (rescue.target for rescue in rescues if rescue.state == "planned"))
         return
-    # A node that is only cut off may still finish its stream. HA does not wait for that.
-    off = result.needs_proof or bool(run.request.powered_off)
-    if receivers.end(spare={item.guest.vmid for item in items if not (off or run.state.managed(item.guest))}):
-        rescues, owed = _plan(run, items, receivers.unsafe)
-        _prove(run, rescues, owed)
-    planned = [rescue for rescue in rescues if rescue.state == "planned"]
-    _record(run, planned, items, owed)
     if dead:
-        holds.hold(run, [hold for rescue in rescues for hold in holds.holds_for(run, rescue)])
-    _start_in_rounds(run, planned, receivers.safe(owed))
-    if dead:
-        _refresh(run, planned)
+        left_to_ha = [rescue.item for rescue in rescues if rescue.state == "ha"]
+        risky = may_be_misplaced(run, DiskFinder(run), left_to_ha) if ha_works else []
+        if run.check:
+            for guest in risky:
+                result.of(guest).notes.append(
+                    "HA may choose a node without its disks; the run waits, and corrects that"
+                )
+        elif risky or taken_by_ha:
+            rescues += _rescue_after_ha(run, risky, {one.guest.vmid for one in misplaced})
         holds.hold(run, holds.holds_for_others(run))
     else:
         _report_twins(run)
+    if not result.guests:
+        result.headline += f" No {'selected ' * bool(run.request.guests)}guest is left to recover."
     # Last, because a backup server that died with the node takes long not to answer.
     lost = [rescue.item for rescue in rescues if rescue.state in ("no_copy", "blocked") and not rescue.target]
     name_backups(run, [item for item in lost if not item.elsewhere or "moved-away" in run.request.accept])
     if dead and run.request.restore_redundancy:
         restore_redundancy(run)
     _say_what_is_next(run)
+
+
+def _learn_names(run: Recovery, known: Sequence[Guest]) -> None:
+    """The list of guests forgets the names of those on a dead node, but the operator may select them by name."""
+    names = {guest.vmid: guest.name for guest in known}
+    guests = (replace(guest, name=guest.name or names.get(guest.vmid, "")) for guest in run.state.guests)
+    run.state = replace(run.state, guests=tuple(guests))
+
+
+def _recover_while_online(run: Recovery) -> None:
+    """:raises Blocked: no guest is still on a node without its disks."""
+    result = run.result
+    result.headline = f"{run.node} is online."
+    misplaced = reunite(run)
+    if not misplaced and not result.failures:
+        raise Blocked(
+            f"{run.node} is online, so there is nothing to recover. Move its guests with pve.mobility.evacuate_node, or"
+            " see what its failure would cost with pve.mobility.failover_check."
+        )
+    for row in result.guests.values():
+        # This run has no other purpose, so it also fails for a guest that would stay off.
+        if row.problem and not row.start:
+            row.fail(row.problem)
+
+
+def _rescue_after_ha(run: Recovery, risky: Sequence[Guest], judged: Collection[int]) -> list[Rescue]:
+    """Wait for the HA manager, and recover the guests that it has misplaced meanwhile."""
+    await_recovery(run, risky)
+    known = run.state.guests
+    run.state = read_state(run.session)
+    _learn_names(run, known)
+    if run.node not in run.state.offline:
+        reunite(run)
+        return []
+    misplaced = misplaced_from_dead_node(run, skip=judged)
+    return _rescue(run, [], misplaced, again=True) if misplaced else []
+
+
+def _rescue(
+    run: Recovery, items: Sequence[Casualty], misplaced: Sequence[Misplaced], *, again: bool = False
+) -> list[Rescue]:
+    """Plan, prove, and take the guests. Return the plans.
+
+    :param misplaced: guests that HA has put on nodes without their disks.
+    :param again: this run has tried the recorded starts already.
+    """
+    node, before = run.node, run.state
+    movable = {one.guest.vmid: one for one in misplaced if not one.obstacle}
+    run.state = with_guests_on(before, list(movable.values()), node)
+    items = [*items, *(one.as_if_on(node) for one in movable.values())]
+    # HA has fenced the node before it took them.
+    fenced = {vmid for vmid, one in movable.items() if one.ha_state}
+    tried = run.chosen() if again else {*run.result.guests, *(one.guest.vmid for one in misplaced)}
+    receivers = WaitingReceivers(run)
+    rescues, owed = _plan(run, items, receivers.unsafe, tried)
+    _prove(run, [rescue for rescue in rescues if rescue.guest.vmid not in fenced], owed)
+    if run.request.fencing == "planned":
+        if run.result.needs_proof:
+            require_fit_to_fence(run, (rescue.target for rescue in rescues if rescue.state == "planned"))
+        return rescues
+    # A node that is only cut off may still finish its stream. HA does not wait for that.
+    off = run.result.needs_proof or bool(run.request.powered_off)
+    spare = {item.guest.vmid for item in items if not (off or run.state.managed(item.guest))}
+    if receivers.end(spare=spare - fenced):
+        rescues, owed = _plan(run, items, receivers.unsafe, tried)
+        _prove(run, [rescue for rescue in rescues if rescue.guest.vmid not in fenced], owed)
+    _describe_misplaced(run, misplaced)
+    planned = [rescue for rescue in rescues if rescue.state == "planned"]
+    _record(run, planned, [item for item in items if item.guest.vmid not in movable], owed)
+    if node in run.state.offline:
+        holds.hold(run, [hold for rescue in rescues for hold in holds.holds_for(run, rescue)])
+    stuck = put_back(run, [movable[rescue.guest.vmid] for rescue in planned if rescue.guest.vmid in movable], before)
+    planned = [rescue for rescue in planned if rescue.guest.vmid not in stuck]
+    _start_in_rounds(run, planned, receivers.safe(owed))
+    if node in run.state.offline:
+        _refresh(run, planned, with_jobs=bool(movable))
+    give_back_to_ha(run)
+    # The command that restores a guest needs the node that has its configuration.
+    staying = {vmid: one.item for vmid, one in movable.items()}
+    return [replace(rescue, item=staying.get(rescue.guest.vmid, rescue.item)) for rescue in rescues]
+
+
+def _describe_misplaced(run: Recovery, misplaced: Sequence[Misplaced]) -> None:
+    for one in misplaced:
+        row = run.result.of(one.guest)
+        if one.obstacle:
+            row.state, row.start, row.problem = "blocked", one.item.start, f"{one.situation}, and {one.obstacle}"
+        elif row.problem:
+            row.problem = f"{one.situation}, and {row.problem}"
+            row.notes.append(f"when {run.node} is back, this brings it there: {command(run.node, 'returned')}")
+        else:
+            row.notes.append(f"it was put on {one.guest.node}, which lacks {joined(one.lacking)}")
 
 
 def _prove(run: Recovery, rescues: Sequence[Rescue], owed: Sequence[Casualty]) -> None:
@@ -101,13 +198,20 @@ def _prove(run: Recovery, rescues: Sequence[Rescue], owed: Sequence[Casualty]) -
         require_quorum(run)
 
 
-def _plan(run: Recovery, items: list[Casualty], unsafe: Mapping[str, str]) -> tuple[list[Rescue], list[Casualty]]:
-    """Return the plans, and the guests that only have to be started. :param unsafe: nodes to avoid, with the reason."""
-    run.result.guests.clear()
+def _plan(
+    run: Recovery, items: Sequence[Casualty], unsafe: Mapping[str, str], tried: Collection[int]
+) -> tuple[list[Rescue], list[Casualty]]:
+    """Return the plans, and the guests that only have to be started.
+
+    :param unsafe: nodes to avoid, with the reason.
+    :param tried: guests that are not to be started where they are.
+    """
     named = {item.guest.vmid: item.guest for item in items}
+    for vmid in named:
+        run.result.guests.pop(vmid, None)
     state = run.state = replace(run.state, guests=tuple(named.get(one.vmid, one) for one in run.state.guests))
     chosen = run.chosen()
-    owed = owed_starts(run, chosen)
+    owed = owed_starts(run, chosen.difference(tried))
     holders = {name for vmid in named for job in state.jobs_of(vmid) for name in (job.source, job.target)}
     # A cloud-init drive may have to be created on any node.
     everywhere = any(disk.volid.endswith("-cloudinit") for item in items for disk in item.config.disks)
@@ -247,11 +351,7 @@ def _take(run: Recovery, rescues: Sequence[Rescue]) -> list[Casualty]:
         now = run.records.now()
         for rescue in group if run.check else _move(run, target, group, now):
             taken.append(replace(rescue.item, guest=replace(rescue.guest, node=target)))
-            for step in rescue.steps:
-                if rescue.snapshot and step.needed and (beyond := step.disk.beyond(step.to)) != 0:
-                    name = step.kept_as(now)
-                    old = OldDisk(dataset=step.disk.name, beyond=beyond, since=rescue.snapshot.time, kept_as=name)
-                    run.result.add_disk(rescue.guest.vmid, target, old)
+            run.result.add_set_back(rescue, now)
     return taken
 
 
@@ -280,23 +380,6 @@ def _move(run: Recovery, target: str, rescues: Sequence[Rescue], now: int) -> li
     return [rescue for rescue, output in zip(rescues, outputs, strict=True) if not output.rc]
 
 
-def takeover_line(rescue: Rescue, now: int) -> str:
-    """Return the line for the shell of the target. It changes no disk of a guest that another run has taken."""
-    guest = rescue.guest
-    old, new = (config_path(node, guest.type, guest.vmid) for node in (guest.node, rescue.target))
-    untaken = shlex.join(["realpath", "-e", old])
-    lines = [f"{untaken} && {line}" for line in align_commands(rescue.steps, now)]
-    # Proxmox VE would create them too, but only after it has waited 300 s for their devices.
-    lines += [shlex.join(["zfs", "create", "-V", "4M", name]) for name in rescue.create]
-    lines.append(shlex.join(["mv", old, new]))
-    # A line that becomes a comment shows in the notes of the guest. Snapshots follow the first bracket.
-    scripts = [f"1,/^\\[/s/^({'|'.join(rescue.missing)}):/#recover_node removed \\1:/"] if rescue.missing else []
-    scripts += ["/^lock:/d"] if rescue.stale_lock else []
-    if scripts:
-        lines.append(shlex.join(["sed", "-i", "-E", *(word for script in scripts for word in ("-e", script)), new]))
-    return " && ".join(lines)
-
-
 def _report_twins(run: Recovery) -> None:
     """The node may have started a guest just before an interrupted run took it, or it was never off."""
     guests = filter(None, (run.state.guest(debt.vmid) for debt in run.record.away))
@@ -309,8 +392,11 @@ def _report_twins(run: Recovery) -> None:
         )
 
 
-def _refresh(run: Recovery, planned: Sequence[Rescue]) -> None:
+def _refresh(run: Recovery, planned: Sequence[Rescue], *, with_jobs: bool) -> None:
     """Put the guests of ``run.state`` where they are now, or would be."""
+    if with_jobs and not run.check:
+        jobs = run.session.insist(partial(read.replication_jobs, run.session))
+        run.state = replace(run.state, replication_jobs=jobs)
     if run.check:
         places = {rescue.guest.vmid: rescue.target for rescue in planned}
     else:

@@ -13,6 +13,7 @@ from ...model.cluster import Guest
 from ...model.quantity import count, duration, gib, joined
 from ...model.record import utc
 from ...planning.recovery.old_disks import OldDisk
+from ...planning.recovery.plan import Rescue
 
 _COUNTED = {
     "planned": "can be recovered",
@@ -100,6 +101,15 @@ class RecoveryResult:
     def add_disk(self, vmid: int, node: str, disk: OldDisk) -> None:
         row = {"vmid": vmid, "node": node, "dataset": disk.dataset, "beyond_bytes": disk.beyond}
         self.old_disks.append(row | {"since": disk.since, "kept_as": disk.kept_as})
+
+    def add_set_back(self, rescue: Rescue, now: int) -> None:
+        """Add the disks that had newer data than the snapshot which the guest starts from."""
+        for step in rescue.steps:
+            if rescue.snapshot and step.needed and (beyond := step.disk.beyond(step.to)) != 0:
+                old = OldDisk(
+                    dataset=step.disk.name, beyond=beyond, since=rescue.snapshot.time, kept_as=step.kept_as(now)
+                )
+                self.add_disk(rescue.guest.vmid, rescue.target, old)
 
     def as_dict(self, check: bool) -> dict[str, Any]:
         rows = list(self.guests.values())

@@ -12,12 +12,15 @@ from functools import partial
 from ...api import read
 from ...api.errors import ApiError, Blocked
 from ...model.quantity import count, few
-from ...model.recovery import held_jobs, unsaved_copies
+from ...model.recovery import command, held_jobs, unsaved_copies
 from ...planning.recovery.leftovers import leftovers, without_reserve
 from ...work.engine import wait
 from ..node.ceph import read_ceph_of
 from . import holds
 from .context import Recovery
+from .finder import DiskFinder
+from .ha import give_back_to_ha
+from .misplaced import find_misplaced
 from .receivers import WaitingReceivers
 from .redundancy import restore_redundancy
 from .starts import Starter, owed_starts, unsettled_starts
@@ -36,8 +39,14 @@ def retired(run: Recovery) -> None:
     receivers = WaitingReceivers(run)
     receivers.end()
     starter = Starter(run)
-    starter.start(receivers.safe(owed_starts(run, run.chosen())))
+    misplaced = find_misplaced(run, DiskFinder(run))
+    starter.start(receivers.safe(owed_starts(run, run.chosen() - {one.guest.vmid for one in misplaced})))
     starter.finish()
+    give_back_to_ha(run)
+    for one in misplaced:
+        row, origin = result.of(one.guest), node if member else one.guest.node
+        row.state, row.start = "blocked", one.item.start
+        row.problem = f"{one.situation} (see {command(origin)})"
     removed = restore_redundancy(run)
     for job in removed:
         holds.change_job(run, job, None)
@@ -53,6 +62,7 @@ def retired(run: Recovery) -> None:
     copies = {(job.guest, job.target) for job in jobs}
     run.save(
         held=held_jobs(run.record) & {job.id for job in run.state.replication_jobs if job.removing is None},
+        awaited=(),
         unsaved=[copy for copy in unsaved_copies(run.record) if (copy.vmid, copy.node) in copies],
         away=set(run.record.away) & set(unsettled_starts(run)),
         stopped=unsettled_starts(run),

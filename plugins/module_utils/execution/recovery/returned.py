@@ -16,7 +16,8 @@ from ...model.cluster import Guest
 from ...model.debts import return_later
 from ...model.quantity import are, few
 from ...model.record import cordons
-from ...model.recovery import held_jobs, holder, unsaved_copies
+from ...model.recovery import awaited_jobs, held_jobs, holder, unsaved_copies
+from ...model.replication import ReplicationJob
 from ...work.report import SILENT
 from ..move.policy import for_cluster
 from ..moving.several import migrate_all
@@ -24,6 +25,7 @@ from . import holds
 from .context import Recovery
 from .keys import with_loaded_keys
 from .receivers import WaitingReceivers
+from .reunion import reunite
 from .starts import Starter, owed_starts, run_inside, unsettled_starts
 
 _ENDED_BY_RELEASE = frozenset(kind.id for kind in (HELD, CLOUDINIT_NAME))
@@ -43,12 +45,14 @@ def returned(run: Recovery) -> None:
         )
     receivers = WaitingReceivers(run)
     receivers.end()
-    if run.record.settled:
+    recorded = not run.record.settled
+    misplaced = {one.guest.vmid for one in reunite(run)}
+    if not recorded and not misplaced:
         run.result.headline = f"No recovery of {node} is recorded, so nothing is known to be held or away."
         return
     run.result.headline = f"{node} is back."
     starter = Starter(run)
-    owed = with_loaded_keys(run, receivers.safe(owed_starts(run, chosen)))
+    owed = with_loaded_keys(run, receivers.safe(owed_starts(run, chosen - misplaced)))
     starter.start(sorted(owed, key=lambda item: item.turn))
     starter.finish()
     guests = list(filter(None, (run.state.guest(debt.vmid) for debt in run.record.away)))
@@ -59,11 +63,11 @@ def returned(run: Recovery) -> None:
             f" Restart {node} now, check the disks on shared storage, and run this again."
         )
     resumed = holds.release(run, online)
-    going = [guest for guest in away if guest.vmid in chosen]
+    going = [guest for guest in away if guest.vmid in chosen - misplaced]
     jobs = [job for guest in going for job in holds.jobs_of(run, guest) if job.target == node]
     held = {job.guest for job in jobs if job.id in held_jobs(run.record)}
     unsaved = {copy.vmid for copy in unsaved_copies(run.record) if copy.node == node}
-    waiting = held | unsaved | holds.await_copies(run, [*resumed, *jobs])
+    waiting = held | unsaved | _await_copies(run, [*resumed, *jobs])
     kept_home = for_cluster(run.request.policy, run.state.guests, run.state.nodes, lenient=True).judge.placement.home
     homeward = [guest for guest in going if run.request.move_home or guest.vmid in kept_home]
     visitors = {debt.vmid: debt.home for debt in run.record.away if debt.home not in ("", node)}
@@ -85,13 +89,33 @@ def returned(run: Recovery) -> None:
         away=[debt for debt in run.record.away if debt.vmid in left],
         stopped=unsettled_starts(run) if run.request.start != "none" else (),
     )
-    if kept := [row for row in run.result.old_disks if row["kept_as"]]:
-        choice = any(row["since"] and row["beyond_bytes"] != 0 for row in kept)
+    _say_what_is_kept(run)
+    run.say_what_is_held()
+
+
+def _await_copies(run: Recovery, jobs: Sequence[ReplicationJob]) -> set[int]:
+    """Return the guests that have no new copy. Their jobs stay in the record, so that the next run waits for them."""
+    awaited = awaited_jobs(run.record)
+    earlier = [job for guest in run.state.guests for job in holds.jobs_of(run, guest) if job.id in awaited]
+    reachable = [job for job in earlier if not run.state.offline & {job.source, job.target}]
+    failed = holds.await_copies(run, {job.id: job for job in (*reachable, *jobs)}.values())
+    run.save(awaited={job.id for job in earlier if job.guest in failed})
+    return failed
+
+
+def _say_what_is_kept(run: Recovery) -> None:
+    """Only a disk that shares a snapshot with one of the guest is known to have a successor."""
+    kept = [row for row in run.result.old_disks if row["kept_as"]]
+    if alone := [row["kept_as"] for row in kept if not row["since"]]:
+        run.result.notes.append(f"No disk of a guest continues {few(alone)}, so that may be the only copy of its data.")
+    if succeeded := [row for row in kept if row["since"]]:
+        which = "The other kept" if alone else "Kept"
+        choice = any(row["beyond_bytes"] != 0 for row in succeeded)
         run.result.notes.append(
-            "Kept datasets stay until you remove them (zfs destroy -r), and their disks are replicated in full."
+            f"{which} datasets stay until you remove them, and their disks are replicated in full. pve.mobility.status"
+            " lists them."
             + (" With discard=all, only changes are sent, and that data is lost." if run.check and choice else "")
         )
-    run.say_what_is_held()
 
 
 def _move_home(run: Recovery, guests: Sequence[Guest]) -> None:

@@ -14,7 +14,7 @@ from ...model.cluster import Node, Resources
 from ...model.meant import spelled
 from ...model.quantity import and_more, few
 from ...model.record import WorkRecord
-from ...model.recovery import KIND, held_jobs, holder, with_holder
+from ...model.recovery import KIND, held_jobs, holder, taken_from_ha, with_holder
 from ...model.state import ClusterState
 from ...planning.replication.replica_set import JobChange
 from ...work.record import Records
@@ -147,5 +147,8 @@ def _abandon(recovery: Recovery) -> None:
             f"These replication jobs stay disabled: {', '.join(disabled)}. Enabling one (pvesr enable ID, or the role"
             f" replication), or moving its guest to {node}, overwrites what {node} wrote last."
         )
+    if services := taken_from_ha(record):
+        commands = " && ".join(f"ha-manager set {sid} --state {state}" for sid, state in services.items())
+        result.notes.append(f"HA may still ignore {few(list(services))}. To end that, run on a node: {commands}")
     if record.stopped:
         result.notes.append(f"These guests were not started: {few([str(debt.vmid) for debt in record.stopped], 100)}.")

@@ -13,6 +13,7 @@ from ...api.errors import PermissionDenied, TaskFailed
 from ...model.cluster import Guest
 from ...model.guest_config import config_path
 from ...model.record import RecordedGuest
+from ...model.recovery import taken_from_ha
 from ...planning.recovery.datasets import locked_roots
 from ...planning.recovery.plan import Casualty, dataset_name
 from ...work.engine import Group, drive, wait
@@ -138,7 +139,8 @@ class Starter:
         began = session.clock.monotonic()
         row = self.run.result.of(guest)
         row.target, row.start = guest.node, True
-        if (yield from start_guest(ClusterSteps(session), guest.path)):
+        by_ha = self.run.state.managed(guest) and guest.sid not in taken_from_ha(self.run.record)
+        if (yield from start_guest(ClusterSteps(session), guest.path, ha=by_ha)):
             self.run.result.changed = True
         row.state, row.proof = "started", "not checked"
         self.started[guest.vmid] = item, began

@@ -1,0 +1,100 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Guests whose own node lacks their disks, as after HA has recovered them there (docs/proxmox-ve.md §7.9)."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping
+
+from ..model.cluster import Guest
+from ..model.disk import Disk
+from ..model.guest_config import GuestConfig
+from ..model.quantity import joined
+from ..model.recovery import KIND, local_disks
+from ..model.state import ClusterState
+from ..model.storage_types import ZFS
+from .finding import Finding, Kind, Severity
+from .scope import Scope
+
+WITHOUT_DISKS = Kind("guest-without-disks", Severity.WARN)
+SLOW_START_S = 60
+"""A start waits 300 s for a ZFS volume that does not exist."""
+
+
+def absent_disks(scope: Scope) -> Iterator[Finding]:
+    """When the whole cluster is checked. A move has its own check."""
+    if scope.only_nodes is None and scope.only_guests is None:
+        yield from without_disks(scope.state, {node: facts.datasets for node, facts in scope.zfs.items()})
+
+
+def without_disks(state: ClusterState, datasets: Mapping[str, Collection[str]]) -> Iterator[Finding]:
+    """:param datasets: the names on the nodes whose shell was asked."""
+    names = {node: frozenset(listed) for node, listed in datasets.items()}
+    for config in state.guest_configs:
+        guest = state.guest(config.vmid)
+        if guest is None or guest.running or guest.node != config.node or guest.node in state.offline:
+            continue
+        if guest.lock in ("create", "clone", "destroyed"):
+            continue
+        disks = local_disks(config, state.storages)
+        answers = [(disk, _exists(state, config, disk, names.get(guest.node))) for disk in disks]
+        lacking = [disk.key for disk, exists in answers if exists is False]
+        unseen = [disk.key for disk, exists in answers if exists is None]
+        if lacking:
+            message = f"{guest.label} cannot start, because its node {guest.node} lacks {joined(lacking)}"
+        elif unseen and _fails_to_start(state, guest):
+            message = f"HA cannot start {guest.label}, and its node {guest.node} may lack {joined(unseen)}"
+        else:
+            continue
+        yield WITHOUT_DISKS.found(
+            message,
+            _remedy(state, guest),
+            guest=guest.vmid,
+            node=guest.node,
+            keys=lacking or unseen,
+            certain=bool(lacking),
+        )
+
+
+def _exists(state: ClusterState, config: GuestConfig, disk: Disk, datasets: frozenset[str] | None) -> bool | None:
+    """Return None if that is unknown. The API shows an auditor no volumes."""
+    storage = state.storage(disk.storage or "")
+    if storage is None:
+        return None
+    status = state.storage_on(storage.id, config.node)
+    if disk.volid in config.absent or not storage.on(config.node) or (status is not None and not status.active):
+        return False
+    if storage.type != ZFS:
+        return None
+    name = f"{storage.where}/{disk.volid.partition(':')[2].rpartition('/')[2]}"
+    if datasets is not None:
+        return name in datasets
+    errors = (job.error or "" for job in state.jobs_of(config.vmid))
+    if any(error.startswith(f"zfs error: cannot open '{name}': dataset does not exist") for error in errors):
+        return False
+    return True if config.replicates(disk) and is_replicating(state, config.vmid) else None
+
+
+def is_replicating(state: ClusterState, vmid: int) -> bool:
+    """Return whether a job of the guest works on its present node, which it only does with all replicated disks."""
+    return any(job.last_sync and not job.fail_count and not job.disabled for job in state.jobs_of(vmid))
+
+
+def _fails_to_start(state: ClusterState, guest: Guest) -> bool:
+    starts = (task for task in state.tasks_of(guest.vmid) if task.type == "qmstart")
+    hangs = any(task.start + SLOW_START_S < (state.collected_at or 0) for task in starts)
+    return guest.hastate == "error" or (guest.managed and hangs)
+
+
+def _remedy(state: ClusterState, guest: Guest) -> str:
+    """The node that it came from is known from its jobs or from a recovery, or else is one that is offline."""
+    targets = [job.target for job in state.jobs_of(guest.vmid)]
+    recovering = [work.subject for work in state.work if work.kind == KIND and state.node(work.subject)]
+    dead = [name for name in (*targets, *recovering, *sorted(state.offline)) if name in state.offline]
+    node = next(iter([*dead, *recovering]), guest.node)
+    words = f"ansible-playbook pve.mobility.recover_node -e node={node} -e guests={guest.vmid}"
+    if not dead:
+        return f"bring it to the node that has its disks: {words}{' -e state=returned' if recovering else ''}"
+    if guest.managed:
+        return f"start it from a replica, or wait for {node}: {words}"
+    return f"once the power of {node} is cut, start it from a replica: {words} -e powered_off={node}"

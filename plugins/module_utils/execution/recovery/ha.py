@@ -1,0 +1,157 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Working beside the HA manager: waiting for its recoveries, taking a guest out of its hands, and giving it back."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from dataclasses import replace
+from functools import partial
+
+from ...api import read, tasks
+from ...model.cluster import Guest
+from ...model.ha import RECOVERING
+from ...model.quantity import duration, few
+from ...model.recovery import taken_from_ha
+from ...planning.recovery.misplaced import Misplaced
+from ...work.engine import wait
+from ..locate import read_resources
+from .context import Recovery
+
+RECOVERY_S = 600.0
+"""The HA manager needs two or three minutes."""
+LET_GO_S = 420.0
+"""A start waits 300 s for a missing disk, if it cannot be cancelled."""
+POLL = 3.0
+_STARTS = ("qmstart", "vzstart")
+
+
+def unstarted(run: Recovery) -> set[str]:
+    """Return the services that HA does not see running. The list of guests may still have the dead node's last word."""
+    if not run.state.ha_resources:
+        return set()
+    rows = run.session.insist(partial(run.session.get, "/cluster/ha/status/current"))
+    return {str(row["sid"]) for row in rows if row.get("type") == "service" and row.get("state") != "started"}
+
+
+def await_recovery(run: Recovery, guests: Sequence[Guest]) -> None:
+    """Wait until HA has taken these guests from the dead node, as far as it is going to."""
+    waiting = list(guests)
+
+    def done() -> bool:
+        run.show(())
+        services = read.ha_manager(run.session).services
+        for guest in list(waiting):
+            service = services.get(guest.sid)
+            left = service is None or (service.node != run.node and service.state not in RECOVERING)
+            if left or (service and service.state in ("freeze", "error")):
+                waiting.remove(guest)
+        return not waiting or run.is_back()
+
+    clock = run.session.clock
+    if not wait(done, clock, clock.monotonic() + RECOVERY_S, POLL, lambda: f"HA to recover {_labels(waiting)}"):
+        for guest in waiting:
+            run.result.of(guest).fail(
+                f"HA has not taken it from {run.node} within {duration(RECOVERY_S)}, and may choose a node without its"
+                " disks: see ha-manager status, and run this again"
+            )
+
+
+def take_from_ha(run: Recovery, misplaced: Sequence[Misplaced]) -> list[Misplaced]:
+    """Make HA ignore the guests, and return those that nothing works on any more. The others have failed.
+
+    HA cannot move them itself: a migration needs the disks on its source.
+    """
+    managed = {one.guest.sid: one.ha_state for one in misplaced if one.ha_state}
+    run.save(from_ha=taken_from_ha(run.record) | managed)
+    if run.check or not misplaced:
+        return list(misplaced)
+    run.own()
+    obstacles: dict[int, str] = {one.guest.vmid: "HA still manages it" for one in misplaced}
+    guests = [one.guest for one in misplaced]
+
+    def done() -> bool:
+        run.show(())
+        services = read.ha_manager(run.session).services
+        for guest in [guest for guest in guests if obstacles[guest.vmid]]:
+            service = services.get(guest.sid)
+            if service is not None:
+                # A service in error can only be disabled.
+                refusal = _set_state(run, guest.sid, "disabled" if service.state == "error" else "ignored")
+                obstacles[guest.vmid] = f"HA still manages it ({refusal or service.state})"
+            else:
+                obstacles[guest.vmid] = _end_tasks(run, guest)
+        return not any(obstacles.values())
+
+    clock = run.session.clock
+    wait(done, clock, clock.monotonic() + LET_GO_S, POLL, f"HA to let go of {_labels(guests)}")
+    now = {guest.vmid: guest for guest in run.session.insist(partial(read_resources, run.session)).guests}
+    free = []
+    for one in misplaced:
+        if why := obstacles[one.guest.vmid] or _why_in_use(run, one.guest, now.get(one.guest.vmid)):
+            run.result.of(one.guest).fail(f"{one.situation}, but {why}: run this again")
+        else:
+            free.append(one)
+    return free
+
+
+def _end_tasks(run: Recovery, guest: Guest) -> str:
+    """Cancel the starts that wait for a missing disk, and return what still works on the guest."""
+    active = [row for row in tasks.listed(run.session, guest.node, vmid=guest.vmid) if not row.get("endtime")]
+    for row in active:
+        if row.get("type") in _STARTS:
+            # The token may not cancel the tasks of HA.
+            run.shell.run(guest.node, ("pvesh", "delete", f"/nodes/{guest.node}/tasks/{row['upid']}"))
+    return f"its task {active[0].get('type')} does not end" if active else ""
+
+
+def _why_in_use(run: Recovery, planned: Guest, now: Guest | None) -> str:
+    """The last look before its configuration is moved."""
+    if now is None or now.node != planned.node:
+        return "it has been moved or deleted meanwhile"
+    status = run.session.insist(partial(read.current, run.session, now))
+    if status.get("status") != "stopped":
+        return "it has been started meanwhile"
+    if status.get("lock") not in (None, "suspended"):
+        return f"it is locked ({status['lock']})"
+    return ""
+
+
+def give_back_to_ha(run: Recovery) -> None:
+    """Let HA manage the guests again, except those of a node that is offline: it would misplace them again."""
+    owed = taken_from_ha(run.record)
+    if not owed:
+        return
+    guests = run.state.guests
+    if not run.check:
+        guests = run.session.insist(partial(read_resources, run.session)).guests
+    waiting = {guest.sid for guest in guests if guest.node in run.state.offline}
+    given = {}
+    for sid in sorted(owed.keys() - waiting):
+        refusal = "" if run.check else _restore(run, sid, owed[sid])
+        if refusal:
+            run.result.failures.append(f"HA still ignores {sid} ({refusal}). Run this again.")
+        else:
+            given[sid] = owed[sid]
+    resources = tuple(replace(one, state=given.get(one.sid, one.state)) for one in run.state.ha_resources)
+    run.state = replace(run.state, ha_resources=resources)
+    run.save(from_ha={sid: state for sid, state in owed.items() if sid not in given})
+
+
+def _restore(run: Recovery, sid: str, state: str) -> str:
+    """Return why that was refused. What the operator has set meanwhile stays."""
+    rows = run.session.insist(partial(run.session.get, "/cluster/ha/resources"))
+    if not any(row["sid"] == sid and row.get("state") in ("ignored", "disabled") for row in rows):
+        return ""
+    run.own()
+    return _set_state(run, sid, state)
+
+
+def _set_state(run: Recovery, sid: str, state: str) -> str:
+    """Return why that was refused. The API would ask for Sys.Console, which the token of a recovery does not have."""
+    (output,) = run.shell.run(run.shell.here, ("ha-manager", "set", sid, "--state", state))
+    return output.reason if output.rc else ""
+
+
+def _labels(guests: Collection[Guest]) -> str:
+    return few([guest.label for guest in guests])

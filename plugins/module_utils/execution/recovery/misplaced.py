@@ -1,0 +1,158 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Finds the guests whose node lacks their disks, and gives them back to the dead node that HA took them from."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Collection, Iterable, Sequence
+from dataclasses import replace
+from functools import partial
+
+from ...api import read, tasks
+from ...api.errors import Lost
+from ...model.cluster import Guest
+from ...model.guest_config import config_path
+from ...model.ha_config import allowed_nodes
+from ...model.quantity import joined
+from ...model.recovery import local_disks, taken_from_ha
+from ...model.state import ClusterState
+from ...planning.recovery.misplaced import Misplaced, has_own_data, jobs_that_forgot
+from ...planning.recovery.plan import Casualty
+from .context import Recovery
+from .finder import DiskFinder
+from .ha import take_from_ha, unstarted
+from .live_moves import finished_tasks
+
+_STARTS = ("qmstart", "vzstart")
+
+
+def find_misplaced(run: Recovery, finder: DiskFinder, *, skip: Collection[int] = ()) -> list[Misplaced]:
+    """Return those among the selected guests. Without a quorum, HA has moved nothing, and nothing can be moved."""
+    if run.state.quorate is False:
+        return []
+    found = []
+    for item in run.read_configs(guest for guest in _suspects(run) if guest.vmid not in skip):
+        try:
+            misplaced = _judge(run, finder, item)
+        except Lost as error:
+            unknown = f"It is unknown whether {item.guest.node} has the disks of {item.guest.label}. {error.message}"
+            wanted = _ha_state(run, item.guest) == "started"
+            (run.result.failures if wanted else run.result.warnings).append(unknown)
+        else:
+            found += [misplaced] if misplaced else []
+    return found
+
+
+def _suspects(run: Recovery) -> list[Guest]:
+    """Return the guests that are off, and that HA or replication knows. Others are only read if they are named."""
+    state, chosen, waiting = run.state, run.chosen(), unstarted(run)
+    online = {node.name for node in state.nodes if node.online}
+    found = []
+    for guest in state.guests:
+        if guest.vmid not in chosen or guest.node not in online or (guest.running and guest.sid not in waiting):
+            continue
+        # HA locks a guest each time that it tries in vain to move it on.
+        if guest.lock not in (None, "suspended") and not (guest.lock == "migrate" and state.managed(guest)):
+            continue
+        if state.ha_resource(guest.sid) or state.jobs_of(guest.vmid) or run.request.guests:
+            found.append(guest)
+    return found
+
+
+def _ha_state(run: Recovery, guest: Guest) -> str:
+    """An interrupted run may have told HA to ignore the guest."""
+    resource = run.state.ha_resource(guest.sid)
+    if resource is None:
+        return ""
+    if resource.state in ("ignored", "disabled") and guest.sid in taken_from_ha(run.record):
+        return taken_from_ha(run.record)[guest.sid]
+    return resource.state if run.state.managed(guest) else ""
+
+
+def _judge(run: Recovery, finder: DiskFinder, item: Casualty) -> Misplaced | None:
+    guest, config, ha_state = item.guest, item.config, _ha_state(run, item.guest)
+    lacking = finder.lacking(config, guest.node)
+    # A node that has just booted may get its keys in a moment, so that only counts while another one is dead.
+    locked = finder.locked(config, guest.node) if ha_state == "started" and run.node in run.state.offline else []
+    if not (lacking or locked) or run.session.insist(partial(read.is_running, run.session, guest)):
+        return None
+    start = _is_to_run(run, item, ha_state)
+    if ha_state and start:
+        ha_state = "started"
+    keys = [disk.key for disk in lacking] or [f"the key of {root}" for root in locked]
+    obstacle = _obstacle(run, finder, item)
+    if ha_state and run.state.ha is not None and run.state.ha.disarm_mode:
+        obstacle = obstacle or "HA is disarmed, and would not notice a move (run ha-manager crm-command arm-ha)"
+    if config.lock == "migrate":
+        item = replace(item, config=replace(config, lock=None))
+    item = replace(item, ran=start, missed=start, start=start)
+    return Misplaced(item=item, lacking=tuple(keys), ha_state=ha_state, obstacle=obstacle)
+
+
+def _is_to_run(run: Recovery, item: Casualty, ha_state: str) -> bool:
+    guest = item.guest
+    if item.config.template or run.request.start == "all":
+        return not item.config.template
+    if ha_state:
+        return ha_state == "started"
+    if run.request.start == "none":
+        return False
+    if item.config.onboot or any(debt.vmid == guest.vmid for debt in run.record.stopped):
+        return True
+    # Somebody has tried, such as HA before the operator took the guest out of it.
+    rows = run.session.insist(partial(tasks.listed, run.session, guest.node, vmid=guest.vmid))
+    return next((row.get("status") != "OK" for row in rows if row.get("type") in _STARTS), False)
+
+
+def _obstacle(run: Recovery, finder: DiskFinder, item: Casualty) -> str:
+    """Return why the guest's own node may have its newest data, which a move would leave behind."""
+    config, node = item.config, item.guest.node
+    lacking, present = finder.lacking(config, node), finder.present(config, node)
+    inactive = finder.inactive(lacking, node)
+    if inactive and any(task.type in _STARTS for task in finished_tasks(run, node, config.vmid)):
+        return f"it has run there, and {joined(inactive)} is not active (bring that storage back)"
+    on_other_storages = len(local_disks(config, run.state.storages)) - len(lacking) - len(present)
+    if not (on_other_storages or has_own_data(present)):
+        return ""
+    if not lacking:
+        commands = " && ".join(f"zfs load-key {root}" for root in finder.locked(config, node))
+        return f"its newest data may be there (run on {node}: {commands})"
+    return "its other disks there have data of their own (restore or detach what is missing)"
+
+
+def may_be_misplaced(run: Recovery, finder: DiskFinder, items: Iterable[Casualty]) -> list[Guest]:
+    """Return those guests of the dead node that HA is going to recover, perhaps on a node without their disks."""
+    online = [node.name for node in run.state.nodes if node.online]
+    found = []
+    for item in items:
+        if _ha_state(run, item.guest) not in ("started", "stopped"):
+            continue
+        nodes = sorted(allowed_nodes(run.state.rules_of(item.guest.sid), online))
+        try:
+            if any(finder.lacking(item.config, node) or finder.locked(item.config, node) for node in nodes):
+                found.append(item.guest)
+        except Lost:
+            found.append(item.guest)
+    return found
+
+
+def put_back(run: Recovery, misplaced: Sequence[Misplaced], before: ClusterState) -> set[int]:
+    """Undo what HA has done, so that the guests are recovered like all others. Return those for which that failed.
+
+    :param before: the cluster with their jobs as they are.
+    """
+    free = take_from_ha(run, misplaced)
+    failed = {one.guest.vmid for one in misplaced} - {one.guest.vmid for one in free}
+    for one in () if run.check else free:
+        guest = one.guest
+        paths = [config_path(node, guest.type, guest.vmid) for node in (guest.node, run.node)]
+        steps = [["mv", *paths]]
+        for job in jobs_that_forgot(before, guest.vmid, run.node):
+            steps.append(["pvesh", "set", f"/cluster/replication/{job}", "--source", run.node])
+        run.own()
+        (output,) = run.shell.run(run.shell.here, ("sh", "-c", " && ".join(map(shlex.join, steps))))
+        if output.rc:
+            run.result.of(guest).fail(f"{one.situation}, and could not be taken from there: {output.reason}")
+            failed.add(guest.vmid)
+    return failed

@@ -1,0 +1,134 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Brings guests whose node lacks their disks to the node that has the newest ones, when that is online."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Collection, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+
+from ...api import read
+from ...api.errors import Lost
+from ...model.recovery import unsaved_copies
+from ...planning.recovery.misplaced import Holder, Misplaced, choose_holder
+from ...planning.recovery.plan import Rescue, RescuePolicy
+from ..guest.debts import debt_to
+from .context import Recovery
+from .finder import DiskFinder
+from .ha import give_back_to_ha, take_from_ha
+from .misplaced import find_misplaced
+from .receivers import WaitingReceivers
+from .starts import Starter
+from .takeover import takeover_line
+
+
+def reunite(run: Recovery) -> list[Misplaced]:
+    """Move and start such guests, or say why not. Return all that were found."""
+    finder = DiskFinder(run)
+    misplaced = find_misplaced(run, finder)
+    plans = {one.guest.vmid: _plan(run, finder, one) for one in misplaced}
+    _carry_out(run, misplaced, plans)
+    for one in misplaced:
+        if plans[one.guest.vmid].state == "blocked":
+            run.result.of(one.guest).notes += _kept_disks(run, finder, one)
+    return misplaced
+
+
+def misplaced_from_dead_node(run: Recovery, skip: Collection[int] = ()) -> list[Misplaced]:
+    """Return the guests that need a replica. One that came from another node, which is back, is brought there now."""
+    finder = DiskFinder(run)
+    misplaced = find_misplaced(run, finder, skip=skip)
+    plans = {one.guest.vmid: _plan(run, finder, one) for one in misplaced}
+    plans = {vmid: plan for vmid, plan in plans.items() if plan.state == "planned"}
+    if plans:
+        _carry_out(run, [one for one in misplaced if one.guest.vmid in plans], plans)
+    return [one for one in misplaced if one.guest.vmid not in plans]
+
+
+def _carry_out(run: Recovery, misplaced: Sequence[Misplaced], plans: dict[int, Rescue]) -> None:
+    if copies := [plan for plan in plans.values() if plan.steps]:
+        receivers = WaitingReceivers(run, also={plan.guest.vmid for plan in copies})
+        receivers.end()
+        for plan in copies:
+            if why := receivers.unsafe.get(plan.target):
+                plans[plan.guest.vmid] = replace(plan, state="blocked", problem=why)
+    for one in misplaced:
+        _describe(run, one, plans[one.guest.vmid])
+    free = take_from_ha(run, [one for one in misplaced if plans[one.guest.vmid].state == "planned"])
+    arrived = _move(run, [plans[one.guest.vmid] for one in free])
+    starter = Starter(run)
+    items = (replace(plan.item, guest=replace(plan.guest, node=plan.target)) for plan in arrived if plan.item.start)
+    starter.start(sorted(items, key=lambda item: item.turn))
+    starter.finish()
+    give_back_to_ha(run)
+
+
+def _plan(run: Recovery, finder: DiskFinder, one: Misplaced) -> Rescue:
+    item, state = one.item, run.state
+    if one.obstacle:
+        return Rescue(item=item, state="blocked", problem=one.obstacle)
+    targets = {job.target for job in state.jobs_of(item.guest.vmid)}
+    holders = []
+    try:
+        for node in (node.name for node in state.nodes if node.online and node.name != item.guest.node):
+            if not finder.lacking(item.config, node):
+                datasets, locked = finder.present(item.config, node), tuple(finder.locked(item.config, node))
+                holders.append(Holder(node=node, datasets=datasets, is_target=node in targets, locked=locked))
+    except Lost as error:
+        return Rescue(item=item, state="blocked", problem=f"a node cannot be searched: {error.message.rstrip('.')}")
+    policy = RescuePolicy(to=run.request.to, discard=run.discarded(), old_copy=run.with_old_copy())
+    return choose_holder(item, holders, returned=run.node, offline=sorted(state.offline), policy=policy)
+
+
+def _kept_disks(run: Recovery, finder: DiskFinder, one: Misplaced) -> list[str]:
+    """Release 1.2.0 has set disks aside although their guest had no others."""
+    notes = []
+    for node in (node.name for node in run.state.nodes if node.online):
+        with suppress(Lost):
+            for item in finder.kept(one.item.config, node):
+                rename = shlex.join(["zfs", "rename", item.name, item.kept_from or ""])
+                notes.append(f"{item.name} on {node} may have its newest data (to use it, run on {node}: {rename})")
+    return notes
+
+
+def _describe(run: Recovery, one: Misplaced, plan: Rescue) -> None:
+    row = run.result.of(one.guest)
+    row.state, row.start = plan.state, one.item.start
+    if plan.state != "planned":
+        row.problem = f"{one.situation}, and {plan.problem}"
+        return
+    row.target = plan.target
+    if plan.snapshot is not None:
+        row.data, row.data_time = "replica", plan.snapshot.time
+    else:
+        row.notes.append(f"{one.guest.node} lacks its disks; the newest ones are on {plan.target}")
+
+
+def _move(run: Recovery, plans: Sequence[Rescue]) -> list[Rescue]:
+    """Return the plans whose guests have arrived. Their disks on that node are no old ones any more."""
+    home = [plan for plan in plans if plan.target == run.node and plan.item.start]
+    run.save(stopped={*run.record.stopped, *(debt_to(plan.guest.vmid, run.node, plan.item.config) for plan in home)})
+    arrived = []
+    for plan in plans:
+        if not run.check:
+            run.own()
+            now = run.records.now()
+            (output,) = run.shell.run(plan.target, ("sh", "-c", takeover_line(plan, now)))
+            if output.rc:
+                run.result.of(plan.guest).fail(f"it could not be taken over on {plan.target}: {output.reason}")
+                continue
+            run.result.of(plan.guest).state = "stopped"
+            run.result.add_set_back(plan, now)
+        arrived.append(plan)
+        run.result.changed = True
+    places = {plan.guest.vmid: plan.target for plan in arrived}
+    guests = tuple(replace(guest, node=places.get(guest.vmid, guest.node)) for guest in run.state.guests)
+    run.state = replace(run.state, guests=guests)
+    if arrived and not run.check:
+        jobs = run.session.insist(partial(read.replication_jobs, run.session))
+        run.state = replace(run.state, replication_jobs=jobs)
+    run.save(unsaved=[copy for copy in unsaved_copies(run.record) if places.get(copy.vmid) != copy.node])
+    return arrived

@@ -1,0 +1,28 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The shell line that takes a guest from its node without a migration."""
+
+from __future__ import annotations
+
+import shlex
+
+from ...model.guest_config import config_path
+from ...planning.recovery.plan import Rescue
+from ...planning.recovery.set_back import align_commands
+
+
+def takeover_line(rescue: Rescue, now: int) -> str:
+    """Return the line for the shell of the target. It changes no disk of a guest that another run has taken."""
+    guest = rescue.guest
+    old, new = (config_path(node, guest.type, guest.vmid) for node in (guest.node, rescue.target))
+    untaken = shlex.join(["realpath", "-e", old])
+    lines = [f"{untaken} && {line}" for line in align_commands(rescue.steps, now)]
+    # Proxmox VE would create them too, but only after it has waited 300 s for their devices.
+    lines += [shlex.join(["zfs", "create", "-V", "4M", name]) for name in rescue.create]
+    lines.append(shlex.join(["mv", old, new]))
+    # A line that becomes a comment shows in the notes of the guest. Snapshots follow the first bracket.
+    scripts = [f"1,/^\\[/s/^({'|'.join(rescue.missing)}):/#recover_node removed \\1:/"] if rescue.missing else []
+    scripts += ["/^lock:/d"] if rescue.stale_lock else []
+    if scripts:
+        lines.append(shlex.join(["sed", "-i", "-E", *(word for script in scripts for word in ("-e", script)), new]))
+    return " && ".join(lines)

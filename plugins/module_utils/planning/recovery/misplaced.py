@@ -1,0 +1,159 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Guests whose node lacks their disks: whether they may leave it, and which node has their newest data.
+
+The HA manager knows nothing of disks, and recovers a guest on any node that its rules allow (docs/proxmox-ve.md §7.9).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass, replace
+
+from ...model.cluster import Guest
+from ...model.quantity import joined
+from ...model.record import utc
+from ...model.recovery import command
+from ...model.state import ClusterState
+from .datasets import Dataset, newest_common
+from .plan import Casualty, Rescue, RescuePolicy
+from .set_back import set_back
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Misplaced:
+    """A guest that cannot start on its node.
+
+    :ivar lacking: keys of the disks that the node does not have, or cannot open.
+    :ivar ha_state: what the HA manager is to do with it; empty if it does not manage it.
+    :ivar obstacle: why it must stay there all the same.
+    """
+
+    item: Casualty
+    lacking: tuple[str, ...]
+    ha_state: str = ""
+    obstacle: str = ""
+
+    @property
+    def guest(self) -> Guest:
+        return self.item.guest
+
+    @property
+    def situation(self) -> str:
+        return f"it is on {self.guest.node}, which lacks {joined(self.lacking)}"
+
+    def as_if_on(self, node: str) -> Casualty:
+        """Return the guest as it was before HA took it from a node."""
+        return replace(self.item, guest=replace(self.guest, node=node, status="stopped", hastate=None, lock=None))
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Holder:
+    """A node that has all local disks of a guest.
+
+    :ivar datasets: those of them that are on ZFS.
+    :ivar is_target: a replication job leads to it.
+    :ivar locked: the encryption roots whose keys it has not loaded.
+    """
+
+    node: str
+    datasets: tuple[Dataset, ...] = ()
+    is_target: bool = False
+    locked: tuple[str, ...] = ()
+
+    @property
+    def copied_at(self) -> int:
+        """The time of the newest run of replication that its replicated disks share; 0 without one."""
+        replicated = [disk for disk in self.datasets if disk.replicated_at]
+        snapshot = newest_common(replicated) if replicated else None
+        return snapshot.time if snapshot else 0
+
+    @property
+    def has_own_data(self) -> bool:
+        return not self.datasets or has_own_data(self.datasets)
+
+
+def has_own_data(datasets: Collection[Dataset]) -> bool:
+    """Return whether some data was neither brought by replication, nor taken along by a live move."""
+    return any(disk.ahead and not disk.left_at for disk in datasets)
+
+
+def with_guests_on(state: ClusterState, misplaced: Sequence[Misplaced], node: str) -> ClusterState:
+    """Return the cluster as it will be when these guests belong to their dead node again, and HA ignores them."""
+    guests = {one.guest.vmid: one.as_if_on(node).guest for one in misplaced}
+    renamed = {job for vmid in guests for job in jobs_that_forgot(state, vmid, node)}
+    return replace(
+        state,
+        guests=tuple(guests.get(guest.vmid, guest) for guest in state.guests),
+        ha_resources=tuple(replace(one, state="ignored") if one.vmid in guests else one for one in state.ha_resources),
+        replication_jobs=tuple(
+            replace(job, source=node) if job.id in renamed else job for job in state.replication_jobs
+        ),
+    )
+
+
+def jobs_that_forgot(state: ClusterState, vmid: int, node: str) -> list[str]:
+    """Return the IDs of jobs that would never lead back to the node that HA has taken their guest from.
+
+    The new node makes itself their source. Only if it was a target does a job turn towards the old one.
+    """
+    jobs = state.jobs_of(vmid)
+    if any(job.target == node for job in jobs):
+        return []
+    return [job.id for job in jobs if job.source != node]
+
+
+def choose_holder(
+    item: Casualty, holders: Sequence[Holder], *, returned: str, offline: Sequence[str], policy: RescuePolicy
+) -> Rescue:
+    """Plan to bring a guest to the newest of its disks, unless those may be on a node that is offline.
+
+    :param returned: the node that the operator says is back.
+    """
+
+    def blocked(problem: str) -> Rescue:
+        return Rescue(item=item, state="blocked", problem=problem)
+
+    def rank(holder: Holder) -> tuple[int, bool, bool, bool]:
+        return holder.copied_at, holder.has_own_data, holder.node == returned, not holder.is_target
+
+    allowed = [holder for holder in holders if not policy.to or holder.node in policy.to]
+    best = max(allowed, key=rank, default=None)
+    if offline and not (best and _is_surely_the_original(best, returned)):
+        return blocked(f"its newest disks may be on {joined(offline)} (see {command(offline[0])})")
+    if best is None:
+        return blocked(f"no node {'of to ' if policy.to else ''}has all its disks (restore it from a backup)")
+    rivals = [holder.node for holder in allowed if rank(holder) == rank(best)]
+    if best.has_own_data and len(rivals) > 1:
+        return blocked(f"it is unknown whether {' or '.join(rivals)} has its newest disks (name one: to={rivals[0]})")
+    if best.locked:
+        commands = " && ".join(f"zfs load-key {root}" for root in best.locked)
+        return blocked(f"the key of its disks on {best.node} is not loaded (run on {best.node}: {commands})")
+    plan = Rescue(item=item, state="planned", target=best.node)
+    is_original = not best.is_target or best.node == returned or (best.has_own_data and _are_aligned(best))
+    if is_original and all(best.copied_at >= holder.copied_at for holder in holders):
+        return plan
+    snapshot = newest_common(best.datasets) if best.datasets else None
+    if snapshot is None:
+        return blocked(f"its disks on {best.node} are not of one time (restore it from a backup)")
+    vmid = item.guest.vmid
+    if vmid not in policy.old_copy:
+        copy = f"{best.node} only has a copy of {utc(snapshot.time)}"
+        return blocked(f"{copy} (to start from it anyway: accept_old_copy={vmid})")
+    steps = tuple(set_back(disk, snapshot.name, {}, discard=vmid in policy.discard) for disk in best.datasets)
+    if obstacles := [step.obstacle(best.node) for step in steps if step.pinned]:
+        return blocked(obstacles[0])
+    return replace(plan, snapshot=snapshot, steps=steps)
+
+
+def _is_surely_the_original(holder: Holder, returned: str) -> bool:
+    """Return whether the guest has come from this node, and not from one that is offline."""
+    if holder.node == returned:
+        return holder.has_own_data or not holder.is_target
+    # Only their source has snapshots of replication without being a target.
+    return holder.has_own_data and bool(holder.copied_at) and not holder.is_target
+
+
+def _are_aligned(holder: Holder) -> bool:
+    """An interrupted run leaves a newer snapshot on the first disks of its target."""
+    return len({disk.replicated_at for disk in holder.datasets} - {0}) < 2

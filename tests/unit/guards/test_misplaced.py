@@ -1,0 +1,111 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Before a guest is taken from a node that lacks its disks, and before its old disks are set aside."""
+
+from dataclasses import replace
+from unittest.mock import Mock
+
+import pytest
+
+from ansible_collections.pve.mobility.plugins.module_utils.api.errors import TaskFailed
+from ansible_collections.pve.mobility.plugins.module_utils.execution.recovery import ha, misplaced
+from ansible_collections.pve.mobility.plugins.module_utils.execution.recovery.old_disks import require_successors
+from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage import Storage
+from ansible_collections.pve.mobility.plugins.module_utils.planning.recovery.misplaced import Holder, choose_holder
+from ansible_collections.pve.mobility.plugins.module_utils.planning.recovery.plan import RescuePolicy, casualty
+from ansible_collections.pve.mobility.plugins.module_utils.planning.recovery.shutdown import PastTask
+
+from .test_datasets import CLEAN, SHARED
+
+GUEST = Guest(100, "qemu", "pve3")
+ITEM = casualty(GUEST, "scsi0: tank:vm-100-disk-0\nscsi1: tank:vm-100-disk-1\n")
+AHEAD = replace(CLEAN, written=5)
+LATER = replace(CLEAN, snapshots=(SHARED, replace(SHARED, name="__replicate_100-0_2000__")))
+ORIGINAL = Holder(node="pve1", datasets=(AHEAD,))
+REPLICA = Holder(node="pve2", datasets=(CLEAN,), is_target=True)
+
+
+@pytest.mark.parametrize(
+    ("holders", "given", "expected"),
+    [
+        ([REPLICA, ORIGINAL], {}, "pve1"),
+        ([REPLICA, replace(ORIGINAL, datasets=(CLEAN,))], {}, "pve1"),
+        ([REPLICA, replace(ORIGINAL, is_target=True)], {}, "pve1"),
+        ([replace(REPLICA, datasets=(AHEAD,)), ORIGINAL], {}, "pve1"),
+        ([REPLICA, ORIGINAL], {"returned": "pve2"}, "pve1"),
+        ([REPLICA], {"returned": "pve2"}, "pve2"),
+        ([REPLICA, ORIGINAL], {"offline": ["pve4"]}, "pve1"),
+        ([Holder(node="pve1")], {"offline": ["pve4"], "returned": "pve1"}, "pve1"),
+        ([Holder(node="pve1")], {"offline": ["pve4"]}, "may be on pve4"),
+        ([REPLICA], {"offline": ["pve4"], "returned": "pve2"}, "may be on pve4"),
+        ([replace(REPLICA, datasets=(AHEAD,))], {"offline": ["pve4"]}, "may be on pve4"),
+        ([], {}, "no node has all its disks"),
+        ([Holder(node="pve1"), Holder(node="pve2")], {}, "unknown whether pve1 or pve2"),
+        ([Holder(node="pve1"), Holder(node="pve2")], {"policy": RescuePolicy(to=("pve2",))}, "pve2"),
+        ([replace(ORIGINAL, locked=("tank",)), REPLICA], {}, "zfs load-key tank"),
+        ([REPLICA], {}, "accept_old_copy=100"),
+        ([replace(REPLICA, datasets=(replace(AHEAD, left_at=1010),))], {}, "accept_old_copy=100"),
+        ([replace(REPLICA, datasets=(LATER, AHEAD))], {}, "accept_old_copy=100"),
+        ([ORIGINAL, replace(REPLICA, datasets=(LATER,))], {}, "pve2 only has a copy"),
+        ([ORIGINAL, replace(REPLICA, datasets=(LATER,))], {"policy": RescuePolicy(to=("pve1",))}, "pve1 only has a"),
+        ([REPLICA], {"policy": RescuePolicy(old_copy=frozenset({100}))}, "pve2"),
+    ],
+)
+def test_a_guest_only_goes_to_its_newest_disks_unless_a_copy_is_accepted(holders, given, expected):
+    plan = choose_holder(ITEM, holders, **{"returned": "pve3", "offline": [], "policy": RescuePolicy()} | given)
+    assert plan.target == expected if " " not in expected and "=" not in expected else expected in plan.problem
+
+
+@pytest.mark.parametrize(
+    ("lacking", "present", "inactive", "task", "expected"),
+    [
+        (2, (), [], "qmstart", ""),
+        (2, (), ["tank"], "vzdump", ""),
+        (2, (), ["tank"], "qmstart", "it has run there"),
+        (1, (CLEAN,), [], "", ""),
+        (1, (replace(AHEAD, left_at=1010),), [], "", ""),
+        (1, (AHEAD,), [], "", "its other disks"),
+        (1, (), [], "", "its other disks"),
+        (0, (CLEAN, AHEAD), [], "", "its newest data"),
+    ],
+)
+def test_it_stays_on_a_node_that_may_have_newer_data(lacking, present, inactive, task, expected, monkeypatch):
+    monkeypatch.setattr(misplaced, "finished_tasks", lambda *_given: [PastTask(task, "100", 1, 2)])
+    finder = Mock(**{"lacking.return_value": ITEM.config.disks[:lacking], "present.return_value": present})
+    finder.inactive.return_value, finder.locked.return_value = inactive, ["tank"]
+    run = Mock(**{"state.storages": [Storage("tank", "zfspool")]})
+    obstacle = misplaced._obstacle(run, finder, ITEM)
+    assert obstacle.startswith(expected) and bool(obstacle) == bool(expected)
+
+
+@pytest.mark.parametrize(
+    ("now", "status", "free"),
+    [
+        (GUEST, {"status": "stopped"}, True),
+        (GUEST, {"status": "stopped", "lock": "suspended"}, True),
+        (GUEST, {"status": "stopped", "lock": "migrate"}, False),
+        (GUEST, {"status": "running"}, False),
+        (replace(GUEST, node="pve2"), {"status": "stopped"}, False),
+        (None, {"status": "stopped"}, False),
+    ],
+)
+def test_it_is_only_taken_while_it_is_off_and_unlocked_where_it_was(now, status, free):
+    assert (not ha._why_in_use(Mock(**{"session.insist.return_value": status}), GUEST, now)) == free
+
+
+def test_only_starts_are_cancelled(monkeypatch):
+    rows = [{"type": "qmigrate", "upid": "A"}, {"type": "qmstart", "upid": "B"}, {"type": "qmstart", "endtime": 5}]
+    monkeypatch.setattr(ha.tasks, "listed", lambda *_given, **_named: rows)
+    run = Mock()
+    assert "qmigrate" in ha._end_tasks(run, GUEST)
+    assert [call.args[1][2] for call in run.shell.run.call_args_list] == ["/nodes/pve3/tasks/B"]
+
+
+@pytest.mark.parametrize(("items", "lacking", "refusal"), [([ITEM], 1, "lacks scsi0"), ([], 0, "just been moved")])
+def test_old_disks_need_successors(items, lacking, refusal):
+    run = Mock(check=False, **{"read_configs.return_value": [ITEM]})
+    require_successors(run, Mock(**{"lacking.return_value": []}), GUEST, "pve1")
+    run.read_configs.return_value = items
+    with pytest.raises(TaskFailed, match=refusal):
+        require_successors(run, Mock(**{"lacking.return_value": ITEM.config.disks[:lacking]}), GUEST, "pve1")
