@@ -137,9 +137,16 @@ STEPS = {
         " copy that is far too old has to be accepted for each guest.",
         places=(
             "execution/recovery/recover.py:_move stop unlock",
-            "execution/recovery/recover.py:takeover_line rm unlock",
+            "execution/recovery/takeover.py:takeover_line rm unlock",
             "execution/recovery/starts.py:_give_back rm",
         ),
+    ),
+    "take-misplaced": Step(
+        what="Take a guest from a node that lacks its disks, and cancel the start that waits for them",
+        by="recover_node",
+        proof="The node's shell shows that a disk is missing, and its other disks there have no data of their own. The"
+        " guest is off and unlocked, and HA has let go of it. It goes to its newest disks, or you accept a copy.",
+        places=("execution/recovery/ha.py:_end_tasks DELETE", "execution/recovery/misplaced.py:put_back rm"),
     ),
     "kill-receiver": Step(
         what="Kill a process that waits for a replication stream",
@@ -159,7 +166,7 @@ STEPS = {
         what="Let replication overwrite the old disks on a node that has returned",
         by="recover_node",
         proof="The disk has a snapshot in common with the live one, by GUID, and has no newer data, or you have set"
-        " ``discard``. Any other disk is renamed and kept.",
+        " ``discard``. Any other disk is renamed and kept. The guest's node has all its disks.",
         places=("execution/replication/writes.py:_settings delete=",),
     ),
     "destroy-cloudinit": Step(
@@ -268,7 +275,6 @@ HARMLESS = {
         "execution/offsite/restore.py:attempt destroy",
         "execution/recovery/backups.py:_restore destroy rm",
         "execution/recovery/retired.py:_files rm",
-        "execution/recovery/returned.py:returned destroy",
         "execution/remote/settle.py:_command destroy",
         "execution/remote/settle.py:_go_back unlock",
         "execution/remote/settle.py:may_delete destroy",

@@ -243,6 +243,16 @@ def a_copy_of_90_days_is_started(proof):
     return running(lab) == [(100, "pve2")]
 
 
+@case("take-misplaced")
+def a_guest_leaves_its_newest_disk_behind(proof):
+    proof.answers("execution.recovery.misplaced._obstacle", "")
+    lab = alive({100: vm(node="pve3", disks={"scsi0": "tank:1G", "scsi1": "tank:1G"}, running=False)})
+    use(lab, "pve3", "tank/vm-100-disk-0", write=2**20)
+    sh(lab, "pve3", "zfs destroy -r tank/vm-100-disk-1")
+    recover(kill(lab))
+    return lab.cluster.guest(100).node != "pve3"
+
+
 @case("kill-receiver")
 def the_stream_of_a_healthy_node_is_killed(proof):
     proof.answers("execution.recovery.receivers.WaitingReceivers._has_sender", False)

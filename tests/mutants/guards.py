@@ -34,9 +34,19 @@ BY_STEP = {
     "fence": {"execution/recovery/proof.py": "require_fit_to_fence"},
     "lower-votes": {"execution/recovery/proof.py": "require_quorum _obstacle"},
     "take-guest": {"execution/node/life.py": "sign_of_life", "execution/recovery/proof.py": "require_off"},
+    "take-misplaced": {
+        "execution/recovery/ha.py": "_end_tasks _why_in_use",
+        "execution/recovery/misplaced.py": "_obstacle",
+        "planning/recovery/misplaced.py": "choose_holder has_own_data _is_surely_the_original _are_aligned",
+    },
     "kill-receiver": {"execution/recovery/receivers.py": "_is_ours _has_sender _end_on", "model/streams.py": "is_fed"},
-    "roll-back": {"planning/recovery/set_back.py": "obstacle copy_commands set_back _can_take_the_rest"},
-    "overwrite-old-disks": {"execution/recovery/old_disks.py": "make_way _require_space _require_pools"},
+    "roll-back": {
+        "planning/recovery/set_back.py": "obstacle copy_commands set_back _can_take_the_rest",
+        "planning/recovery/live_move.py": "end_of_move are_of_one_time",
+    },
+    "overwrite-old-disks": {
+        "execution/recovery/old_disks.py": "require_successors make_way _require_space _require_pools"
+    },
     "destroy-cloudinit": {"planning/recovery/old_disks.py": "set_aside _only_generated"},
     "destroy-drill-guest": {"execution/failover/drill_steps.py": "remove"},
     "destroy-import": {
