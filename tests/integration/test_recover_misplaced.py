@@ -299,6 +299,10 @@ def test_a_reinstalled_node_leaves_only_the_replica():
 # ---------------------------------------------------------------- status and the audit
 
 
+def with_shells(lab, monkeypatch):
+    monkeypatch.setattr(InventoryShell, "host", lambda _self, _session, node: LabHost(lab.cluster, node))
+
+
 def audit(lab):
     with connected(lab):
         options = {"api_host": ["pve2"], "scope": "cluster", "fail_on": "never"}
@@ -310,7 +314,7 @@ def audit(lab):
 @pytest.mark.parametrize("look", [lambda lab: told(lab)["left_behind"], audit])
 def test_the_guest_is_named_with_a_cure_that_works(kind, back, look, monkeypatch):
     lab = misplaced(GUESTS[kind])
-    monkeypatch.setattr(InventoryShell, "host", lambda _self, _session, node: LabHost(lab.cluster, node))
+    with_shells(lab, monkeypatch)
     if back:
         bring_back(lab)
     (finding,) = named(look(lab))

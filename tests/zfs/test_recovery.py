@@ -4,6 +4,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from tests.integration.recovery_case import alive, bring_back, copies, kill, recover, running
 from tests.zfs import replication
 
@@ -35,3 +37,22 @@ def test_a_node_dies_between_two_disks_and_returns(real_pools):
     lab.advance(120)
     assert [zfs.checksum("pve1", disk) for disk in DISKS] == since
     assert [zfs.checksum("pve1", name) for name in zfs.names("pve1") if "/kept-" in name] == last
+
+
+@pytest.mark.parametrize("rolled_back", [False, True])
+def test_a_node_dies_after_a_live_move_to_it(real_pools, rolled_back):
+    guest = {"node": "pve2", "agent": 1, "disks": {"scsi0": DISK, "scsi1": DISK}, "replicate": copies(pve1="10m")}
+    lab = alive({100: guest}, storages=STORAGES)
+    zfs = real_pools(lab)
+    at_snapshot = [zfs.write("pve2", disk) for disk in DISKS]
+    lab.wait_task(lab.post("/nodes/pve2/qemu/100/migrate", {"target": "pve1", "online": 1, "with-local-disks": 1}))
+    at_switch = [zfs.write("pve2", disk) for disk in DISKS]
+    if rolled_back:
+        # As a run does that fails in the first disk.
+        zfs.sh("pve2", f"zfs rollback -r {zfs.names('pve2', 'snapshot')[0]}")
+    zfs.sh("pve2", "zpool sync")
+
+    recover(kill(lab, seconds=20))
+    assert running(lab) == [(100, "pve2")]
+    assert [zfs.checksum("pve2", disk) for disk in DISKS] == (at_snapshot if rolled_back else at_switch)
+    assert [zfs.checksum("pve2", name) for name in zfs.names("pve2") if "/kept-" in name] == at_switch[1:] * rolled_back

@@ -4,16 +4,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import replace
 
 from ..model.cluster import Guest
 from ..model.disk import Disk
 from ..model.guest_config import GuestConfig
 from ..model.quantity import joined
 from ..model.recovery import KIND, local_disks
+from ..model.replica import dataset_of, judge_replica
 from ..model.state import ClusterState
-from ..model.storage_types import ZFS
 from .finding import Finding, Kind, Severity
+from .left_behind import LEFT_BEHIND
 from .scope import Scope
 
 WITHOUT_DISKS = Kind("guest-without-disks", Severity.WARN)
@@ -24,7 +26,18 @@ SLOW_START_S = 60
 def absent_disks(scope: Scope) -> Iterator[Finding]:
     """When the whole cluster is checked. A move has its own check."""
     if scope.only_nodes is None and scope.only_guests is None:
-        yield from without_disks(scope.state, {node: facts.datasets for node, facts in scope.zfs.items()})
+        datasets: dict[str, Collection[str]] = {node: facts.datasets for node, facts in scope.zfs.items()}
+        yield from without_disks(scope.state, datasets | dict(scope.state.replica_evidence.datasets))
+
+
+def sparing_their_data(findings: Sequence[Finding]) -> Iterator[Finding]:
+    """Return the findings without the advice to destroy a kept dataset of a guest that lacks its disks."""
+    needy = {item.guest for item in findings if item.id == WITHOUT_DISKS.id}
+    for item in findings:
+        if item.id == LEFT_BEHIND.id and item.guest in needy and item.evidence.get("dataset"):
+            yield replace(item, remedy="keep it: the guest lacks its disks, and this may be its only current data")
+        else:
+            yield item
 
 
 def without_disks(state: ClusterState, datasets: Mapping[str, Collection[str]]) -> Iterator[Finding]:
@@ -64,9 +77,9 @@ def _exists(state: ClusterState, config: GuestConfig, disk: Disk, datasets: froz
     status = state.storage_on(storage.id, config.node)
     if disk.volid in config.absent or not storage.on(config.node) or (status is not None and not status.active):
         return False
-    if storage.type != ZFS:
+    name = dataset_of(state, disk.volid)
+    if not name:
         return None
-    name = f"{storage.where}/{disk.volid.partition(':')[2].rpartition('/')[2]}"
     if datasets is not None:
         return name in datasets
     errors = (job.error or "" for job in state.jobs_of(config.vmid))
@@ -77,7 +90,8 @@ def _exists(state: ClusterState, config: GuestConfig, disk: Disk, datasets: froz
 
 def is_replicating(state: ClusterState, vmid: int) -> bool:
     """Return whether a job of the guest works on its present node, which it only does with all replicated disks."""
-    return any(job.last_sync and not job.fail_count and not job.disabled for job in state.jobs_of(vmid))
+    replicas = (judge_replica(state, job) for job in state.jobs_of(vmid) if job.last_sync and not job.disabled)
+    return any(replica.presumed and not replica.broken for replica in replicas)
 
 
 def _fails_to_start(state: ClusterState, guest: Guest) -> bool:

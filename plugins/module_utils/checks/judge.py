@@ -146,8 +146,7 @@ def judge_disks(moves: Sequence[DiskMove]) -> list[Finding]:
 
 def judge_scope(scope: Scope) -> Iterator[Finding]:
     """Return every finding about the cluster that affects the planned work."""
-    for check in SCOPE_CHECKS:
-        yield from check(scope)
+    return absent_disks.sparing_their_data([found for check in SCOPE_CHECKS for found in check(scope)])
 
 
 def kinds() -> dict[str, Kind]:

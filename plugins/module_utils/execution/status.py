@@ -13,7 +13,7 @@ from typing import Any
 from ..api import read
 from ..api.errors import MobilityError, PermissionDenied
 from ..api.session import Session
-from ..checks.absent_disks import is_replicating, without_disks
+from ..checks.absent_disks import is_replicating, sparing_their_data, without_disks
 from ..checks.condition import failed_after_move, left_off, left_paused, maybe_left_paused
 from ..checks.finding import Finding
 from ..checks.left_behind import outstanding
@@ -166,9 +166,7 @@ def _left_behind(
             if host_of is not None:
                 datasets[node] = host_of(session, node).read(*LIST_DATASETS).splitlines()
     found = [*_left_down(session, records, resources), *outstanding(state, datasets), *unprotected(state, homes)]
-    lacking = _without_disks(session, records, resources, host_of)
-    needy = {item.guest for item in lacking}
-    return [*lacking, *(_to_keep(item) if item.guest in needy else item for item in found)]
+    return list(sparing_their_data([*_without_disks(session, records, resources, host_of), *found]))
 
 
 def _without_disks(
@@ -199,13 +197,6 @@ def _without_disks(
             if host_of is not None:
                 datasets[node] = host_of(session, node).read(*LIST_DATASETS).splitlines()
     return list(without_disks(state, datasets))
-
-
-def _to_keep(item: Finding) -> Finding:
-    """Return the finding about a guest that lacks its disks without any advice to destroy a dataset."""
-    if not item.evidence.get("dataset"):
-        return item
-    return replace(item, remedy="keep it: the guest lacks its disks, and this may be its only current data")
 
 
 def _away_from_home(records: Sequence[WorkRecord], resources: Resources, rules: Sequence[WantedRule]) -> list[Finding]:

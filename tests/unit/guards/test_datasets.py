@@ -11,7 +11,7 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import TaskFailed
 from ansible_collections.pve.mobility.plugins.module_utils.execution.recovery import old_disks
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
-from ansible_collections.pve.mobility.plugins.module_utils.planning.recovery.datasets import (
+from ansible_collections.pve.mobility.plugins.module_utils.model.datasets import (
     Dataset,
     DatasetSnapshot,
     PoolRoom,

@@ -104,8 +104,10 @@ def test_only_starts_are_cancelled(monkeypatch):
 
 @pytest.mark.parametrize(("items", "lacking", "refusal"), [([ITEM], 1, "lacks scsi0"), ([], 0, "just been moved")])
 def test_old_disks_need_successors(items, lacking, refusal):
-    run = Mock(check=False, **{"read_configs.return_value": [ITEM]})
-    require_successors(run, Mock(**{"lacking.return_value": []}), GUEST, "pve1")
+    run = Mock(unmoved={}, **{"read_configs.return_value": [ITEM]})
+    require_successors(run, Mock(**{"lacking.return_value": [], "locked.return_value": []}), GUEST, "pve1")
+    with pytest.raises(TaskFailed, match="zfs load-key tank"):
+        require_successors(run, Mock(**{"lacking.return_value": [], "locked.return_value": ["tank"]}), GUEST, "pve1")
     run.read_configs.return_value = items
     with pytest.raises(TaskFailed, match=refusal):
         require_successors(run, Mock(**{"lacking.return_value": ITEM.config.disks[:lacking]}), GUEST, "pve1")

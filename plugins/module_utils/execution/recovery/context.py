@@ -61,6 +61,8 @@ class Recovery(Report):
     stack: ExitStack
     result: RecoveryResult = field(default_factory=RecoveryResult)
     lease: Lease | None = None
+    unmoved: dict[int, Guest] = field(default_factory=dict)
+    """Guests that check mode only pretends to have moved, on the nodes that have their configurations."""
     advised: list[int] = field(default_factory=list)
     """Guests whose failback the operator was told to turn off."""
 
@@ -161,6 +163,21 @@ class Recovery(Report):
     def with_old_copy(self) -> frozenset[int]:
         named = select_guests(self.request.accept_old_copy, self.state.guests, "accept_old_copy")
         return frozenset(guest.vmid for guest in named)
+
+    def note_moves(self, places: Mapping[int, str]) -> None:
+        """Put guests of ``state`` on their new nodes."""
+        moved = [guest for guest in self.state.guests if places.get(guest.vmid, guest.node) != guest.node]
+        self.remember_places(moved)
+        guests = tuple(replace(guest, node=places.get(guest.vmid, guest.node)) for guest in self.state.guests)
+        self.state = replace(self.state, guests=guests)
+
+    def remember_places(self, guests: Iterable[Guest]) -> None:
+        for guest in guests if self.check else ():
+            self.unmoved.setdefault(guest.vmid, guest)
+
+    def stored_guest(self, vmid: int) -> Guest | None:
+        """Return a guest on the node that has its configuration."""
+        return self.unmoved.get(vmid) or self.state.guest(vmid)
 
     def read_configs(self, guests: Iterable[Guest]) -> list[Casualty]:
         """Read configurations from /etc/pve: the API only has those of nodes that answer."""

@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterator
 from dataclasses import replace
 from typing import NamedTuple
 
-from ...planning.recovery.datasets import Dataset, NodeDatasets
+from ...model.datasets import Dataset, NodeDatasets
 from ..zfs.output import holds
 from .shell import ClusterShell
 

@@ -7,10 +7,10 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from ...api.errors import Lost
-from ...model.disk import Disk
+from ...model.datasets import Dataset, NodeDatasets, locked_roots
+from ...model.disk import Disk, volume_name
 from ...model.guest_config import GuestConfig
 from ...model.recovery import local_disks
-from ...planning.recovery.datasets import Dataset, NodeDatasets, locked_roots
 from ...planning.recovery.plan import dataset_name
 from .context import Recovery
 from .details import with_details
@@ -74,17 +74,12 @@ class DiskFinder:
             return False
         if name := dataset_name(self._run.state, disk):
             return name in self.datasets(node)
-        return self._is_active(node, storage.id) and _name(disk.volid) in self._listed(node, storage.id)
+        return self._is_active(node, storage.id) and volume_name(disk.volid) in self._listed(node, storage.id)
 
     def _listed(self, node: str, storage: str) -> set[str]:
         if (node, storage) not in self._volumes:
             rows = self._run.shell.api(f"/nodes/{node}/storage/{storage}/content")
             if rows is None:
                 raise Lost(f"The volumes of {storage} on {node} cannot be listed.")
-            self._volumes[node, storage] = {_name(str(row.get("volid"))) for row in rows}
+            self._volumes[node, storage] = {volume_name(str(row.get("volid"))) for row in rows}
         return self._volumes[node, storage]
-
-
-def _name(volid: str) -> str:
-    """Lists and configurations may spell the base of a linked clone differently."""
-    return volid.partition(":")[2].rpartition("/")[2]

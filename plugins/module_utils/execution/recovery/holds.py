@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection
 from contextlib import suppress
 from dataclasses import replace
 from functools import cache, partial
@@ -15,12 +15,10 @@ from ...model.cluster import Guest
 from ...model.quantity import count, few
 from ...model.record import RecordedGuest
 from ...model.recovery import awaited_jobs, held_jobs, holder, unsaved_copies, with_holder
+from ...model.replica import judge_replica
 from ...model.replication import ReplicationJob
 from ...planning.recovery.plan import Rescue
 from ...planning.replication.replica_set import JobChange, effective
-from ...work.engine import wait
-from ..move import sync
-from ..replication.log import cause
 from ..replication.writes import write
 from .context import Recovery
 from .finder import DiskFinder
@@ -58,13 +56,14 @@ def holds_for(run: Recovery, rescue: Rescue) -> list[Hold]:
 
 
 def holds_for_others(run: Recovery) -> list[Hold]:
-    """Return the jobs of guests that HA or an operator has taken from the node: they have never run towards it."""
+    """Return the jobs of guests that HA or an operator has taken from the node: what it has is no copy of theirs."""
     state, found = run.state, []
     guests = (state.guest(job.guest) for job in state.replication_jobs if run.node in (job.source, job.target))
     for node in sorted({guest.node for guest in guests if guest} - state.offline - {run.node}) if state.quorate else ():
         with suppress(ApiError):
             jobs = run.session.insist(partial(read.replication_on, run.session, node))
-            found += [(job, run.node) for job in jobs if job.target == run.node and not (job.last_sync or job.removing)]
+            replicas = (judge_replica(state, job) for job in jobs if job.target == run.node and not job.removing)
+            found += [(replica.job, run.node) for replica in replicas if not replica.presumed]
     return found
 
 
@@ -149,38 +148,3 @@ def _make_way(run: Recovery, nodes: Collection[str], jobs: Collection[Replicatio
             run.result.failures.append(f"Replication of {guest.label} to {copy.node} stays held. {error.message}")
             blocked.add(copy)
     return blocked
-
-
-def await_copies(run: Recovery, jobs: Iterable[ReplicationJob]) -> set[int]:
-    """Run those of the jobs that have no good copy yet. Return the guests for which that failed."""
-    session, failed, waiting = run.session, set[int](), {}
-    for job in () if run.check else jobs:
-        for seen in session.insist(partial(read.replication_on, session, job.source, job.guest)):
-            if seen.id == job.id and not seen.disabled and (seen.fail_count or not seen.last_sync):
-                session.insist(partial(sync.ask, session, seen))
-                waiting[seen.id] = seen
-
-    def give_up(job: ReplicationJob, why: str) -> None:
-        failed.add(waiting.pop(job.id).guest)
-        run.result.failures.append(f"Replication job {job.id} to {job.target} {why}. Run this again to resume.")
-
-    def done() -> bool:
-        run.show(())
-        lost = {row["node"] for row in session.get("/nodes") if row.get("status") == "offline"}
-        for source in sorted({job.source for job in waiting.values()}):
-            states = {} if source in lost else {job.id: job for job in read.replication_on(session, source)}
-            for job in [job for job in waiting.values() if job.source == source]:
-                now = states.get(job.id)
-                if now is None or now.disabled or job.target in lost:
-                    give_up(job, "cannot finish, because a node went offline or the job was changed")
-                elif not now.running and now.last_sync > job.last_sync:
-                    del waiting[job.id]
-                elif not now.running and now.fail_count > job.fail_count:
-                    give_up(job, f"failed: {cause(session, now)}")
-        return not waiting
-
-    until = session.clock.monotonic() + run.request.timeout if run.request.timeout else None
-    if waiting and not wait(done, session.clock, until, sync.POLL, lambda: f"replication ({few(sorted(waiting))})"):
-        for job in list(waiting.values()):
-            give_up(job, "has not finished in time, and goes on")
-    return failed

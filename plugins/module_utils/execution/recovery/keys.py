@@ -8,8 +8,9 @@ from collections.abc import Iterable
 from functools import cache, partial
 
 from ...api.errors import Lost
+from ...model.datasets import locked_roots
 from ...model.disk import DiskKind
-from ...planning.recovery.datasets import locked_roots
+from ...model.replica_failure import load_key_command
 from ...planning.recovery.plan import Casualty, dataset_name
 from .context import Recovery
 
@@ -26,7 +27,7 @@ def with_loaded_keys(run: Recovery, items: Iterable[Casualty]) -> list[Casualty]
             # The start will show it.
             roots = []
         if roots:
-            commands = " && ".join(f"zfs load-key {root}" for root in roots)
+            commands = load_key_command(roots)
             run.result.of(item.guest).fail(f"the key of its disks is not loaded (run on {node}: {commands})")
         else:
             found.append(item)

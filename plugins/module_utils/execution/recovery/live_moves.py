@@ -10,10 +10,10 @@ from functools import partial
 
 from ...api import read, tasks
 from ...api.errors import ApiError
+from ...model.datasets import Dataset, NodeDatasets
 from ...model.guest_config import GuestConfig
 from ...model.propstring import whole
 from ...model.recovery import held_jobs
-from ...planning.recovery.datasets import Dataset, NodeDatasets
 from ...planning.recovery.live_move import are_of_one_time, end_of_move
 from ...planning.recovery.plan import dataset_name
 from ...planning.recovery.shutdown import PastTask

@@ -16,6 +16,7 @@ from ...model.guest_config import config_path
 from ...model.ha_config import allowed_nodes
 from ...model.quantity import joined
 from ...model.recovery import local_disks, taken_from_ha
+from ...model.replica_failure import load_key_command
 from ...model.state import ClusterState
 from ...planning.recovery.misplaced import Misplaced, has_own_data, jobs_that_forgot
 from ...planning.recovery.plan import Casualty
@@ -116,7 +117,7 @@ def _obstacle(run: Recovery, finder: DiskFinder, item: Casualty) -> str:
     if not (on_other_storages or has_own_data(present)):
         return ""
     if not lacking:
-        commands = " && ".join(f"zfs load-key {root}" for root in finder.locked(config, node))
+        commands = load_key_command(finder.locked(config, node))
         return f"its newest data may be there (run on {node}: {commands})"
     return "its other disks there have data of their own (restore or detach what is missing)"
 

@@ -14,12 +14,14 @@ from functools import cached_property
 
 from ...api.errors import TaskFailed
 from ...model.cluster import Guest
+from ...model.datasets import Dataset, NodeDatasets, PoolRoom, SpaceNeed, locked_roots, unpin_commands
 from ...model.grouped import grouped
 from ...model.ha import MOVING
 from ...model.quantity import few, gib, joined
-from ...planning.recovery.datasets import Dataset, NodeDatasets, PoolRoom, SpaceNeed, locked_roots, unpin_commands
+from ...model.replica_failure import load_key_command
 from ...planning.recovery.old_disks import Command, OldDisk, set_aside, unreserve
 from ...planning.recovery.plan import dataset_name
+from .clones import unused_clones
 from .context import Recovery
 from .details import with_details
 from .finder import DiskFinder
@@ -57,8 +59,7 @@ class NodeDisks:
 
 def require_successors(run: Recovery, finder: DiskFinder, guest: Guest, old_node: str) -> None:
     """:raises Lost, TaskFailed: the guest's node is not proven to have its disks, so the old ones may be current."""
-    row = run.result.guests.get(guest.vmid)
-    if run.check and row is not None and row.target:
+    if guest.vmid in run.unmoved:
         # Its move is only planned, and the plan has found its disks.
         return
     items = run.read_configs([guest])
@@ -68,6 +69,10 @@ def require_successors(run: Recovery, finder: DiskFinder, guest: Guest, old_node
         raise TaskFailed(
             f"Its node {guest.node} lacks {joined(lacking)}, so its disks on {old_node} may be the only current ones."
             " They are unchanged."
+        )
+    if roots := finder.locked(items[0].config, guest.node):
+        raise TaskFailed(
+            f"Its disks on {guest.node} cannot be opened. Run {load_key_command(roots)} there, and this again."
         )
 
 
@@ -108,7 +113,7 @@ def _require_space(
         # That costs a request, so it is only asked now.
         needs = _needs(_replicable(run, guest, sent_in_full), freed)
     if lack := old.room.lacking(needs):
-        raise TaskFailed(f"{old.node} lacks {gib(lack)} for a new copy. {_ways_to_space(guest, old, plans)}")
+        raise TaskFailed(f"{old.node} lacks {gib(lack)} for a new copy. {_ways_to_space(run, guest, old, plans)}")
     return needs
 
 
@@ -123,7 +128,7 @@ def _require_pools(old: NodeDisks, disks: Sequence[Dataset]) -> None:
             raise TaskFailed(f"{old.node} does not have {disk.parent}: import or create it, and run this again.")
     # ZFS has not replayed the last writes of an encrypted disk before its key is loaded.
     if roots := locked_roots((disk.name for disk in disks), old.datasets):
-        commands = " && ".join(f"zfs load-key {root}" for root in roots)
+        commands = load_key_command(roots)
         raise TaskFailed(f"The key of {few(roots)} is not loaded on {old.node}. Run {commands} there, and this again.")
 
 
@@ -134,11 +139,14 @@ def _replicable(run: Recovery, guest: Guest, disks: Sequence[Dataset]) -> list[D
     return [disk for disk in disks if disk.name not in excluded]
 
 
-def _ways_to_space(guest: Guest, old: NodeDisks, plans: Sequence[OldDisk]) -> str:
+def _ways_to_space(run: Recovery, guest: Guest, old: NodeDisks, plans: Sequence[OldDisk]) -> str:
     ways = "Its old disks are unchanged. " if any(plan.kept_as for plan in plans) else ""
     ways += "Free that space, and run this again."
     choice = [plan for plan in plans if plan.kept_as and plan.since]
     if not choice:
+        return ways
+    clones = {name for plan in choice for item in plan.pinned for name in item.clones}
+    if clones - unused_clones(run, old.node, old.datasets, (old.datasets[plan.dataset] for plan in choice)):
         return ways
     steps = [command for plan in choice for command in unpin_commands(old.datasets[plan.dataset], plan.pinned)]
     steps = [f"run {' && '.join(steps)} on {old.node}"] if steps else []

@@ -30,6 +30,7 @@ from ..move.policy import for_cluster
 from ..node.last_seen import died_at, were_running
 from . import holds
 from .backups import name_backups
+from .clones import unused_clones
 from .context import Recovery, read_state
 from .details import with_details
 from .finder import DiskFinder
@@ -139,6 +140,7 @@ def _rescue(
     """
     node, before = run.node, run.state
     movable = {one.guest.vmid: one for one in misplaced if not one.obstacle}
+    run.remember_places(one.guest for one in movable.values())
     run.state = with_guests_on(before, list(movable.values()), node)
     items = [*items, *(one.as_if_on(node) for one in movable.values())]
     # HA has fenced the node before it took them.
@@ -232,6 +234,10 @@ def _plan(
         state=replace(state, guests=tuple(starting.get(guest.vmid, guest) for guest in state.guests)),
         datasets=datasets,
         unread=unread,
+        unused_clones={
+            name: unused_clones(run, name, there, (disk for disk in there.values() if disk.owner in named))
+            for name, there in datasets.items()
+        },
         policy=RescuePolicy(
             to=request.to,
             accept=frozenset(request.accept),
@@ -401,8 +407,7 @@ def _refresh(run: Recovery, planned: Sequence[Rescue], *, with_jobs: bool) -> No
         places = {rescue.guest.vmid: rescue.target for rescue in planned}
     else:
         places = {guest.vmid: guest.node for guest in run.session.insist(lambda: read_resources(run.session)).guests}
-    guests = tuple(replace(guest, node=places.get(guest.vmid, guest.node)) for guest in run.state.guests)
-    run.state = replace(run.state, guests=guests)
+    run.note_moves(places)
 
 
 def _warn_of_failback(run: Recovery, vmids: Sequence[int]) -> None:

@@ -6,16 +6,20 @@ from __future__ import annotations
 
 import itertools
 from collections import defaultdict
+from collections.abc import Sequence
 from dataclasses import replace
-from functools import cache, partial
+from functools import partial
 
 from ...api import read
+from ...model.datasets import Dataset, lacking_space
 from ...model.quantity import few
 from ...model.recovery import held_jobs, with_holder
+from ...model.replica import dataset_of, judge_replica, replicated_disks, volumes_on_target
 from ...model.replication import ReplicationJob
-from ...planning.recovery.datasets import Dataset, lacking_space, locked_roots
+from ...model.state import ClusterState
 from . import holds
 from .context import Recovery
+from .replicas import await_copies, with_evidence
 
 
 def restore_redundancy(run: Recovery) -> list[ReplicationJob]:
@@ -27,33 +31,36 @@ def restore_redundancy(run: Recovery) -> list[ReplicationJob]:
     online = [node for node in state.nodes if node.online and node.name != run.node]
     names = {node.name for node in online}
     waiting = holds.release(run, names)
-    datasets = cache(partial(run.shell.datasets, state))
+    guests = [guest for guest in state.guests if guest.node in names and guest.vmid in chosen]
+    guests = [guest for guest in guests if any(job.target == run.node for job in holds.jobs_of(run, guest))]
+    judged = with_evidence(run, {guest.vmid for guest in guests}, names if guests else ())
+    datasets = judged.replica_evidence.datasets
     # By this comment, the next run knows that the job exists.
     mark = f"replaces the copy on {run.node}"
     arriving: dict[str, list[Dataset]] = defaultdict(list)
     old_jobs, alone = [], []
-    for guest in (guest for guest in state.guests if guest.node in names and guest.vmid in chosen):
+    for guest in guests:
         jobs = holds.jobs_of(run, guest)
-        old = next((job for job in jobs if job.target == run.node), None)
-        if old is None:
+        old = next(job for job in jobs if job.target == run.node)
+        if guest.node not in datasets or judged.config(guest.vmid) is None:
+            run.result.failures.append(f"The disks of {guest.label} on {guest.node} cannot be read. Run this again.")
             continue
         old_jobs.append(old)
         if existing := [job for job in jobs if mark in (job.comment or "")]:
             waiting += existing
             continue
-        disks = [disk for disk in datasets(guest.node).values() if disk.owner == guest.vmid and disk.snapshots]
+        originals = (dataset_of(judged, disk.volid) for disk in replicated_disks(judged, guest.vmid))
+        disks = [datasets[guest.node][name] for name in originals if name in datasets[guest.node]]
         taken = {guest.node, *(job.target for job in run.state.jobs_of(guest.vmid))}
         free = [
             node.name
             for node in online
             if node.name not in taken and not node.cordon and node.name in (run.request.to or names)
-            # A dataset of the same name is somebody's data, and would make the job fail.
-            if all(disk.parent in datasets(node.name) and disk.name not in datasets(node.name) for disk in disks)
-            if not locked_roots((disk.name for disk in disks), datasets(node.name))
-            if not lacking_space([*arriving[node.name], *disks], datasets(node.name))
+            if _can_take(judged, replace(old, target=node.name), disks, arriving[node.name])
         ]
         if not free:
-            alone += [guest.label] if len(jobs) == 1 else []
+            others = (judge_replica(judged, job) for job in jobs if job is not old)
+            alone += [] if any(replica.proven for replica in others) else [guest.label]
             continue
         target = min(free, key=lambda name: sum(job.target == name for job in run.state.replication_jobs))
         arriving[target] += disks
@@ -75,5 +82,16 @@ def restore_redundancy(run: Recovery) -> list[ReplicationJob]:
         )
     if alone:
         run.result.warnings.append(f"No other node has the storage and the space for a replica of {few(alone)}.")
-    failed = holds.await_copies(run, waiting)
+    failed = await_copies(run, waiting)
     return [job for job in old_jobs if job.guest not in failed]
+
+
+def _can_take(state: ClusterState, job: ReplicationJob, disks: Sequence[Dataset], arriving: Sequence[Dataset]) -> bool:
+    """Return whether the target of a new job has the pools, the keys and the space, beside other new replicas."""
+    there = state.replica_evidence.datasets.get(job.target)
+    if there is None or any(disk.parent not in there for disk in disks):
+        return False
+    # A dataset of the same name is somebody's data, and would make the job fail.
+    if volumes_on_target(state, job) or judge_replica(state, job).locked_by:
+        return False
+    return not lacking_space([*arriving, *disks], there)

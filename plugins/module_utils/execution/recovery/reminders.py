@@ -8,12 +8,9 @@ from collections.abc import Collection
 
 from ...api.errors import Conflict
 from ...checks.left_behind import how_to_turn_on
-from ...model.left_behind import DATASET, FAILBACK, LIST_DATASETS, LeftBehind, kept_datasets, recorded
+from ...model.left_behind import DATASET, FAILBACK, LIST_DATASETS, MOST_REMINDERS, LeftBehind, kept_datasets, recorded
 from ...model.record import REMINDER, printable
 from .context import Recovery
-
-MOST = 500
-"""Entries that fit into the record beside other work. The audit finds more on the nodes."""
 
 
 def update_reminders(run: Recovery) -> None:
@@ -22,7 +19,7 @@ def update_reminders(run: Recovery) -> None:
         return
     record = run.session.insist(lambda: run.records.find(REMINDER))
     before = recorded([record] if record else [])
-    after = sorted({*_failbacks(run, before), *_datasets(run, before)}, reverse=True)[:MOST]
+    after = sorted({*_failbacks(run, before), *_datasets(run, before)}, reverse=True)[:MOST_REMINDERS]
     if set(after) == set(before):
         return
     flags = tuple(item.flag for item in after if item.flag.subject == printable(item.flag.subject))

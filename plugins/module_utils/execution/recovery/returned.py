@@ -25,6 +25,7 @@ from . import holds
 from .context import Recovery
 from .keys import with_loaded_keys
 from .receivers import WaitingReceivers
+from .replicas import await_copies
 from .reunion import reunite
 from .starts import Starter, owed_starts, run_inside, unsettled_starts
 
@@ -98,7 +99,7 @@ def _await_copies(run: Recovery, jobs: Sequence[ReplicationJob]) -> set[int]:
     awaited = awaited_jobs(run.record)
     earlier = [job for guest in run.state.guests for job in holds.jobs_of(run, guest) if job.id in awaited]
     reachable = [job for job in earlier if not run.state.offline & {job.source, job.target}]
-    failed = holds.await_copies(run, {job.id: job for job in (*reachable, *jobs)}.values())
+    failed = await_copies(run, {job.id: job for job in (*reachable, *jobs)}.values())
     run.save(awaited={job.id for job in earlier if job.guest in failed})
     return failed
 

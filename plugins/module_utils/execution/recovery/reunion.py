@@ -125,8 +125,7 @@ def _move(run: Recovery, plans: Sequence[Rescue]) -> list[Rescue]:
         arrived.append(plan)
         run.result.changed = True
     places = {plan.guest.vmid: plan.target for plan in arrived}
-    guests = tuple(replace(guest, node=places.get(guest.vmid, guest.node)) for guest in run.state.guests)
-    run.state = replace(run.state, guests=guests)
+    run.note_moves(places)
     if arrived and not run.check:
         jobs = run.session.insist(partial(read.replication_jobs, run.session))
         run.state = replace(run.state, replication_jobs=jobs)

@@ -11,10 +11,11 @@ from functools import partial
 from ...api import read
 from ...api.errors import PermissionDenied, TaskFailed
 from ...model.cluster import Guest
+from ...model.datasets import locked_roots
 from ...model.guest_config import config_path
 from ...model.record import RecordedGuest
 from ...model.recovery import taken_from_ha
-from ...planning.recovery.datasets import locked_roots
+from ...model.replica_failure import load_key_command
 from ...planning.recovery.plan import Casualty, dataset_name
 from ...work.engine import Group, drive, wait
 from ...work.report import Row
@@ -89,7 +90,7 @@ class Starter:
         locked = set()
         for item in at_home:
             if roots := locked_roots((dataset_name(run.state, disk) for disk in item.config.disks), datasets):
-                commands = " && ".join(f"zfs load-key {root}" for root in roots)
+                commands = load_key_command(roots)
                 run.result.of(item.guest).fail(f"its key is not loaded (run on {run.node}: {commands})")
                 locked.add(item.guest.vmid)
         return [item for item in items if item.guest.vmid not in locked]

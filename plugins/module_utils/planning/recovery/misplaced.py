@@ -11,11 +11,12 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 
 from ...model.cluster import Guest
+from ...model.datasets import Dataset, newest_common
 from ...model.quantity import joined
 from ...model.record import utc
 from ...model.recovery import command
+from ...model.replica_failure import load_key_command
 from ...model.state import ClusterState
-from .datasets import Dataset, newest_common
 from .plan import Casualty, Rescue, RescuePolicy
 from .set_back import set_back
 
@@ -127,7 +128,7 @@ def choose_holder(
     if best.has_own_data and len(rivals) > 1:
         return blocked(f"it is unknown whether {' or '.join(rivals)} has its newest disks (name one: to={rivals[0]})")
     if best.locked:
-        commands = " && ".join(f"zfs load-key {root}" for root in best.locked)
+        commands = load_key_command(best.locked)
         return blocked(f"the key of its disks on {best.node} is not loaded (run on {best.node}: {commands})")
     plan = Rescue(item=item, state="planned", target=best.node)
     is_original = not best.is_target or best.node == returned or (best.has_own_data and _are_aligned(best))

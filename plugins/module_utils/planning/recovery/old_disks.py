@@ -6,7 +6,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
-from .datasets import Dataset, DatasetSnapshot
+from ...model.datasets import Dataset, DatasetSnapshot
 
 CLOUDINIT_MOST = 16 * 2**20
 """Bytes. A cloud-init drive has 4 MiB, and takes more on raidz."""

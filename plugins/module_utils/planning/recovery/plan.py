@@ -8,22 +8,24 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from ...model.cluster import Guest, Node
+from ...model.datasets import Dataset, DatasetSnapshot, NodeDatasets, PoolRoom, locked_roots, newest_common
 from ...model.disk import Disk, DiskKind
 from ...model.guest_config import GuestConfig, guest_config, values_at_start
 from ...model.placement import Placement, PlacementRule
 from ...model.propstring import natural, properties, whole
 from ...model.quantity import gib, joined, several
 from ...model.recovery import KIND
+from ...model.replica import Replica, dataset_of, judge_replica
+from ...model.replica_evidence import ReplicaEvidence
+from ...model.replication import ReplicationJob
 from ...model.schedule import DEFAULT
 from ...model.state import ClusterState
-from ...model.storage_types import ZFS
 from ...model.thresholds import Thresholds
 from ..failover.copies import Starts
 from ..failover.drill import LAST
 from ..placement.capacity import Ledger, ResourceNeed
 from ..replication.replica_set import effective
 from .age import why_too_old
-from .datasets import Dataset, DatasetSnapshot, NodeDatasets, PoolRoom, locked_roots, newest_common
 from .set_back import SetBack, set_back
 
 RISKS = ("missing-disk", "missing-device", "mixed-times", "no-room", "may-not-start", "moved-away", "placement")
@@ -138,10 +140,7 @@ def _need(item: Casualty) -> ResourceNeed:
 
 def dataset_name(state: ClusterState, disk: Disk) -> str:
     """Return the dataset of a disk on local ZFS, otherwise nothing."""
-    storage = state.storage(disk.storage or "")
-    if storage is None or storage.type != ZFS or storage.shared:
-        return ""
-    return f"{storage.where}/{disk.volid.partition(':')[2].rpartition('/')[2]}"
+    return dataset_of(state, disk.volid)
 
 
 def is_shared(state: ClusterState, disk: Disk) -> bool:
@@ -151,19 +150,26 @@ def is_shared(state: ClusterState, disk: Disk) -> bool:
 
 @dataclass(slots=True, kw_only=True)
 class RescuePlanner:
-    """:ivar datasets: of the surviving nodes. :ivar unread: why those of a node could not be read."""
+    """:ivar datasets: of the surviving nodes. :ivar unread: why those of a node could not be read.
+
+    :ivar unused_clones: by node, those that the operator may be told to destroy.
+    """
 
     state: ClusterState
     datasets: Mapping[str, NodeDatasets]
     unread: Mapping[str, str] = field(default_factory=dict)
+    unused_clones: Mapping[str, frozenset[str]] = field(default_factory=dict)
     policy: RescuePolicy = field(default_factory=RescuePolicy)
     died_at: int | None = None
     rooms: dict[str, PoolRoom] = field(default_factory=dict, init=False)
     _targets: dict[int, str] = field(default_factory=dict, init=False)
+    _judged: ClusterState = field(init=False)
 
     def plan(self, casualties: Iterable[Casualty], chosen: frozenset[int]) -> list[Rescue]:
         """Return the plans in the order of their start. Those that start first get memory first."""
         items = [self._with_doubt(item) for item in casualties]
+        configs, evidence = tuple(item.config for item in items), ReplicaEvidence(datasets=self.datasets)
+        self._judged = replace(self.state, guest_configs=configs, replica_evidence=evidence)
         starts = Starts(replace(self.state, guest_configs=tuple(self._portable(item.config) for item in items)))
         ledger = replace(Ledger.of(self.state, Thresholds()), relaxed=True)
         found = []
@@ -297,8 +303,7 @@ class RescuePlanner:
         """Return what the guest would have on a node; None if that is no system to start."""
         state, there, config = self.state, self.datasets.get(node, {}), item.config
         local = [disk for disk in data if not is_shared(state, disk)]
-        found = {disk.key: there.get(dataset_name(state, disk)) for disk in local if copied and disk.replicable}
-        held = {key: dataset for key, dataset in found.items() if dataset and newest_common([dataset])}
+        held = self._copies(item, node, local) if copied and node in self.datasets else {}
         snapshot = newest_common(list(held.values())) if held else None
         if held and snapshot is None:
             # The interrupted run was the first for a new disk. The older disks are complete without it.
@@ -328,6 +333,21 @@ class RescuePlanner:
             create=tuple(name for name in drives if name and name not in there),
         )
 
+    def _replica(self, item: Casualty, node: str) -> Replica:
+        """The jobs may lead to the node or come from it, and their state has died with the guest's node."""
+        guest = item.guest
+        return judge_replica(self._judged, ReplicationJob("", guest.vmid, source=guest.node, target=node, seen=False))
+
+    def _copies(self, item: Casualty, node: str, disks: Sequence[Disk]) -> dict[str, Dataset]:
+        """Return the datasets of those disks that the replica on a node has, by key."""
+        replica, found = self._replica(item, node), {}
+        for disk in disks:
+            dataset = self.datasets[node].get(dataset_name(self.state, disk))
+            # The verdict leaves out the saved memory of a VM, which needs a snapshot like any disk.
+            if dataset and dataset.replicated_at and item.config.replicates(disk) and replica.has(disk):
+                found[disk.key] = dataset
+        return found
+
     def _missing_devices(self, config: GuestConfig, node: str) -> Iterator[str]:
         """The address of a device means another one on another node. Paths such as /dev/net/tun mean the same."""
         for device in config.devices:
@@ -341,11 +361,14 @@ class RescuePlanner:
                 yield f"{text} (to recover it anyway: accept={risk})"
         if offer.too_old and offer.guest.vmid not in self.policy.old_copy:
             yield f"{offer.too_old} (to start from it anyway: accept_old_copy={offer.guest.vmid})"
-        yield from filter(None, (step.obstacle(offer.target) for step in offer.steps))
+        unused = self.unused_clones.get(offer.target, frozenset())
+        yield from filter(None, (step.obstacle(offer.target, unused) for step in offer.steps))
         used = (disk for disk in offer.item.config.disks if disk.key not in offer.missing)
         names = [dataset_name(self.state, disk) for disk in used if disk.kind is not DiskKind.UNUSED]
-        for root in locked_roots(names, self.datasets.get(offer.target, {})):
-            yield f"the key of {root} is not loaded (run on {offer.target}: zfs load-key {root})"
+        # Besides the replica, a cloud-init drive needs its key.
+        roots = locked_roots(names, self.datasets.get(offer.target, {}))
+        if roots:
+            yield replace(self._replica(offer.item, offer.target), locked_by=tuple(roots)).key_problem
         if lack := self._room(offer.target).lacking((name, CLOUDINIT_BYTES) for name in offer.create):
             yield f"{offer.target} lacks {gib(lack)} for its cloud-init drive (free that space)"
         if lack := self._room(offer.target).lacking(step.need for step in offer.keep):

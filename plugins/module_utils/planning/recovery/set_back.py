@@ -5,10 +5,10 @@
 from __future__ import annotations
 
 import shlex
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 
-from .datasets import Dataset, DatasetSnapshot, NodeDatasets, SpaceNeed, unpin_commands
+from ...model.datasets import Dataset, DatasetSnapshot, NodeDatasets, SpaceNeed, unpin_commands
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -60,10 +60,16 @@ class SetBack:
             return None
         return self.copy.name if self.copy else self.disk.kept_name(now)
 
-    def obstacle(self, node: str) -> str:
-        """Return why the disk cannot be set back; empty if it can."""
+    def obstacle(self, node: str, unused: Collection[str] = ()) -> str:
+        """Return why the disk cannot be set back; empty if it can. :param unused: clones that may be destroyed."""
         if not self.pinned:
             return ""
+        needed = [name for item in self.pinned for name in item.clones if name not in unused]
+        if needed:
+            return (
+                f"{self.disk.name} on {node} cannot be set back, because of its clone {needed[0]}, which may be in use"
+                " (remove that with whatever has made it)"
+            )
         first = self.pinned[0]
         what = f"the clone {first.clones[0]}" if first.clones else "a hold"
         return (

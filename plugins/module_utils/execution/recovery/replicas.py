@@ -1,0 +1,99 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The verdicts on replicas during a recovery, and the wait for the jobs that have to make a copy."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+
+from ...api import read
+from ...api.errors import Lost
+from ...api.replication_log import read_failure
+from ...model.quantity import few
+from ...model.replica import Replica, judge_replica
+from ...model.replica_evidence import ReplicaEvidence
+from ...model.replication import ReplicationJob
+from ...model.state import ClusterState
+from ...work.engine import wait
+from ..replication.runs import POLL, AwaitedRun, RunOutcome
+from .context import Recovery
+
+
+def with_evidence(run: Recovery, guests: Collection[int], nodes: Collection[str]) -> ClusterState:
+    """Return the cluster with the configurations of these guests, and the datasets of those nodes that answer."""
+    datasets = {}
+    for node in sorted(set(nodes) - run.state.offline):
+        with suppress(Lost):
+            datasets[node] = run.shell.datasets(run.state, node)
+    items = run.read_configs(filter(None, map(run.stored_guest, sorted(guests))))
+    configs = tuple(item.config for item in items)
+    return replace(run.state, guest_configs=configs, replica_evidence=ReplicaEvidence(datasets=datasets))
+
+
+def _judge(run: Recovery, jobs: Collection[ReplicationJob]) -> list[Replica]:
+    nodes = {name for job in jobs for name in (job.source, job.target)}
+    state = with_evidence(run, {job.guest for job in jobs}, nodes)
+    return [judge_replica(state, job) for job in jobs]
+
+
+def _is_good(replica: Replica) -> bool:
+    """The old disks of a returned node can look like a copy, before the job has shown that it works."""
+    return replica.presumed and not replica.broken and bool(replica.job.last_sync)
+
+
+def await_copies(run: Recovery, jobs: Iterable[ReplicationJob]) -> set[int]:
+    """Run those of the jobs that have no good copy yet. Return the guests for which that failed."""
+    if run.check:
+        return set()
+    session, failed = run.session, set[int]()
+    current = [job for job in _as_reported(run, list(jobs)) if not job.disabled]
+    waiting = {replica.job.id: replica.job for replica in _judge(run, current) if not _is_good(replica)}
+    runs = {job.id: AwaitedRun.next_of(job) for job in waiting.values()}
+    finished: list[ReplicationJob] = []
+
+    def give_up(job: ReplicationJob, why: str) -> None:
+        waiting.pop(job.id, None)
+        failed.add(job.guest)
+        run.result.failures.append(f"Replication job {job.id} to {job.target} {why}. Run this again to resume.")
+
+    def done() -> bool:
+        run.show(())
+        lost = {row["node"] for row in session.get("/nodes") if row.get("status") == "offline"}
+        for source in sorted({job.source for job in waiting.values()}):
+            states = {} if source in lost else {job.id: job for job in read.replication_on(session, source)}
+            for job in [job for job in waiting.values() if job.source == source]:
+                now = states.get(job.id)
+                if now is None or now.disabled or job.target in lost:
+                    give_up(job, "cannot finish, because a node went offline or the job was changed")
+                    continue
+                outcome = runs[job.id].advance(session, now)
+                if outcome is RunOutcome.FAILED:
+                    give_up(job, f"failed: {read_failure(session, now).with_cure}")
+                elif outcome is RunOutcome.SUCCEEDED:
+                    del waiting[job.id]
+                    finished.append(now)
+        return not waiting
+
+    until = session.clock.monotonic() + run.request.timeout if run.request.timeout else None
+    if waiting and not wait(done, session.clock, until, POLL, lambda: f"replication ({few(sorted(waiting))})"):
+        for job in list(waiting.values()):
+            give_up(job, "has not finished in time, and goes on")
+    # A run that ends between the looks at its two nodes leaves them without a common snapshot.
+    doubtful = [replica.job for replica in _judge(run, finished) if not _is_good(replica)]
+    for replica in _judge(run, doubtful):
+        if not _is_good(replica):
+            problems = "; ".join(filter(None, (*replica.disk_problems, replica.key_problem)))
+            give_up(replica.job, f"has run, but its copy cannot be used: {problems or 'it is not complete'}")
+    return failed
+
+
+def _as_reported(run: Recovery, jobs: Collection[ReplicationJob]) -> list[ReplicationJob]:
+    """Return the jobs with their state, which only the nodes of their guests know."""
+    ids, found = {job.id for job in jobs}, []
+    for source in sorted({job.source for job in jobs}):
+        reported = run.session.insist(partial(read.replication_on, run.session, source))
+        found += [job for job in reported if job.id in ids]
+    return found
