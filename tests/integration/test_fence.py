@@ -135,7 +135,7 @@ def test_the_playbook_fences_the_right_node_only_and_status_sees_what_is_kept(tm
         assert right.code == 0 and "The power of pve1 was cut." in right and "booted on pve2" in right
         control("power-on", 200)
         assert run_playbook("recover_node", node="pve1", state="returned").code == 0
-        command = re.search(r"has kept; .*: (zfs destroy -r [\w/-]+)", run_playbook("status").text)[1]
+        command = re.search(r"has set aside; .*: (zfs destroy -r [\w/-]+)", run_playbook("status").text)[1]
         assert command.split()[-1] in run_playbook("audit")
         assert lab.control("POST", "/shell", {"node": "pve1", "argv": command.split()})["exit"] == 0
         assert "kept" not in run_playbook("status").text.replace(str(tmp_path), "")
