@@ -43,10 +43,12 @@ STEPS = {
     ),
     "cancel": Step(
         what="Cancel a migration or the move of a disk",
-        by="migrate drain upgrade_step move_disk apply",
+        by="migrate drain upgrade_step move_disk apply node_maintenance",
         proof="It exceeds ``max_pause``, or its timeout with ``on_timeout: cancel``, or it hangs because its target is"
-        " offline. ``follow`` cancels nothing, and the move of a disk is only cancelled by the run that started it.",
+        " offline, or it is live and other guests have died of such moves."
+        " ``follow`` cancels nothing, and the move of a disk is only cancelled by the run that started it.",
         places=(
+            "execution/move/follow.py:_cancel_for_danger cancel",
             "execution/move/follow.py:_cancel_for_pause cancel",
             "execution/move/outcome.py:_cancel cancel",
             "execution/storage/move_disk.py:_cancel cancel",
@@ -282,6 +284,7 @@ HARMLESS = {
         "execution/packages/selection.py:verify install",
         "execution/upgrade/effect.py:old_services restart",
         "execution/upgrade/service.py:_onboot_command unlock",
+        "model/closing.py:command stop unlock",
         "model/datasets.py:unpin_commands destroy",
         "model/streams.py:end_command kill",
         "model/unused.py:delete_command destroy",

@@ -8,7 +8,8 @@ A fault is described by a mapping, in a cluster file (``faults:``) or through th
   ``{latency: seconds}``, ``{cut: before}``, ``{cut: after}`` (the request was or was not carried out), ``hang``,
   ``drip`` (a byte a second, for ever), ``{body: text}`` (whatever that is);
 * tasks: ``{task: qmigrate, vmid: 100, phase: memory, effect: …}`` with effect ``{fail: text}``, ``kill``,
-  ``{warnings: n}``, ``leave-lock``, ``leave-target-disk``, ``lose-source`` (an ESXi host vanishes during an import);
+  ``{warnings: n}``, ``leave-lock``, ``leave-target-disk``, ``lose-source`` (an ESXi host vanishes during an import),
+  ``crash`` (the QEMU on the target of a live migration dies at the switch);
 * the shell of a node: ``{shell: apt-get .*upgrade, node: pve3, effect: {fail: text}}`` with a regular expression;
 * HA: ``{ha: never-acts, sid: "vm:100"}``, or ``ha:`` ``lrm-fails``, ``drop``, ``{delay: [least, most]}`` (seconds).
 
@@ -23,7 +24,7 @@ from dataclasses import dataclass
 from typing import Any
 
 PHASES = ("prepare", "disks", "memory", "switchover", "cleanup", "shutdown", "start")
-_AT_THE_END = frozenset({"warnings", "leave-lock", "leave-target-disk"})
+_USUAL_PHASE = {"warnings": "cleanup", "leave-lock": "cleanup", "leave-target-disk": "cleanup", "crash": "switchover"}
 
 
 class BadFault(ValueError):
@@ -35,7 +36,8 @@ class Effect:
     """What happens.
 
     :ivar kind: ``status``, ``latency``, ``cut``, ``hang``, ``drip``, ``body``; ``fail``, ``kill``, ``warnings``,
-        ``leave-lock``, ``leave-target-disk``, ``lose-source``; ``never-acts``, ``lrm-fails``, ``drop``, ``delay``.
+        ``leave-lock``, ``leave-target-disk``, ``lose-source``, ``crash``; ``never-acts``, ``lrm-fails``, ``drop``,
+        ``delay``.
     :ivar text: reason, error line, or ``before``/``after``. :ivar number: status, seconds or count.
     """
 
@@ -117,7 +119,7 @@ class Faults:
         for fault in self._faults:
             if fault.domain != "task" or fault.match["task"] != type:
                 continue
-            default = "cleanup" if fault.effect.kind in _AT_THE_END else phase
+            default = _USUAL_PHASE.get(fault.effect.kind, phase)
             if fault.match.get("phase", default) != phase or str(fault.match.get("vmid", vmid)) != str(vmid):
                 continue
             if fault.fires():
@@ -216,7 +218,7 @@ def _task(description: Mapping[str, Any]) -> tuple[str, Effect, dict[str, Any]]:
 
 def _task_effect(effect: Any) -> Effect:
     match effect:
-        case "kill" | "leave-lock" | "leave-target-disk" | "lose-source":
+        case "kill" | "leave-lock" | "leave-target-disk" | "lose-source" | "crash":
             return Effect(effect)
         case "fail":
             return Effect("fail", "fault injected")
@@ -225,7 +227,7 @@ def _task_effect(effect: Any) -> Effect:
         case {"warnings": int() as count} if count > 0 and len(effect) == 1:
             return Effect("warnings", number=count)
     raise BadFault(
-        "The effect of a task fault is {fail: text}, kill, {warnings: n}, leave-lock, leave-target-disk or "
+        "The effect of a task fault is {fail: text}, kill, crash, {warnings: n}, leave-lock, leave-target-disk or "
         f"lose-source, not {effect!r}."
     )
 

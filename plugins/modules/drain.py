@@ -220,7 +220,8 @@ moves:
       C(ran) is whether the guest worked when its move began.
     - C(node), C(status) and C(lock) are those at the end of the run, at the Unix time C(seen_at). C(status) is
       V(unknown) if the node does not answer. The task fails if a guest that ran is off, halted or unknown then, unless
-      a user has stopped or paused it.
+      a user has stopped or paused it. C(harm) is a sentence about a guest that has died of its move or after it.
+    - C(qemu) is the version of QEMU on the target of a live move.
   returned: success
   type: list
   elements: dict
@@ -287,6 +288,15 @@ misses:
   type: list
   elements: dict
   sample: [{"vmid": 104, "name": "billing-db", "source": "pve1", "target": "pve3", "why": "vmbr7 is missing there"}]
+casualties:
+  description:
+    - Guests that ran before, and are down at the end or were restarted by HA after their live move.
+    - C(command) starts the guest, on its C(node). The task fails then, so look for this in C(failure).
+  returned: success
+  type: list
+  elements: dict
+  version_added: 1.3.0
+  sample: [{vmid: 104, name: billing-db, node: pve3, status: stopped, restarted: false, command: qm start 104}]
 maintenance:
   description: IDs of guests that leave when the node enters maintenance mode.
   returned: success

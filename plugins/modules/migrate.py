@@ -254,6 +254,7 @@ failure:
       sample: running
     lock: {description: A lock that is still set., type: str, sample: null}
     leftovers: {description: Volumes left behind., type: list, elements: str, sample: []}
+    died: {description: The VM has not survived its live move., type: bool, sample: true}
     task:
       description: UPID of the task that failed.
       type: str

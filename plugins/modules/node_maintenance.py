@@ -16,6 +16,9 @@ description:
   - Proxmox VE only accepts the request. This module waits until no active service is left on the node.
   - When the node leaves maintenance mode, the services that it moved away come back, and the module waits for them.
     Guests that were moved by L(pve.mobility.drain,pve.mobility.drain) stay where they are.
+  - It follows each of these moves. If a move fails three times with the same cause, or two VMs die of their live moves,
+    the task fails with the cause. It then takes its own switch back, because only that ends the attempts of the HA
+    manager, which keep a container off.
   - Guests that are not under HA and stopped services stay on the node.
   - The API can change maintenance mode if an API host runs pve-manager 9.2.33 or newer. If none does, C(ha-manager) is
     run as root on the host of the task, which must be a node of the cluster. Use C(delegate_to) for that. Ansible does
@@ -24,6 +27,7 @@ notes:
   - Without O(api_host), it runs C(pvesh) and C(ha-manager) on the host of the task, and needs no packages there.
   - If no guest is under HA, nothing is changed.
   - "Privileges: C(Sys.Audit) and C(Sys.Modify) on C(/)."
+  - To follow the moves, it needs C(VM.Audit) on the guests and C(Sys.Audit) on the nodes.
 extends_documentation_fragment:
   - pve.mobility.api
   - pve.mobility.attributes
@@ -42,8 +46,7 @@ options:
     default: true
   timeout:
     description:
-      - Seconds to wait; V(0) means forever. If a service cannot move, the HA manager keeps trying and does not report
-        it. The error message then lists these services.
+      - Seconds to wait; V(0) means forever. The error message lists the services that have not left.
     type: str
     default: 30m
 seealso:
@@ -92,6 +95,20 @@ to_return:
   type: list
   elements: str
   sample: ["vm:111"]
+moves:
+  description: The moves that the HA manager has made, as in the result of M(pve.mobility.drain).
+  returned: success
+  type: list
+  elements: dict
+  version_added: 1.3.0
+  sample: [{vmid: 111, name: dns, source: pve1, target: pve2, state: moved, downtime_ms: 64, attempts: 1}]
+casualties:
+  description: Guests that ran before and are down or were restarted, as in the result of M(pve.mobility.drain).
+  returned: success
+  type: list
+  elements: dict
+  version_added: 1.3.0
+  sample: []
 duration_s:
   description: How long it took in seconds.
   returned: success
@@ -108,12 +125,29 @@ failure:
       type: list
       elements: dict
       sample: [{"sid": "vm:104", "state": "migrate", "target": "pve2"}]
+    moves:
+      description: As RV(moves). The row of a move that keeps failing has its cause in C(msg).
+      returned: when a move has failed, or the time was up
+      type: list
+      elements: dict
+      sample: [{vmid: 111, name: dns, state: failed, attempts: 3, msg: no route to host}]
+    casualties:
+      description: As RV(casualties).
+      returned: when a move has failed
+      type: list
+      elements: dict
+      sample: []
+    switched:
+      description: Whether the node is in the requested state all the same.
+      returned: when a move has failed
+      type: bool
+      sample: false
 """
 
 from typing import Any
 
-from ..module_utils.execution.node.maintenance import MaintenanceRequest
-from ..module_utils.execution.node.maintenance import run as switch
+from ..module_utils.execution.moving.maintenance import MaintenanceRequest
+from ..module_utils.execution.moving.maintenance import run as switch
 from ..module_utils.execution.node.shell import Shell
 from ..module_utils.model.errors import Invalid
 from ..module_utils.surface import Call, main, spec
@@ -134,7 +168,7 @@ def work(call: Call, shell: Shell | None = None) -> dict[str, Any]:
     request = MaintenanceRequest(
         node, active=params["state"] == "active", wait=params["wait"], timeout=params["timeout"]
     )
-    return switch(call.session, request, shell, call.check)
+    return switch(call.session, request, shell, call.check, call.report)
 
 
 if __name__ == "__main__":

@@ -18,7 +18,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
     TimedOut,
 )
 from ansible_collections.pve.mobility.plugins.module_utils.api.session import Session
-from ansible_collections.pve.mobility.plugins.module_utils.execution.node.maintenance import MaintenanceRequest, run
+from ansible_collections.pve.mobility.plugins.module_utils.execution.moving.maintenance import MaintenanceRequest, run
 from pve_lab.control import Control
 from tests.conformance.client import Lab
 from tests.integration.inprocess import LabSession
@@ -137,9 +137,9 @@ def test_a_request_that_is_still_queued_counts() -> None:
 
 def test_a_service_that_cannot_move_is_named_when_the_time_is_up() -> None:
     lab = start(faults=[{"task": "qmigrate", "vmid": 100, "effect": {"fail": "no luck"}}])
-    for changed in (True, False):
+    for changed, timeout in ((True, 20), (False, 5)):
         with pytest.raises(TimedOut) as error:
-            switch(lab, True, timeout=120)
+            switch(lab, True, timeout=timeout)
         assert ": vm:100" in error.value.message
         assert [row["sid"] for row in error.value.details["services"]] == ["vm:100"]
         assert error.value.details["changed"] is changed

@@ -94,8 +94,8 @@ def test_a_guest_that_ha_starts_again_is_not_said_to_have_moved_unharmed() -> No
     def taken() -> bool:
         return lab.cluster.ha.status.services["vm:130"].state == "migrate"
 
-    result = migrate(lab, "pve2", power_cut(lab, taken))
-    assert result["node"] == "pve2" and ["its memory is lost" in text for text in result["warnings"]] == [True]
+    with pytest.raises(TaskFailed, match=r"its memory is lost\. The guest is on pve2 and runs"):
+        migrate(lab, "pve2", power_cut(lab, taken))
 
 
 def test_a_migration_that_hangs_is_not_waited_for() -> None:

@@ -4,17 +4,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from ..model.closing import down_state
 from ..model.cluster import Guest
 from ..model.condition import Condition
 from ..model.move import MoveFacts
+from ..model.quantity import few
 from .finding import Finding, Kind, Severity, finding
 
 STRANDED = Kind("guest-stranded", Severity.BLOCK)
 PAUSED = Kind("guest-paused", Severity.WARN, "resume it and shut it down, or move it live, which keeps it paused")
+LIVE_MOVES_KILL = "live-moves-kill"
+MOST_DEATHS = 2
+"""VMs that may die of their live moves in one run. The first death may be the fault of its target."""
 
 
 def condition(move: MoveFacts) -> Iterator[Finding]:
@@ -84,4 +88,14 @@ def failed_after_move(guest: Guest) -> Finding:
         guest=guest.vmid,
         node=guest.node,
         status=guest.status,
+    )
+
+
+def live_moves_kill(dead: Sequence[str]) -> Finding:
+    """Return why a run makes no more live moves. :param dead: the labels of the VMs."""
+    return finding(
+        Severity.BLOCK,
+        LIVE_MOVES_KILL,
+        f"live moves have killed {few(dead)}",
+        f"find the cause in the journals of their targets, or go on with accept={LIVE_MOVES_KILL}",
     )

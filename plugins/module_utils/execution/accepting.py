@@ -8,6 +8,7 @@ import inspect
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, TypeVar
 
+from ..checks.condition import LIVE_MOVES_KILL
 from ..model.errors import Invalid
 from ..model.meant import meant
 from ..model.unknown import Unknown
@@ -37,7 +38,7 @@ def accepted(options: Mapping[str, Any], known: Iterable[str]) -> frozenset[str]
     :param known: ids of all findings that there can be. :raises Invalid: none of them is called that.
     """
     found = frozenset(str(name).strip() for name in options.get("accept") or ())
-    ids = set(known)
+    ids = {*known, LIVE_MOVES_KILL}
     for name in sorted(found - ids):
         raise Invalid(
             f"accept: unknown finding {name}. Use an ID from the result or from the list of findings in the"

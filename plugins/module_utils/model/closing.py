@@ -12,14 +12,19 @@ from typing import Any
 from .cluster import Guest
 from .codec import plain
 from .condition import Condition
+from .grouped import grouped
 from .ha import MOVING
 from .protection import RUNNING, Loss
-from .quantity import count
+from .quantity import few
 
 PAUSED_ON_REQUEST = frozenset({"paused", "suspended"})
 """QEMU has other words for a VM that has halted by itself, such as ``io-error``."""
 HALTED_IN_BACKUP = frozenset({"stopped", "prelaunch", "paused"})
-_STOPPED_IN_HA = frozenset({"stopped", "request_stop", "disabled"})
+_START_IN_UPID = 4
+MOST_NAMED = 20
+"""Guests in one message. The result lists all."""
+_RESUMABLE = frozenset({"paused", "io-error"})
+STOPPED_IN_HA = frozenset({"stopped", "request_stop", "disabled"})
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,12 +34,23 @@ class GuestStart:
     :ivar ran: it worked, and has to work at the end.
     :ivar targets: it has to be on one of these nodes; empty for any.
     :ivar arrived: its move was seen to end well. Only a request can have paused it since.
+    :ivar moved_live_at: Unix time at which the live move of a VM under HA began; 0 for other guests.
+    :ivar move_failed: its move was seen to fail, so HA is about to start it again if it is off.
     """
 
     guest: Guest
     ran: bool
     targets: tuple[str, ...] = ()
     arrived: bool = True
+    moved_live_at: int = 0
+    move_failed: bool = False
+
+
+def moved_live_at(row: Mapping[str, Any]) -> int:
+    """Return :attr:`GuestStart.moved_live_at` for the result of a move. Only HA starts a VM again by itself."""
+    if row.get("mode") != "online" or not row.get("ha") or not row.get("task"):
+        return 0
+    return int(str(row["task"]).split(":")[_START_IN_UPID], 16)
 
 
 class End(enum.Enum):
@@ -43,6 +59,8 @@ class End(enum.Enum):
     """A person or other work has stopped, paused or deleted it. That is no failure of the run."""
     ELSEWHERE = "elsewhere"
     DOWN = "down"
+    RESTARTED = "restarted"
+    """It runs, but only because HA has started it again: it has lost its memory."""
     UNKNOWN = "unknown"
 
 
@@ -73,6 +91,30 @@ class GuestEnd:
     def lost(self) -> list[Loss]:
         return [Loss(self.guest.vmid, RUNNING, self.sentence)] if self.end is End.DOWN else []
 
+    @property
+    def command(self) -> str:
+        """Return what starts a guest that is down, to be run on its node. HA starts its own guests."""
+        guest = self.guest
+        if self.end is not End.DOWN:
+            return ""
+        if guest.hastate == "error":
+            return f"ha-manager set {guest.sid} --state disabled; ha-manager set {guest.sid} --state started"
+        tool = "pct" if guest.type == "lxc" else "qm"
+        if guest.running:
+            return (
+                f"{tool} resume {guest.vmid}"
+                if guest.status in _RESUMABLE
+                else f"{tool} stop {guest.vmid}; {tool} start {guest.vmid}"
+            )
+        unlock = f"{tool} unlock {guest.vmid}; " if guest.lock == "migrate" else ""
+        return f"{unlock}{tool} start {guest.vmid}"
+
+    def as_casualty(self) -> dict[str, Any]:
+        """Return its row in ``casualties`` of a result."""
+        guest = self.guest
+        row = {"vmid": guest.vmid, "name": guest.name, "node": guest.node, "status": guest.status}
+        return row | {"restarted": self.end is End.RESTARTED, "command": self.command}
+
     def added_to(self, row: Mapping[str, Any]) -> dict[str, Any]:
         """Return the result for this guest with what was seen at the end."""
         warnings = [f"{self.sentence}."] if self.end is End.BY_OTHERS else []
@@ -100,6 +142,7 @@ class ClosingLook:
     :ivar problem: why not even the list of guests could be read.
     :ivar in_backup: guests that a backup has halted, and will start again.
     :ivar maybe_in_backup: halted guests with the lock of a backup whose log could not be read.
+    :ivar restarted: VMs that HA has started anew since their live move began.
     """
 
     guests: Mapping[int, Guest]
@@ -108,6 +151,7 @@ class ClosingLook:
     problem: str = ""
     in_backup: Container[int] = ()
     maybe_in_backup: Container[int] = ()
+    restarted: Container[int] = ()
 
     def facts(self, vmid: int) -> dict[str, Any]:
         """Return what each row of a result says about its guest now."""
@@ -135,6 +179,8 @@ class ClosingLook:
         why = self._doing_of_others(start, guest) if halted else ""
         if halted and not why:
             return End.DOWN, f"{guest.label} ran before, and is {down_state(guest)} on {guest.node}"
+        if guest.vmid in self.restarted and not halted:
+            return End.RESTARTED, f"{guest.label} died after its live move, and HA has restarted it on {guest.node}"
         if start.targets and guest.node not in start.targets:
             return End.ELSEWHERE, (
                 f"{guest.label} was on {start.targets[0]}, and was then moved to {guest.node} by HA or by someone else"
@@ -155,7 +201,7 @@ class ClosingLook:
             return ""
         if guest.managed:
             # The HA manager stops guests with tasks too, also for a move.
-            return "somebody has told HA to stop it" if guest.hastate in _STOPPED_IN_HA else ""
+            return "somebody has told HA to stop it" if guest.hastate in STOPPED_IN_HA else ""
         return f"{user} has stopped it" if user else ""
 
 
@@ -170,11 +216,33 @@ def failure_of(ends: Iterable[GuestEnd]) -> str:
     failed = [end for end in ends if end.failed]
     if not failed:
         return ""
-    more = f" {count(len(failed) - 1, 'more guest')} failed too." if failed[1:] else ""
-    remedy = f"Find the cause on {failed[0].guest.node}, and see pve.mobility.status."
-    if failed[0].end is End.ELSEWHERE:
+    first, *others = failed
+    more = f" {few([_in_short(end) for end in others], MOST_NAMED)} failed too." if others else ""
+    remedy = f"Find the cause on {first.guest.node}, and see pve.mobility.status."
+    if first.end is End.ELSEWHERE:
         remedy = "Turn off ha-auto-rebalance for it, or give it an HA rule, and run this again."
-    return f"{failed[0].sentence}.{more} {remedy}"
+    return f"{first.sentence}.{more} {remedy}{how_to_start(failed)}"
+
+
+def casualties_of(ends: Iterable[GuestEnd]) -> list[GuestEnd]:
+    """Return the guests that are down, or that were restarted."""
+    return [end for end in ends if end.end in (End.DOWN, End.RESTARTED)]
+
+
+def how_to_start(ends: Iterable[GuestEnd]) -> str:
+    """Return a sentence for each node with the commands that start its guests, each after a blank."""
+    down = [end for end in ends if end.command][:MOST_NAMED]
+    by_node = grouped((end.guest.node, end) for end in down)
+    return "".join(
+        f" To start {few([end.guest.label for end in there], MOST_NAMED)}, run on {node}:"
+        f" {'; '.join(end.command for end in there)}."
+        for node, there in by_node.items()
+    )
+
+
+def _in_short(end: GuestEnd) -> str:
+    state = down_state(end.guest) if end.end is End.DOWN else end.end.value
+    return f"{end.guest.label} ({state}, on {end.guest.node})"
 
 
 def down_state(guest: Guest) -> str:

@@ -28,6 +28,7 @@ class Maintenance:
         ``maintenance``, ``unknown``, ``fence`` or ``gone``. :ivar mode: of the local resource manager.
     :ivar services: on the node. :ivar arriving: services on their way to it. :ivar to_return: services that maintenance
         mode has moved away, and that come back when it ends. :ivar disarmed: how HA is disarmed, if it is.
+    :ivar elsewhere: the services of all other nodes.
     :ivar queued: the manager has yet to read a request. Older nodes than 9.2.33 do not report it.
     """
 
@@ -42,6 +43,7 @@ class Maintenance:
     to_return: tuple[str, ...] = ()
     disarmed: str | None = None
     queued: bool = False
+    elsewhere: tuple[Service, ...] = ()
 
     @property
     def switched_on(self) -> bool:
@@ -52,6 +54,12 @@ class Maintenance:
     def leaving(self) -> tuple[Service, ...]:
         """Services that have yet to leave, or to arrive elsewhere."""
         return tuple(item for item in self.services if item.state not in AT_REST)
+
+    @property
+    def moving(self) -> tuple[Service, ...]:
+        """Services that are on their way from the node, or to it."""
+        from_here = [item for item in self.services if item.state in MOVING and item.target]
+        return (*from_here, *(item for item in self.elsewhere if item.sid in self.arriving))
 
     @property
     def entered(self) -> bool:
@@ -96,6 +104,7 @@ def maintenance(answer: Mapping[str, Any], node: str, rows: Iterable[Mapping[str
             for sid, row in sorted((manager.get("service_status") or {}).items())
             if row.get("maintenance_node") == node and row.get("node") != node
         ),
+        elsewhere=tuple(elsewhere),
         disarmed=status.disarm_mode,
         queued=any(row.get("id") == f"lrm:{node}" and truth(row.get("maintenance-request-queued")) for row in rows),
     )

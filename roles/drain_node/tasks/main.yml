@@ -101,12 +101,14 @@
             node: "{{ drain_node_name }}"
             state: inactive
           delegate_to: "{{ drain_node_delegate }}"
+          # The guests that have left would move once more, and a live move has just killed one.
+          when: not drain_node_switched.failure.switched | default(false)
 
         - name: Report the cause
           ansible.builtin.fail:
             msg: >-
               {{ drain_node_switched.msg | default(ansible_failed_result.msg | default('It failed')) }}
-              Maintenance mode was switched off again.
+              {% if drain_node_switched.failure.switched is not defined %}Maintenance mode was switched off again.{% endif %}
   always:
     - name: Run your tasks after the drain, also if it has failed
       ansible.builtin.include_tasks: after_drain.yml

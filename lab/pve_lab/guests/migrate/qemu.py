@@ -328,12 +328,19 @@ class QemuMigration(Migration):
         if self.replication.replicated:
             ties.flip(self, self.replication)
         resumes = self._enter_or_note("switchover")
+        crashed = self.running and self.leftover == "crash"
+        if crashed:
+            self.other.crash()
         self._enter_or_note("cleanup")
         if self.running:
             if self.mirrors is not None:
                 self.log("stopping NBD storage migration server on target.")
                 yield from self.pause(0.9)
-            if resumes and not self.was_paused:
+            if crashed and not self.was_paused:
+                reply = f"ERR: resume failed - VM {self.vmid} not running"
+                self.error(f"tunnel replied '{reply}' to command 'resume {self.vmid}'")
+                self.errors = True
+            elif resumes and not self.was_paused:
                 self.other.resume()
             yield from self.pause(0.2)
             if self.options.with_conntrack_state:

@@ -144,6 +144,10 @@ class Target:
         if process is not None and self.m.target.running.get(self.m.vmid) is process:
             process.qmpstatus = "paused"
 
+    def crash(self) -> None:
+        """The process dies, and leaves no task behind."""
+        self.m.target.running.pop(self.m.vmid, None)
+
     def resume(self) -> None:
         if self.process is not None:
             self.process.qmpstatus = "running"

@@ -10,9 +10,9 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from ...api.errors import Conflict, MobilityError, TaskFailed
+from ...api.errors import Conflict, MobilityError, PermissionDenied, TaskFailed
 from ...api.session import Session
-from ...model.closing import ClosingLook, failure_of
+from ...model.closing import ClosingLook, casualties_of, failure_of
 from ...model.codec import plain
 from ...model.move import Mode
 from ...model.quantity import count
@@ -281,7 +281,7 @@ class DrainRun:
         result["warnings"] = [*work.warnings, *warnings, *result["warnings"], *note_failed(work.records, verdict.ends)]
         if error is not None:
             # The record and the journal stay open for the next run.
-            error.message = f"{error.message} {failure_of(end for end in verdict.ends if end.lost)}".strip()
+            error.message = f"{error.message} {failure_of(casualties_of(verdict.ends))}".strip()
             error.details = result | error.details
             raise error
         self._record(verdict, flags)
@@ -322,6 +322,8 @@ class DrainRun:
                 self.report.say(f"  {label_of(row)}  is running again; a failed move had left it off")
         except TaskFailed as error:
             repairs.warnings.append(f"{error.message} state=returned brings it home and starts it there.")
+        except PermissionDenied as error:
+            repairs.warnings.append(f"Guests that a failed move has left off cannot be started: {error.message}")
         return repairs
 
     def _owed_start(self) -> set[int]:

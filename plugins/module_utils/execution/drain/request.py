@@ -17,6 +17,7 @@ from ..accepting import check_minimum, requested
 from ..move.policy import KEPT, each_move, move_policy
 from ..move.request import MoveRequest
 from ..move.safeguards import Safeguards
+from ..moving.trial import TriedQemu
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,6 +28,7 @@ class DrainRequest:
         moved first. :ivar timeout: seconds, 0 for none. :ivar exclude: guests as the user typed them.
     :ivar nodes: that a step without a node of its own empties together. :ivar record: where to keep the record.
     :ivar accepts_failed_guests: a guest that fails after its move is only a warning.
+    :ivar tried_qemu: what earlier drains of the same upgrade have shown.
     """
 
     node: str
@@ -46,6 +48,7 @@ class DrainRequest:
     take_over: bool = False
     accepts_failed_guests: bool = False
     safeguards: Safeguards = field(default_factory=Safeguards)
+    tried_qemu: TriedQemu = field(default_factory=TriedQemu)
 
     def step_of(self, plan: Plan) -> Step:
         """:raises Invalid: the plan has no such step."""

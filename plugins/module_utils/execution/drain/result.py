@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from ...api.session import Session
+from ...model.closing import casualties_of
 from ...model.codec import plain
 from ...model.quantity import count, duration, few
 from ...planning.fates import fates, guest_rows
@@ -48,6 +49,7 @@ def check_mode_result(plan: Plan, step: Step, journal: Path) -> dict[str, Any]:
         ],
         "stopped": [],
         "maintenance": [],
+        "casualties": [],
         "summary": {"guests": len(moves), "moved": 0, "failed": 0, "bytes": step.bytes, "seconds": step.seconds},
         "diff": _diff(moves),
     }
@@ -87,6 +89,7 @@ def as_result(verdict: DrainVerdict, state: RunState, seconds: float) -> dict[st
         "left": [item.as_dict() for item in verdict.left],
         "stopped": state.off,
         "misses": _misses(state),
+        "casualties": [end.as_casualty() for end in casualties_of(verdict.ends)],
         "maintenance": [entry.move.guest for entry in entries if entry.stage == MAINTENANCE],
         "warnings": warnings,
         "duration_s": round(seconds, 1),

@@ -66,6 +66,7 @@ class DrainStep:
             order=request.order,
             report=report,
             maintenance_follows=request.maintenance and bool(state.nodes) and not work.borrowed,
+            tried_qemu=request.tried_qemu,
         )
         self.moves.resume()
         self.resumed = state.journal.events[-1]["event"] == "resume"

@@ -3,13 +3,13 @@
 """The one look at the cluster with which a run ends, after success or failure.
 
 Requests: 1 for the time and 1 for the list of guests. Its status lags by ten seconds, so 1 more for the VMs and 1 for
-the containers of each node that has guests of the run.
+the containers of each node that has guests of the run. 1 for each node to which HA has moved VMs live.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from typing import Any
@@ -17,7 +17,15 @@ from typing import Any
 from ...api import read
 from ...api.errors import ApiError, MobilityError, TaskFailed
 from ...api.session import Session
-from ...model.closing import HALTED_IN_BACKUP, ClosingLook, GuestEnd, GuestStart, failure_of
+from ...model.closing import (
+    HALTED_IN_BACKUP,
+    ClosingLook,
+    GuestEnd,
+    GuestStart,
+    failure_of,
+    how_to_start,
+    moved_live_at,
+)
 from ...model.cluster import Guest, Resources
 from ...model.condition import Condition, guest_status
 from ...model.grouped import grouped
@@ -26,6 +34,7 @@ from ...work.record import Records
 from ..locate import read_resources
 from .down_note import note_failed
 from .halted import halted_by, halted_by_backups
+from .restarts import restarted
 
 _AGAIN_S = 3.0
 _ATTEMPTS = 2
@@ -66,7 +75,25 @@ def closing_look(session: Session, starts: Collection[GuestStart], emptied: Coll
     halted = (guest for guest in own.values() if guest.status in HALTED_IN_BACKUP)
     in_backup, maybe_in_backup = halted_by_backups(session, halted, seen_at or 0)
     guests = {guest.vmid: guest for guest in seen.guests} | own
-    return ClosingLook(guests, users, seen_at, in_backup=in_backup, maybe_in_backup=maybe_in_backup)
+    return ClosingLook(
+        guests,
+        users,
+        seen_at,
+        in_backup=in_backup,
+        maybe_in_backup=maybe_in_backup,
+        restarted=_restarted(session, starts, own),
+    )
+
+
+def _restarted(session: Session, starts: Collection[GuestStart], now: Mapping[int, Guest]) -> set[int]:
+    """Return the VMs that run only because HA has started them again after their live move."""
+    watched = [start for start in starts if start.moved_live_at and start.guest.vmid in now]
+    running = [start for start in watched if now[start.guest.vmid].condition is Condition.RUNNING]
+    found: set[int] = set()
+    for node, there in grouped((now[start.guest.vmid].node, start) for start in running).items():
+        with suppress(ApiError):
+            found |= restarted(session, node, {start.guest.vmid: start.moved_live_at for start in there})
+    return found
 
 
 def close(session: Session, starts: Collection[GuestStart]) -> tuple[dict[int, GuestEnd], list[str]]:
@@ -87,9 +114,12 @@ def closed(session: Session, start: GuestStart, work: Callable[[], dict[str, Any
         result = work()
     except MobilityError as error:
         touched = bool(session.written.made) or not error.is_refusal
-        close_failure(session, error, GuestStart(start.guest, start.ran and touched, arrived=False))
+        failed = GuestStart(
+            start.guest, start.ran and touched, arrived=False, move_failed=isinstance(error, TaskFailed)
+        )
+        close_failure(session, error, failed)
         raise
-    ends, warnings = close(session, [start])
+    ends, warnings = close(session, [replace(start, moved_live_at=moved_live_at(result))])
     result = ends[start.guest.vmid].added_to(result)
     if failure := failure_of(ends.values()):
         raise TaskFailed(" ".join([failure, *warnings]), **result | {"guest": start.guest.vmid, "leftovers": []})
@@ -104,7 +134,7 @@ def close_failure(session: Session, error: MobilityError, start: GuestStart | No
     ends, warnings = close(session, [start])
     end = ends[start.guest.vmid]
     if start.ran or not error.is_refusal:
-        error.message = " ".join([error.message + end.postscript(error.details), *warnings])
+        error.message = " ".join([error.message + end.postscript(error.details) + how_to_start([end]), *warnings])
     error.details |= end.facts
 
 
@@ -112,7 +142,7 @@ def _will_be_started(start: GuestStart, guest: Guest | None) -> bool:
     """A move that the run has stopped following is not waited for."""
     if guest is None or not start.ran or guest.condition is not Condition.STOPPED:
         return False
-    return guest.hastate in MAY_START and (start.arrived or guest.hastate not in MOVING)
+    return guest.hastate in MAY_START and (start.arrived or start.move_failed or guest.hastate not in MOVING)
 
 
 def _from_their_nodes(

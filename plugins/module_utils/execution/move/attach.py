@@ -14,7 +14,7 @@ from ...api.progress import Progress
 from ...api.session import Session
 from ...api.upid import Upid
 from ...inputs.guests import select_guests, single_guests
-from ...model.closing import ClosingLook, GuestStart, failure_of
+from ...model.closing import ClosingLook, failure_of
 from ...model.cluster import Guest
 from ...work.engine import Group, drive
 from ...work.report import Report, Row, downtime_of
@@ -114,8 +114,7 @@ def attach(
     for number, error in work.errors.items():
         if number >= len(moves):
             raise error
-    arrived = [move.moving for move in moves if isinstance(move, Follower) and move.over]
-    starts = [GuestStart(moving.guest, moving.ran) for moving in arrived]
+    starts = [move.moving.start for move in moves if isinstance(move, Follower) and move.over]
     look = closing_look(session, starts) if starts else ClosingLook({})
     rows = [_row(move, work.errors.get(number), look) for number, move in enumerate(moves)]
     task_rows = [task.values() for task in others]
@@ -164,7 +163,7 @@ def _row(move: Follower | Guest, error: MobilityError | None, look: ClosingLook)
     moving = move.moving
     row = {**move.rows()[0], "elapsed_s": round(max(0.0, move.session.clock.monotonic() - moving.asked_at), 1)}
     row["follow"] = moving.as_dict()
-    end = look.end_of(GuestStart(moving.guest, moving.ran))
+    end = look.end_of(moving.start)
     if error is None and move.over and end.failed:
         error = TaskFailed(failure_of([end]), guest=moving.vmid, **end.facts)
     if error is not None:

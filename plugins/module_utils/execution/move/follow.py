@@ -11,6 +11,7 @@ from ...api import tasks
 from ...api.errors import ApiError, MaybeSent, TransientError
 from ...api.progress import Phase
 from ...api.upid import Upid
+from ...model.move import Mode
 from ...work.report import Row
 from ...work.steps import ClusterSteps, Lane
 from ..guest.proofs import Inside, Proofs
@@ -32,6 +33,7 @@ class Follower(MoveObserver):
     inside: Inside | None = None
     expected: ExpectedEnd | None = None
     _proving: Lane | None = None
+    _danger: str = ""
 
     @property
     def over(self) -> bool:
@@ -45,7 +47,7 @@ class Follower(MoveObserver):
         """
         if self._proving is not None:
             return self._proving.poll()
-        if self.moving.max_pause_ms:
+        if self.moving.max_pause_ms or self._danger:
             self.log_every = 0.0
         verdict = self.observe()
         if self.refusal is not None:
@@ -54,10 +56,32 @@ class Follower(MoveObserver):
             raise outcome.failed(self, verdict)
         if self._limits_pause and self._exceeds_pause:
             self._cancel_for_pause()
+        if self._danger and verdict.state is MoveState.GOING:
+            self._cancel_for_danger()
         if verdict.state is MoveState.DONE and self.moving.proof:
             proofs = Proofs(self.moving.proof, timeout=self.moving.proof_s, inside=self.inside)
             arrived = replace(self.moving.guest, node=self.moving.target)
             self._proving = Lane(proofs.require(ClusterSteps(self.session), arrived))
+
+    def call_off(self, why: str) -> None:
+        """Cancel a live move as soon as it has a task, unless it has come to the switch. The VM stays on its source."""
+        if self.moving.mode == Mode.ONLINE.value and not self.called_off:
+            self._danger = why
+
+    def _cancel_for_danger(self) -> None:
+        if self.moving.task is None:
+            return
+        if not self.landed and self.progress.phase is not Phase.FINISHING:
+            try:
+                tasks.cancel(self.session, Upid.parse(self.moving.task))
+            except (MaybeSent, TransientError):
+                # The next poll asks again.
+                return
+            except ApiError as error:
+                self.notes.append(f"The move of {self.moving.label} could not be cancelled: {error.message}")
+            else:
+                self.called_off = self._danger
+        self._danger = ""
 
     @property
     def _limits_pause(self) -> bool:
@@ -88,7 +112,7 @@ class Follower(MoveObserver):
         if self._proving is not None:
             return self._proving.pause()
         struggles = self.progress.allowed_pause_ms or self.progress.dirty_rate
-        if self._limits_pause and struggles:
+        if self._danger or (self._limits_pause and struggles):
             # The allowed pause can double twice in two seconds.
             return CLOSELY
         if self.expected is None or self.moving.ha or self.moving.max_pause_ms:

@@ -9,6 +9,7 @@ from dataclasses import asdict, dataclass, field, fields
 from typing import Any
 
 from ...api.errors import Invalid
+from ...model.closing import GuestStart, moved_live_at
 from ...model.cluster import Guest
 from ...model.condition import Condition
 from ...model.move import Mode
@@ -98,6 +99,11 @@ class Moving:
     def ran(self) -> bool:
         """Whether the guest worked when the move began."""
         return self.was_running and not self.was_paused
+
+    @property
+    def start(self) -> GuestStart:
+        """Return what the closing look expects of the guest, once it has arrived."""
+        return GuestStart(self.guest, self.ran, moved_live_at=moved_live_at(self.as_dict()))
 
     @property
     def sid(self) -> str:

@@ -61,7 +61,7 @@ def find_by_ha(session: Session, guest: Guest, ha: HaStatus) -> Moving | None:
     service = ha.services.get(guest.sid)
     if service is None or not service.destination:
         return None
-    moving = _adopted(session, guest, service.node, service.destination, ha=True)
+    moving = adopted_move(session, guest, service.node, service.destination, ha=True)
     return replace(moving, seen_moving=service.state in MOVING)
 
 
@@ -129,7 +129,7 @@ def find_by_tasks(session: Session, guest: Guest, node: str | None = None) -> tu
 def _from_task(session: Session, guest: Guest, upid: Upid) -> Moving:
     log = tasks.TaskLog(upid)
     target = read_target(session, log)
-    moving = _adopted(session, guest, upid.node, target, ha=guest.hastate in MOVING, lines=log.lines)
+    moving = adopted_move(session, guest, upid.node, target, ha=guest.hastate in MOVING, lines=log.lines)
     return replace(moving, task=upid.text, since=upid.start)
 
 
@@ -140,7 +140,7 @@ def read_target(session: Session, log: tasks.TaskLog) -> str:
     return progress.target or ""
 
 
-def _adopted(
+def adopted_move(
     session: Session, guest: Guest, source: str, target: str, *, ha: bool, lines: Iterable[str] = ()
 ) -> Moving:
     """Return a move that others have started. :param lines: its log so far."""

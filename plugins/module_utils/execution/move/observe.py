@@ -18,6 +18,7 @@ from ...model.ha import MOVING, RECOVERING, HaStatus
 from ..guest.halted import halted_by
 from ..guest.left_down import resume_failed
 from ..guest.paused import resume
+from ..guest.restarts import restarted
 from ..locate import offline, read_resources
 from .handle import Moving
 from .outage import ha_outage_s
@@ -27,6 +28,7 @@ POLL = 2.0
 """Seconds between polls, and so within which the end of a task is known."""
 HANGS = "Guest is waiting for an incoming migration"
 """Said in the log of a migration that will never end: its VM does not run (see :class:`Condition`)."""
+GOES_LIVE = "starting online/live migration"
 STILL = 30.0
 """Seconds without a new byte after which it is looked whether the target is still there."""
 RECENT = 30
@@ -46,6 +48,7 @@ class MoveObserver:
     :ivar refusal: the log of a request that the HA manager's command refused.
     :ivar remedy: what the operator has to do because the move has failed.
     :ivar outage_s: of a container that HA has moved, from its shutdown to its start; 0 if unknown.
+    :ivar called_off: why the task was cancelled before its switch.
     """
 
     session: Session
@@ -63,6 +66,7 @@ class MoveObserver:
     remedy: str = ""
     refusal: tasks.TaskLog | None = None
     outage_s: float = 0.0
+    called_off: str = ""
     _log: tasks.TaskLog | None = None
 
     def __post_init__(self) -> None:
@@ -71,6 +75,11 @@ class MoveObserver:
     @property
     def lines(self) -> list[str]:
         return self._log.lines if self._log is not None else []
+
+    @property
+    def went_live(self) -> bool:
+        """Whether the task has begun to send memory. HA also moves VMs by a restart, if it is told to."""
+        return any(GOES_LIVE in line for line in self.lines)
 
     @property
     def over(self) -> bool:
@@ -145,6 +154,7 @@ class MoveObserver:
             over = failed or _at_rest(seen.ha, moving) or (self.landed and not self.awaits_ha)
         if moving.target and over:
             seen.target = self._on_target(seen.task)
+            seen.live = self.landed and self.went_live
         return seen
 
     def _abandoned(self, seen: Observation) -> bool:
@@ -183,7 +193,21 @@ class MoveObserver:
             return Current(moving.target, "unknown")
         if current is not None and task is not None and self._was_halted_by_user(current, task):
             return replace(current, by_user=True)
+        if current is not None and current.status == "running" and self._was_restarted():
+            return replace(current, restarted=True)
         return current
+
+    def _was_restarted(self) -> bool:
+        moving = self.moving
+        if not self.went_live:
+            return False
+        if resume_failed(line for line in self.lines if f"VM {moving.vmid} not running" in line):
+            return True
+        if began := moving.start.moved_live_at:
+            # The closing look asks again.
+            with suppress(ApiError):
+                return bool(restarted(self.session, moving.target, {moving.vmid: began}))
+        return False
 
     def _was_halted_by_user(self, current: Current, task: tasks.TaskStatus) -> bool:
         moving = self.moving

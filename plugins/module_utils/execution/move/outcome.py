@@ -5,6 +5,8 @@
 from __future__ import annotations
 
 import contextlib
+from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any
 
 from ...api import read, tasks
@@ -17,6 +19,7 @@ from ...model.protection import lost_by_move
 from ...model.streams import busy_disk, receiver_advice
 from ...work.engine import OUTAGE, wait
 from ..guest.find import as_it_is_now
+from ..guest.halted import halted_by
 from ..locate import offline
 from .observe import POLL, MoveObserver
 from .prepare import MoveDecision, note_untouched
@@ -120,6 +123,8 @@ def failed(follower: MoveObserver, verdict: MoveVerdict) -> MobilityError:
             f" {moving.cancelled_at_ms} ms, above max_pause ({moving.max_pause_ms} ms)"
         )
         task, rest = "", " Move it when it is less busy or with more bandwidth, or raise max_pause."
+    if follower.called_off and not verdict.why:
+        why, task, rest = f"it was cancelled, because {follower.called_off}", "", ""
     if verdict.hangs:
         rest = (
             _cancel(follower)
@@ -129,7 +134,13 @@ def failed(follower: MoveObserver, verdict: MoveVerdict) -> MobilityError:
         task = "" if rest else " (the task was cancelled)"
     target_lost = not verdict.why and offline(follower.session, moving.target)
     where, facts = _whereabouts(follower)
-    if remedy or moving.cancelled_at_ms:
+    if verdict.died or _died_on_source(follower, facts):
+        why = _death(follower)
+        task, rest = f" (task {moving.task})", ""
+        facts["died"] = True
+        if facts["status"] == "running":
+            where += " It was started again, and has lost its memory."
+    if remedy or moving.cancelled_at_ms or verdict.final or "died" in facts:
         # Another target would not help.
         facts["retry"] = False
     if target_lost:
@@ -140,6 +151,22 @@ def failed(follower: MoveObserver, verdict: MoveVerdict) -> MobilityError:
         log_tail=tasks.tail(follower.lines),
         **facts,
     )
+
+
+def _died_on_source(follower: MoveObserver, facts: Mapping[str, Any]) -> bool:
+    """Return whether the VM is off since a live move that failed before the switch, and nobody has stopped it."""
+    moving = follower.moving
+    if not follower.went_live or (facts["node"], facts["status"]) != (moving.source, "stopped"):
+        return False
+    with contextlib.suppress(ApiError):
+        return not halted_by(follower.session, replace(moving.guest, status="stopped"), [moving.source])
+    return True
+
+
+def _death(follower: MoveObserver) -> str:
+    if follower.exitstatus == "OK":
+        return "the VM has died, although the task reported no problem"
+    return f"the VM has died: {tasks.cause(follower.lines, follower.exitstatus)}"
 
 
 def _about_receiver(follower: MoveObserver) -> str:

@@ -13,8 +13,10 @@ from dataclasses import dataclass
 
 from ...api import tasks
 from ...checks.ha import ERROR, stuck_remedy
+from ...model.closing import STOPPED_IN_HA
 from ...model.condition import Condition, condition
 from ...model.ha import MOVING, RECOVERING, HaStatus, LrmResult, Service
+from ...model.move import Mode
 from .handle import Moving
 
 HA_SILENCE = 90
@@ -39,12 +41,14 @@ class Current:
     """``status/current`` of the guest on one node; None in :class:`Observation` when the node does not have it.
 
     ``status`` as :func:`guest_status` gives it. ``by_user``: it had arrived, and was stopped or paused since.
+    ``restarted``: its QEMU has died since the live move began, and HA has started another one.
     """
 
     node: str
     status: str
     lock: str | None = None
     by_user: bool = False
+    restarted: bool = False
 
 
 @dataclass(slots=True)
@@ -54,6 +58,7 @@ class Observation:
     :ivar task: status of the task that moves the guest. :ivar target: the guest as its target shows it.
     :ivar ha: the HA manager's status, for HA guests. :ivar hangs: the migration will never end.
     :ivar abandoned: the guest on its target, if the source died after it had handed it over.
+    :ivar live: the task has begun to send the memory of the VM.
     """
 
     now: float
@@ -62,6 +67,7 @@ class Observation:
     ha: HaStatus | None = None
     hangs: bool = False
     abandoned: Current | None = None
+    live: bool = False
 
 
 class MoveState(enum.Enum):
@@ -76,6 +82,7 @@ class MoveVerdict:
 
     :ivar hangs: its task still runs, and will not end by itself. :ivar taken_to: the node to which the HA manager has
         moved it on. :ivar remedy: sentences on what has to be repaired by hand.
+    :ivar died: the VM has not survived the switch. :ivar final: no other target is to be tried.
     """
 
     state: MoveState
@@ -84,6 +91,8 @@ class MoveVerdict:
     hangs: bool = False
     taken_to: str = ""
     remedy: str = ""
+    died: bool = False
+    final: bool = False
 
 
 GOING = MoveVerdict(MoveState.GOING)
@@ -104,6 +113,8 @@ def judge(moving: Moving, seen: Observation) -> MoveVerdict:
     if seen.abandoned is not None:
         return _judge_abandoned(moving, seen.abandoned, seen.now)
     moving.abandoned_since = None
+    if _has_died(moving, seen):
+        return MoveVerdict(MoveState.FAILED, died=True)
     if moving.ha:
         return _judge_ha(moving, seen)
     if seen.task is None or seen.task.running:
@@ -114,6 +125,17 @@ def judge(moving: Moving, seen: Observation) -> MoveVerdict:
     if not seen.task.good:
         return _failed()
     return _settling(moving, seen.now, SETTLE, _missing(moving, seen.target))
+
+
+def _has_died(moving: Moving, seen: Observation) -> bool:
+    """Return whether the VM is off on its target after a live move, or runs there only since a restart."""
+    target = seen.target
+    if not seen.live or target is None or target.by_user:
+        return False
+    service = seen.ha.services.get(moving.sid) if seen.ha is not None else None
+    if service is not None and service.state in STOPPED_IN_HA:
+        return False
+    return target.restarted or target.status == "stopped"
 
 
 def waiting_for(moving: Moving, seen: Observation) -> str:
@@ -189,11 +211,17 @@ def _judge_ha(moving: Moving, seen: Observation) -> MoveVerdict:
             return GOING
         if ended:
             return _failed(taken_to=service.node if seen.task is not None and seen.task.good else "")
-        why = "the HA manager gave up without starting a migration task"
-        if failed is not None:
-            why += f": the local resource manager of {failed.node} ended with exit code {failed.exit_code}"
-        return _failed(f"{why} (for the reason, see the journal of pve-ha-lrm on {moving.source})")
+        code = (
+            f": the local resource manager of {failed.node} ended with exit code {failed.exit_code}" if failed else ""
+        )
+        return _failed(no_task(moving.source, code))
     return _silent(moving, seen.now, "the HA manager did not act on the request")
+
+
+def no_task(source: str, details: str = "") -> str:
+    """Return the cause of a move that the HA manager has ended before it had a task."""
+    why = f"the HA manager gave up without starting a migration task{details}"
+    return f"{why} (for the reason, see the journal of pve-ha-lrm on {source})"
 
 
 def _judge_recovery(moving: Moving, seen: Observation, service: Service) -> MoveVerdict:
@@ -207,7 +235,10 @@ def _judge_recovery(moving: Moving, seen: Observation, service: Service) -> Move
     if service.node != moving.target:
         return _failed(f"{died}, and the HA manager has brought the guest to {service.node}")
     if _arrived(moving, seen.target):
-        return _done(f"{died}, and the HA manager started the guest again: its memory is lost", problem=True)
+        why = f"{died}, and the HA manager started the guest again: its memory is lost"
+        if moving.mode == Mode.ONLINE.value:
+            return MoveVerdict(MoveState.FAILED, why, final=True)
+        return _done(why, problem=True)
     return _settling(moving, seen.now, HA_SETTLE, f"{died}; {_missing(moving, seen.target)}")
 
 

@@ -61,15 +61,17 @@ class MoveSlots:
     wait is paid once, and never do more go at once than the limits say.
 
     :ivar moves: requested and running ones.
+    :ivar queue: rounds of all workers for which the HA manager is asked in advance.
     """
 
     limits: ParallelLimits
     workers: int
     moves: Sequence[Way]
+    queue: int = QUEUE
 
     def has(self, source: str, target: str, ha: bool) -> bool:
         """Whether one more would find a place."""
-        if ha and sum(way[0] == source and way[2] for way in self.moves) >= QUEUE * self.workers:
+        if ha and sum(way[0] == source and way[2] for way in self.moves) >= self.queue * self.workers:
             return False
         moves = [*self.moves, (source, target, ha)]
         return (
@@ -227,7 +229,15 @@ class MoveQueue:
         options = self.view.any_state().options
         workers = options.max_workers if options is not None else HA_WORKERS
         moves = ((item.moving.source, item.moving.target, item.moving.ha) for item in going)
-        return MoveSlots(self.limits, max(1, workers), [*moves, *more])
+        return MoveSlots(self.limits, max(1, workers), [*moves, *more], queue=QUEUE if self._live_moves_work else 1)
+
+    @property
+    def _live_moves_work(self) -> bool:
+        """Whether a VM has survived its live move, or none has to. A request to the HA manager cannot be withdrawn."""
+        live = [entry for entry in self.state.entries.values() if entry.move.mode is Mode.ONLINE]
+        if any(entry.harm for entry in live):
+            return False
+        return not live or any(entry.arrived for entry in live)
 
     def _ends_within(self, seconds: float, number: int, follower: Follower) -> bool:
         """Whether a move will be over by then: what it sends now is the last of its data."""

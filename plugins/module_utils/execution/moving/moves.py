@@ -15,16 +15,14 @@ from typing import Any
 from ...api import read
 from ...api.errors import Blocked, Conflict, Locked, MobilityError, NotFound, TaskFailed, TimedOut, TransientError
 from ...api.session import Session
-from ...checks.condition import stranded
+from ...checks.condition import LIVE_MOVES_KILL, stranded
 from ...model.cluster import Guest
 from ...model.condition import Condition
-from ...model.ha import MOVING as HA_MOVING
 from ...model.move import Mode
 from ...model.quantity import and_more, count
 from ...model.record import RecordedGuest, union
-from ...planning.placement.budgets import budgets_of
 from ...planning.placement.plan import ParallelLimits
-from ...planning.placement.progress import ALONG, DONE, FAILED, MOVING, WAITING, DrainMove, cause
+from ...planning.placement.progress import ALONG, DONE, FAILED, MOVING, SAME_FAILURES, WAITING, DrainMove, cause
 from ...work.engine import Group, WaitNotice
 from ...work.owner import NotOwner
 from ...work.record import Lease
@@ -40,12 +38,14 @@ from ..move.request import MoveRequest
 from ..move.rhythm import expected_end
 from ..move.start import start
 from ..node.cordon import FRESH_S
+from .budgets import budget_excess
 from .casualties import Casualties
 from .move_queue import MoveQueue
 from .other_runs import OtherRuns
 from .replicas import ReplicaUpdates
 from .state import RunState
-from .view import ClusterView
+from .trial import QemuTrial, TriedQemu
+from .view import ClusterView, is_calm
 
 REST = 10.0
 """Seconds after which a move that could not begin just now is tried again."""
@@ -57,8 +57,8 @@ LOG_EVERY = 20.0
 """Seconds after which the log of a move is read again; how the task stands is known for all of them at once."""
 FIRST_LOG = 8.0
 """Seconds after which it is read for the first time. Before that, it has no progress."""
-SAME_FAILURES = 3
-"""Moves of a guest that may fail with the same cause. Then the cause is not the target, and each attempt disturbs."""
+HA_START = 120.0
+"""Seconds within which the HA manager starts a container again whose move has failed."""
 COMES_ALONG = 180.0
 """Seconds after its leader within which the HA manager takes a guest along."""
 
@@ -71,6 +71,7 @@ class StepMoves:
     :ivar exact: as in a single ``migrate``, a guest goes to a requested target with the requested options, or fails at
         once. Otherwise any other node will do, options that do not suit a guest are left out, and locks are waited for.
     :ivar maintenance_follows: the caller turns HA maintenance mode on next, and that waits for the HA manager.
+    :ivar tried_qemu: what earlier steps of the same work have shown.
     """
 
     session: Session
@@ -84,10 +85,12 @@ class StepMoves:
     order: tuple[int, ...] = ()
     exact: bool = False
     maintenance_follows: bool = False
+    tried_qemu: TriedQemu = field(default_factory=TriedQemu)
     group: Group[int, Follower] = field(init=False)
     queue: MoveQueue = field(init=False)
     replicas: ReplicaUpdates = field(init=False)
     casualties: Casualties = field(init=False)
+    trial: QemuTrial = field(init=False)
     _news: list[Row] = field(default_factory=list)
     _durations: list[float] = field(default_factory=list)
     _led_since: dict[int, float] = field(default_factory=dict)
@@ -97,7 +100,8 @@ class StepMoves:
     def __post_init__(self) -> None:
         self.queue = MoveQueue(self.session, state=self.state, view=self.view, limits=self.limits, order=self.order)
         self.group = Group(self.session.clock)
-        self.casualties = Casualties(self.state, self.view)
+        self.casualties = Casualties(self.state, self.view, accepts_deaths=LIVE_MOVES_KILL in self.request.accept)
+        self.trial = QemuTrial(self.state, self.view, self.tried_qemu)
         self.replicas = ReplicaUpdates(
             session=self.session,
             state=self.state,
@@ -203,6 +207,8 @@ class StepMoves:
                 self._handle_failure(entry, error)
         else:
             row = outcome.moved(follower)
+            if follower.went_live:
+                row["qemu"] = self.trial.version_of(follower.moving.target)
             self._durations.append(row["duration_s"])
             self._arrived(entry, {**row, "state": "moved", "ran": follower.moving.ran})
 
@@ -255,10 +261,14 @@ class StepMoves:
             failed=entry.failed | dict.fromkeys(wrong, error.message),
             leftovers=[*entry.leftovers, *error.details.get("leftovers", ())],
         )
+        if error.details.get("died"):
+            self.state.change(entry, row={"harm": f"{entry.move.label} died of its live move to {entry.target}"})
+            self._limit_harm(entry)
         self._news.append({**entry.base(), "state": "missed", "target": wrong[0], "msg": cause(error.message)})
         # Nobody has started it again, or it has left its node and the one that it is on does not answer.
         lost = (ran and status == "stopped") or (status == "unknown" and node != entry.move.source)
         lost |= status == "paused" and node != entry.move.source
+        lost |= bool(entry.harm)
         # Other targets are only tried because of the first failure, unless this one has left the guest worse off.
         if entry.error is None or lost:
             entry.error = error
@@ -271,6 +281,15 @@ class StepMoves:
         ):
             self._give_up(entry, error.message if lost else next(iter(entry.failed.values())))
 
+    def _limit_harm(self, harmed: DrainMove) -> None:
+        """Say what follows from a guest that has failed, and call off the live moves that are in the same danger."""
+        ended = self.casualties.end_of_live_moves
+        what = "No more VMs are moved live" if ended else f"No more guests are sent to {harmed.target}"
+        self.report.say(f"  {harmed.harm}. {what}.", "red")
+        for follower in self.followers.values():
+            if not follower.moving.adopted and (ended or follower.moving.target == harmed.target):
+                follower.call_off(ended.message if ended else harmed.harm)
+
     def _owe_start(self, entry: DrainMove) -> None:
         """Record a guest that a failed move has left off, so that the next run or the return starts it."""
         if self.lease is not None:
@@ -279,6 +298,8 @@ class StepMoves:
 
     def _give_up(self, entry: DrainMove, why: str) -> None:
         row = {**entry.base(), "state": "failed", "msg": why, "tried": dict(entry.failed)}
+        if entry.harm and entry.error is not None:
+            row |= {"harm": entry.harm, "task": entry.error.details.get("task")}
         self.state.change(entry, stage=FAILED, row=row, handle=None)
         # The cause of the last attempt has its own line.
         self._news.append(row | ({"msg": "no further target is tried"} if why in entry.failed.values() else {}))
@@ -336,12 +357,9 @@ class StepMoves:
             if restarts and read.refreshed(self.session, guest).status == "stopped":
                 return self._postpone(entry, f"{guest.label} has not been started on {guest.node}")
             return self._found_elsewhere(entry, guest, {"state": state, "node": guest.node, "target": guest.node})
-        for node in self.casualties.look():
-            self.report.say(f"  {self.casualties.nodes[node]}. No more guests are sent to {node}.", "red")
-        if casualty := self.casualties.nodes.get(targets[0]):
-            refusal = Blocked(f"{guest.label} is not sent to {targets[0]}: {casualty}.")
-            return self._handle_failure(entry, refusal, targets[:1])
-        targets = tuple(name for name in targets if name not in self.casualties.nodes)
+        targets = self._safe_targets(entry, guest, targets)
+        if not targets:
+            return None
         if not self._within_budgets(entry, guest):
             return None
         try:
@@ -357,30 +375,44 @@ class StepMoves:
             return self._handle_failure(entry, error, targets if self.exact else targets[:1])
         self._start(entry, decision)
 
+    def _safe_targets(self, entry: DrainMove, guest: Guest, targets: tuple[str, ...]) -> tuple[str, ...]:
+        """Return the targets that have harmed no guest. If there is none for now, the move is postponed or fails."""
+        trials = self.trial.due()
+        if trials:
+            self.view.forget()
+        for harmed in self.casualties.look(now=bool(trials)):
+            self._limit_harm(harmed)
+        for trial in trials:
+            if not trial.harm:
+                self.trial.note_passed(trial)
+        closed, ended = self.casualties.closed, self.casualties.end_of_live_moves
+        if ended and guest.type == "qemu" and guest.running and is_calm(guest):
+            message = f"{guest.label} is not moved: {ended.with_remedy}."
+            entry.error = Blocked(message, findings=[ended.as_dict()])
+            self._give_up(entry, message)
+        elif targets[0] in closed:
+            refusal = Blocked(f"{guest.label} is not sent to {targets[0]}: {closed[targets[0]]}.")
+            self._handle_failure(entry, refusal, targets[:1])
+        elif first := self.trial.awaited(entry, targets[0]):
+            # It waits for its turn, however long the first move takes.
+            self._notices.pop(entry.move.id, None)
+            self._postpone(entry, f"{first.move.label} is the first to move to a new QEMU")
+        else:
+            return tuple(name for name in targets if name not in closed and not self.trial.awaited(entry, name))
+        return ()
+
     def _within_budgets(self, entry: DrainMove, guest: Guest) -> bool:
         """Return whether the move keeps the disruption budgets now. Otherwise it is postponed."""
-        if not self.view.policy.max_down or not is_calm(guest):
+        going = [item.moving for item in self.followers.values()]
+        entries = self.state.entries.values()
+        excess = budget_excess(self.view, guest, entries=entries, going=going, proofs=self.request.proofs)
+        if excess is None:
             return True
-        guests, entries = self.view.guests(), self.state.entries.values()
-        containers = {item.vmid for item in guests if item.type == "lxc"}
-        partners = {item.move.guest for item in entries if item.stage == ALONG and item.move.along == guest.vmid}
-        stopping = containers & (partners | ({guest.vmid} if guest.running else set()))
-        ours = {item.move.guest for item in entries if item.open and item.asked} - {guest.vmid}
-        ours |= {item.move.guest for item in entries if item.stage == ALONG and item.move.along in ours}
-        moving = containers & (ours | {item.vmid for item in guests if not is_calm(item)})
-        moving |= {item.move.guest for item in entries if item.error is not None and "proof" in item.error.details}
-        # A VM with a proof may lose its service by a live move, so it counts from the start of that until it passes.
-        proofs, policy = self.request.proofs, self.view.policy
-        moving |= {item.moving.vmid for item in self.followers.values() if item.moving.proof}
-        for budget in budgets_of(guests, policy.max_down, policy.failing):
-            at_risk = guest.running and proofs.of(guest) and budget.members.keys() & (moving - {guest.vmid})
-            if why := budget.excess(stopping | ({guest.vmid} if at_risk else set()), moving):
-                if budget.members.keys() & {item.moving.vmid for item in self.followers.values()}:
-                    # It waits for its turn, however long the queue is.
-                    self._notices.pop(entry.move.id, None)
-                self._postpone(entry, why)
-                return False
-        return True
+        if excess.by_own_moves:
+            # It waits for its turn, however long the queue is.
+            self._notices.pop(entry.move.id, None)
+        self._postpone(entry, excess.why)
+        return False
 
     def _decide(self, guest: Guest, targets: tuple[str, ...]) -> MoveDecision:
         arriving = {item.moving.vmid: item.moving.target for item in self.followers.values()}
@@ -409,10 +441,7 @@ class StepMoves:
             state = "moved" if entry.asked else "there"
             return self._arrived(entry, {"state": state, "node": decision.guest.node, "target": decision.guest.node})
         if (entry.failed or entry.asked) and entry.move.mode is Mode.RESTART and not moving.was_running:
-            self._owe_start(entry)
-            return self._give_up(
-                entry, f"{moving.label} was shut down by a move that failed, and is off on {moving.source}."
-            )
+            return self._handle_left_off(entry, moving)
         if decision.facts is not None:
             if any(job.running for job in decision.facts.replication):
                 # Both would take the same lock.
@@ -421,6 +450,8 @@ class StepMoves:
             new = (item for item in decision.findings if item.id not in {*shown, *self.request.accept})
             self.report.findings(item.as_dict() for item in new)
             self._require_lease(FRESH_S)
+            if version := self.trial.untried(entry, moving.target):
+                self.report.say(f"  {moving.label}  is the first to move to QEMU {version}; other VMs wait for it")
             self.state.change(entry, target=moving.target, asked=True)
             try:
                 start(self.session, self.request, moving, decision.known)
@@ -438,6 +469,16 @@ class StepMoves:
         entry.ran |= moving.ran
         self.group.add(entry.move.id, self._follower(moving))
         self.state.change(entry, stage=MOVING, handle=moving.as_dict(), asked=True, target=moving.target)
+
+    def _handle_left_off(self, entry: DrainMove, moving: Moving) -> None:
+        """Handle a container that a failed move has shut down. HA starts its own again, and then they can go on."""
+        why = f"{moving.label} was shut down by a move that failed, and is off on {moving.source}"
+        if entry.failed:
+            why += f": {cause(next(iter(entry.failed.values())))}"
+        if moving.ha:
+            return self._postpone(entry, f"{why}.", HA_START)
+        self._owe_start(entry)
+        return self._give_up(entry, f"{why}.")
 
     def timeout_error(self, timeout: float) -> TimedOut:
         """Return the error for work that did not end in time."""
@@ -457,8 +498,3 @@ def _shortened(refusal: Blocked, guest: Guest, targets: tuple[str, ...]) -> Bloc
         return refusal
     why = "{message} ({id}); {remedy}".format_map(causes[0])
     return Blocked(f"{guest.label} cannot move to {targets[0]}{and_more(len(targets) - 1)}: {why}.", **refusal.details)
-
-
-def is_calm(guest: Guest) -> bool:
-    """Whether the list of resources shows no running move of the guest."""
-    return guest.lock != "migrate" and guest.hastate not in HA_MOVING

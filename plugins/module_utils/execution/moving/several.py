@@ -11,7 +11,7 @@ from typing import Any
 from ...api.errors import MobilityError, TaskFailed, TimedOut, TransientError
 from ...api.session import Session
 from ...checks.finding import Finding
-from ...model.closing import End, GuestEnd, GuestStart, failure_of
+from ...model.closing import End, GuestEnd, GuestStart, failure_of, how_to_start
 from ...model.cluster import Guest, Resources
 from ...model.move import natural_mode
 from ...model.state import ClusterState
@@ -33,10 +33,10 @@ from ..move.policy import for_cluster, read_proofs
 from ..move.prepare import Around, MoveDecision, note_untouched, snapshot_for
 from ..move.request import MoveRequest
 from .journal import UnsavedJournal
-from .moves import StepMoves, is_calm
+from .moves import StepMoves
 from .other_runs import OtherRuns
 from .state import RunState
-from .view import ClusterView
+from .view import ClusterView, is_calm
 
 Result = dict[str, Any]
 
@@ -203,7 +203,10 @@ def _judged(row: Result, end: GuestEnd) -> Result:
     """Return the result of a guest as the closing look shows it. Its move only explains why."""
     row = end.added_to(row)
     if row.get("failed"):
-        return row | {"msg": row["msg"] + end.postscript(row["failure"]), "failure": {**row["failure"], **end.facts}}
+        return row | {
+            "msg": row["msg"] + end.postscript(row["failure"]) + how_to_start([end]),
+            "failure": {**row["failure"], **end.facts},
+        }
     if end.failed:
         moved = row["moved"] and end.end is not End.ELSEWHERE
         return row | {"moved": moved} | _failed(TaskFailed(failure_of([end]), guest=end.guest.vmid, **end.facts))
@@ -247,6 +250,8 @@ def _result(rows: list[Result]) -> Result:
         "warnings": [text for row in rows for text in row.get("warnings", ())],
     }
     if failed := [row for row in rows if row.get("failed")]:
-        what = "have failed" if any(row["moved"] for row in failed) else "did not move"
-        result |= _failed(TaskFailed(f"{len(failed)} of {len(rows)} guests {what}: {failed[0]['msg']}"))
+        what = "have failed" if any(row["moved"] or row["failure"].get("died") for row in failed) else "did not move"
+        dead = [row["msg"] for row in failed if row["failure"].get("died")]
+        said = " ".join(dead) or failed[0]["msg"]
+        result |= _failed(TaskFailed(f"{len(failed)} of {len(rows)} guests {what}: {said}"))
     return result

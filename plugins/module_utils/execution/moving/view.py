@@ -11,6 +11,7 @@ from ...api.read import cluster_time
 from ...api.session import Session
 from ...checks.tasks import after_passing_tasks
 from ...model.cluster import Guest, Node, Resources
+from ...model.ha import MOVING as HA_MOVING
 from ...model.record import cordons, summaries, with_cordons
 from ...model.state import ClusterState
 from ...planning.placement.policy import Policy
@@ -130,3 +131,8 @@ class ClusterView:
             self._time = found, now
         then, at = self._time
         return int(then + now - at)
+
+
+def is_calm(guest: Guest) -> bool:
+    """Whether the list of resources shows no running move of the guest."""
+    return guest.lock != "migrate" and guest.hastate not in HA_MOVING

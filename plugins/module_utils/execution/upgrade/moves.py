@@ -30,6 +30,7 @@ from ..drain.request import from_options
 from ..guest.debts import departures
 from ..move.policy import for_cluster
 from ..moving.ha_rules import enable_rules, owed_rules
+from ..moving.trial import TriedQemu
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect
 from .effect import old_vms
 from .readiness import wait_for_backups, wait_for_moves, wait_until_listed
@@ -65,6 +66,8 @@ def empty(run: UpgradeRun, names: Sequence[str], plan: Plan | None) -> None:
             _drain(run, names, plan=as_one_step(plan, [step for step in plan.steps if step.node in names]))
             return
         except TaskFailed as error:
+            if error.details.get("casualties"):
+                raise
             # A backup that started meanwhile may lock a guest for longer than a move waits.
             if not wait_for_backups(run.task, names) and not _only_newcomers(error):
                 raise
@@ -255,7 +258,7 @@ def _move(run: UpgradeRun, batch: Batch) -> None:
         if plan.problems:
             raise Blocked(f"Guests cannot be moved back: {refusal_of(plan)}")
         run.task.report.say(f"\n{batch.heading}")
-        seconds = _drain(run, [], plan=plan, row=name).get("duration_s", 0)
+        seconds = _drain(run, [], plan=plan, row=name, renews=bool(renews)).get("duration_s", 0)
         run.note(name, began=began, at=run.task.records.now(), times={"drain" if renews else "home": seconds})
     fate = "it keeps its older QEMU" if renews else "it was not moved back"
     left = [
@@ -265,8 +268,14 @@ def _move(run: UpgradeRun, batch: Batch) -> None:
     run.save()
 
 
-def _drain(run: UpgradeRun, names: Sequence[str], *, plan: Plan | None, row: str = "") -> dict[str, Any]:
-    """:param row: of the report that gets the moves, instead of their nodes."""
+def _drain(
+    run: UpgradeRun, names: Sequence[str], *, plan: Plan | None, row: str = "", renews: bool = False
+) -> dict[str, Any]:
+    """Carry out moves under the record of the upgrade.
+
+    :param row: of the report that gets the moves, instead of their nodes.
+    :param renews: the VMs move in order to run the QEMU that their node has already.
+    """
     # In a drain, order is about guests.
     options = run.request.options_for(run.progress.choices) | {"step": 1, "order": None}
     request = from_options(options)
@@ -279,6 +288,7 @@ def _drain(run: UpgradeRun, names: Sequence[str], *, plan: Plan | None, row: str
         move=replace(request.move, proofs=proofs_of(run.task)),
         plan=plan,
         accepts_failed_guests=GUESTS_CHECK in run.request.accept_checks,
+        tried_qemu=TriedQemu(_tried_versions(run), old_processes=renews),
         journal=run.task.journal_path.with_name("upgrade-moves.jsonl"),
     )
     try:
@@ -290,6 +300,13 @@ def _drain(run: UpgradeRun, names: Sequence[str], *, plan: Plan | None, row: str
     for guest in result["stopped"]:
         run.say(label_of(guest), "is shut down until its node is back", "yellow")
     return result
+
+
+def _tried_versions(run: UpgradeRun) -> set[str]:
+    """Return the versions of QEMU to which this upgrade has moved a VM that was still running afterwards."""
+    moves = [move for row in run.journal["nodes"].values() for move in row["moves"]]
+    survived = [move for move in moves if move.get("status") == "running" and not move.get("harm")]
+    return {move["qemu"] for move in survived if move.get("qemu")}
 
 
 def _note(run: UpgradeRun, names: Sequence[str], result: Mapping[str, Any]) -> None:

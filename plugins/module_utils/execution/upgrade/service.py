@@ -4,16 +4,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from typing import Any
 
 from ...api.errors import Locked, MobilityError, PermissionDenied, TaskFailed
+from ...checks.condition import LIVE_MOVES_KILL
 from ...model.cluster import Guest
 from ...model.condition import Condition
 from ...model.quantity import are, few, joined
 from ...planning.upgrade.onboot import started_by_boot
 from ..guest.stopped import guest_row, start_stopped
-from ..node import maintenance, noout
+from ..moving import maintenance
+from ..node import noout
 from ..selector import Selector
 from ..snapshot.collect import SnapshotParts, collect
 from .readiness import wait_for_backups
@@ -26,12 +29,34 @@ def set_maintenance(run: UpgradeRun, name: str, active: bool, *, wait: bool = Tr
     """Switch HA maintenance mode, and return whether that was needed."""
     run.guard()
     request = maintenance.MaintenanceRequest(
-        name, active, wait=wait, timeout=run.request.maintenance_timeout, restart_follows=True
+        name,
+        active,
+        wait=wait,
+        timeout=run.request.maintenance_timeout,
+        restart_follows=True,
+        asked_before=run.progress.nodes[name].maintenance,
+        accepts_deaths=LIVE_MOVES_KILL in (run.request.options.get("accept") or ()),
+        accepts_failed_guests=GUESTS_CHECK in run.request.accept_checks,
     )
-    result = run.session.insist(lambda: maintenance.run(run.session, request, run.host.shell, check))
+    try:
+        result = run.session.insist(
+            lambda: maintenance.run(run.session, request, run.host.shell, check, run.task.report)
+        )
+    except TaskFailed as error:
+        _note_moves(run, name, error.details.get("moves", ()))
+        raise
+    _note_moves(run, name, result["moves"])
     for text in result["warnings"]:
         run.warn(name, text)
     return bool(result["changed"])
+
+
+def _note_moves(run: UpgradeRun, name: str, moves: Sequence[Mapping[str, Any]]) -> None:
+    """Give the report the guests that maintenance mode has moved away from the node."""
+    if away := [move for move in moves if move["source"] == name]:
+        gone = {move["vmid"] for move in away if move["state"] == "moved"}
+        left = [item for item in run.journal["nodes"][name]["left"] if item["vmid"] not in gone]
+        run.note(name, moves=away, left=left)
 
 
 def take_out(run: UpgradeRun, names: Sequence[str]) -> None:

@@ -5,10 +5,10 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
-from ...model.closing import GuestStart
+from ...model.closing import GuestStart, moved_live_at
 from ...model.cluster import Guest
 from ...model.errors import MobilityError
 from ...model.move import Mode
@@ -16,6 +16,8 @@ from .plan import Move
 
 OPEN = WAITING, SYNCING, MOVING, ALONG = "waiting", "syncing", "moving", "along"
 MAINTENANCE, DONE, FAILED = "maintenance", "done", "failed"
+SAME_FAILURES = 3
+"""Moves of a guest that may fail with the same cause. Then the cause is not the target, and each attempt disturbs."""
 
 
 @dataclass(slots=True)
@@ -61,6 +63,11 @@ class DrainMove:
         return Guest(self.move.guest, self.move.type, self.move.source, name=self.move.name)
 
     @property
+    def harm(self) -> str:
+        """Return the sentence about a guest that has died of its move, or has failed after it."""
+        return str(self.row.get("harm", ""))
+
+    @property
     def arrived(self) -> bool:
         return self.stage == DONE and self.row["state"] == "moved"
 
@@ -68,9 +75,15 @@ class DrainMove:
     def start(self) -> GuestStart:
         """Of a move whose end was not seen, only the plan says whether the guest worked."""
         if "ran" in self.row:
-            return GuestStart(self.guest, bool(self.row["ran"]))
+            return GuestStart(self.guest, bool(self.row["ran"]), moved_live_at=moved_live_at(self.row))
         planned = self.arrived and not self.started and self.move.mode is not Mode.OFFLINE
-        return GuestStart(self.guest, self.ran or planned, arrived=False)
+        return GuestStart(
+            self.guest,
+            self.ran or planned or bool(self.harm),
+            arrived=False,
+            moved_live_at=moved_live_at(self.row),
+            move_failed=self.stage == FAILED and self.error is not None and self.error.kind == "task_failed",
+        )
 
     def base(self) -> dict[str, Any]:
         """Return the values at the start of every row of the result."""
@@ -96,7 +109,7 @@ def starts_of(entries: Collection[DrainMove], expected_to_run: Iterable[int]) ->
     for vmid in expected_to_run:
         start = starts.get(vmid) or GuestStart(Guest(vmid, "", ""), ran=False)
         if not start.ran:
-            starts[vmid] = GuestStart(start.guest, ran=True, arrived=False)
+            starts[vmid] = replace(start, ran=True, arrived=False)
     for entry in entries:
         if entry.open and (entry.asked or entry.stage == ALONG):
             # A guest may be off or paused for a moment while its move goes on.

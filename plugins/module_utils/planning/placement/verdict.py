@@ -8,7 +8,7 @@ from collections.abc import Collection, Container, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
-from ...model.closing import ClosingLook, GuestEnd, GuestStart, failure_of
+from ...model.closing import ClosingLook, GuestEnd, GuestStart, failure_of, how_to_start
 from ...model.cluster import Guest
 from ...model.condition import Condition
 from ...model.ha import MAY_START
@@ -111,7 +111,8 @@ def drain_verdict(goal: DrainGoal, history: DrainHistory, look: ClosingLook) -> 
     left = [_left(goal, history, look, guest) for guest in look.guests.values() if guest.node in goal.nodes]
     ends = [look.end_of(start) for start in goal.starts]
     fatal = [end for end in ends if end.failed and end.guest.vmid not in failed and not _is_excused(goal, end)]
-    failures = [_not_moved(goal, entries, left, look), failure_of(fatal)]
+    harmed = [end for end in ends if end.guest.vmid in failed]
+    failures = [_not_moved(goal, entries, left, look) + how_to_start(harmed), failure_of(fatal)]
     if look.problem:
         failures[1] = f"The cluster could not be read at the end: {look.problem}"
     lost = _lost_protection(history, look)
@@ -147,6 +148,8 @@ def _is_in_the_way(goal: DrainGoal, guest: Guest) -> bool:
 
 def _row(entry: DrainMove, look: ClosingLook) -> dict[str, Any]:
     row = (entry.row or {**entry.base(), "state": entry.stage}) | look.facts(entry.move.guest)
+    if entry.move.guest in look.restarted:
+        row["harm"] = entry.harm or look.end_of(entry.start).sentence
     if entry.stage == FAILED:
         row["msg"] += look.end_of(entry.start).postscript(entry.error.details if entry.error else {})
     return row
@@ -207,9 +210,16 @@ def _not_moved(goal: DrainGoal, entries: Sequence[DrainMove], left: Sequence[Lef
             causes[item.guest.label] = f"{item.guest.label}: {item.why}"
     if not causes:
         return ""
-    first, *others = causes
+    dead = {entry.move.label: entry for entry in entries if entry.stage == FAILED and entry.harm}
+    first, *others = sorted(causes, key=lambda label: label not in dead)
     what = f"{', '.join(goal.nodes)} is not empty" if left else "Some guests were not moved"
-    more = f" {few(others)} did not move either." if others else ""
+    if dead and not left:
+        what = "Not all guests have survived their moves"
+    more = "".join(_about_death(dead[label], look) for label in others if label in dead)
+    if stayed := [label for label in others if label not in dead]:
+        more += f" {causes[stayed[0]]}" if dead else ""
+        stayed = stayed[1:] if dead else stayed
+        more += f" {few(stayed)} did not move either." if stayed else ""
     moved = f"{sum(entry.arrived for entry in entries)} of {count(len(entries), 'guest')} moved"
     if spared := [item.guest.label for item in left if item.fate is Fate.STOP and item.busy]:
         moved += f". {few(spared)} {are(spared, 'was', 'were')} not shut down"
@@ -218,3 +228,9 @@ def _not_moved(goal: DrainGoal, entries: Sequence[DrainMove], left: Sequence[Lef
     in_backups = {item.guest.label for item in left if item.remedy == _AFTER_BACKUP}
     remedy = _AFTER_BACKUP if causes.keys() <= in_backups else "fix the cause and run this again"
     return f"{what}: {causes[first].rstrip('.')}.{more} {moved}. {remedy.capitalize()}."
+
+
+def _about_death(entry: DrainMove, look: ClosingLook) -> str:
+    guest = look.end_of(entry.start).guest
+    state = "was restarted" if guest.condition is Condition.RUNNING else f"is {guest.condition.value}"
+    return f" {entry.move.label} has died too, and {state} on {guest.node}."

@@ -8,22 +8,40 @@ The request goes into a queue, and no answer says what becomes of it. That is re
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass
+from contextlib import suppress
+from dataclasses import dataclass, replace
 from typing import Any
 
-from ...api.errors import Conflict, MaybeSent, NodeUnreachable, NoQuorum, NotFound, NotImplementedByRelease, TimedOut
+from ...api.errors import (
+    ApiError,
+    Conflict,
+    MaybeSent,
+    MobilityError,
+    NodeUnreachable,
+    NoQuorum,
+    NotFound,
+    NotImplementedByRelease,
+    TaskFailed,
+    TimedOut,
+)
 from ...api.session import Session
+from ...model.closing import casualties_of, failure_of
 from ...model.ha import Service, sees_quorum
 from ...model.maintenance import Maintenance, maintenance
 from ...model.meant import no_node
 from ...model.release import MAINTENANCE_API, parse_version
 from ...work.engine import wait
+from ...work.report import SILENT, Report
+from ..guest.closing import close
+from ..node.shell import Shell, instead
 from ..rights import read_rights, require
-from .shell import Shell, instead
+from .ha_moves import HaMoves
 
 POLL = 1.0
 UNHEARD = 60.0
 """Seconds until the manager, which works every 10 s, must have taken the request."""
+TAKING_BACK = 180.0
+"""Seconds for which the end of the attempts is awaited after a switch was taken back."""
 CALM = 60.0
 """Seconds without any move after which services that have not come back are not going to."""
 
@@ -34,6 +52,9 @@ class MaintenanceRequest:
 
     :ivar timeout: seconds, 0 for none.
     :ivar restart_follows: also wait until the HA manager has read the mode, which a node that shuts down overwrites.
+    :ivar asked_before: an earlier call of the same work has asked for the switch, so this one may take it back.
+    :ivar accepts_deaths: live moves go on, however many VMs die.
+    :ivar accepts_failed_guests: a guest that fails after its move is only a warning.
     """
 
     node: str
@@ -41,10 +62,17 @@ class MaintenanceRequest:
     wait: bool = True
     timeout: float = 1800.0
     restart_follows: bool = False
+    asked_before: bool = False
+    accepts_deaths: bool = False
+    accepts_failed_guests: bool = False
 
 
 def run(
-    session: Session, request: MaintenanceRequest, shell: Shell | None = None, check: bool = False
+    session: Session,
+    request: MaintenanceRequest,
+    shell: Shell | None = None,
+    check: bool = False,
+    report: Report = SILENT,
 ) -> dict[str, Any]:
     """Return the module's result.
 
@@ -60,14 +88,73 @@ def run(
     if needed:
         _refuse(before, request.active)
         _switch(session, request, shell, check)
-    now = before
+    now, moves = before, HaMoves(session, report, request.accepts_deaths)
     if request.wait and not check and (needed or before.switched_on):
         try:
-            now = _await(session, request, until)
+            now = _await(session, request, until, moves)
         except TimedOut as error:
-            error.details["changed"] = needed
+            error.details |= {"changed": needed, "moves": [move.as_row() for move in moves.moves.values()]}
             raise
-    return _result(before, now, request, needed, session.clock.monotonic() - began)
+    failure = moves.why_to_give_up
+    if failure:
+        failure = f"{failure} {_give_up(session, request, shell, moves, own=needed or request.asked_before)}"
+    result = _result(before, now, request, needed, session.clock.monotonic() - began)
+    return _judged(session, request, result, moves, failure)
+
+
+def _give_up(session: Session, request: MaintenanceRequest, shell: Shell | None, moves: HaMoves, *, own: bool) -> str:
+    """Take the switch back, because nothing else ends the attempts of the HA manager. Return what was done.
+
+    :param own: this work has made the switch.
+    """
+    node, back = request.node, replace(request, active=not request.active)
+    keeps_off = any(move.hopeless and move.guest.type == "lxc" for move in moves.moves.values())
+    if not own or (back.active and not keeps_off):
+        state = "active" if back.active else "inactive"
+        return f"It keeps trying until you fix the cause, or set state: {state} for {node}."
+    try:
+        _switch(session, back, shell, check=False)
+    except MobilityError as error:
+        return f"It keeps trying, because maintenance mode could not be switched back: {error.message}"
+    if moves.dead:
+        moves.call_off("live moves kill VMs")
+    sids = {sid for sid, move in moves.moves.items() if not move.row}
+
+    def at_rest() -> bool:
+        seen = _look(session, node)
+        moves.look([item for item in seen.moving if item.sid in sids], [*seen.services, *seen.elsewhere])
+        switched = (seen.node_state == "maintenance") is back.active
+        return switched and sids.isdisjoint(item.sid for item in seen.moving)
+
+    with suppress(ApiError):
+        wait(at_rest, session.clock, session.clock.monotonic() + TAKING_BACK, POLL, "the HA manager to stop trying")
+    done = "put back into" if back.active else "taken out of"
+    return f"To end that, {node} was {done} maintenance mode. Fix the cause and run this again."
+
+
+def _judged(
+    session: Session, request: MaintenanceRequest, result: dict[str, Any], moves: HaMoves, failure: str
+) -> dict[str, Any]:
+    """Add the moves to the result, as the closing look shows their guests.
+
+    :param failure: why the switch was given up. :raises TaskFailed: then, or if a guest has not survived.
+    """
+    ends, warnings = close(session, [move.start for move in moves.moves.values() if move.visible])
+    rows = [move.as_row() for move in moves.moves.values()]
+    result["moves"] = [ends[row["vmid"]].added_to(row) if row["vmid"] in ends else row for row in rows]
+    result["casualties"] = [end.as_casualty() for end in casualties_of(ends.values())]
+    result["warnings"] += [*(text for row in result["moves"] for text in row.get("warnings", ())), *warnings]
+    deaths = [move.row["msg"] for move in moves.dead]
+    late = failure_of(ends.values())
+    if late and request.accepts_failed_guests and not failure and not deaths:
+        result["warnings"].append(late)
+        return result
+    said = [failure, *deaths, late]
+    if any(said):
+        # A caller that takes a failed switch back has to know when the node is as it was asked to be.
+        details = {key: result[key] for key in ("changed", "node", "moves", "casualties")}
+        raise TaskFailed(" ".join(filter(None, said)), switched=not failure, **details)
+    return result
 
 
 def _first_look(session: Session, request: MaintenanceRequest, until: float | None) -> Maintenance:
@@ -142,7 +229,8 @@ def _turn_to_new_host(session: Session) -> None:
     )
 
 
-def _await(session: Session, request: MaintenanceRequest, until: float | None) -> Maintenance:
+def _await(session: Session, request: MaintenanceRequest, until: float | None, moves: HaMoves) -> Maintenance:
+    """Wait until the switch is complete, or has to be given up."""
     seen: Maintenance | None = None
     calm_since: float | None = None
     asked = session.clock.monotonic()
@@ -151,9 +239,12 @@ def _await(session: Session, request: MaintenanceRequest, until: float | None) -
         nonlocal seen, calm_since
         seen = None
         seen = _look(session, request.node)
+        moves.look(seen.moving, [*seen.services, *seen.elsewhere])
+        if moves.why_to_give_up:
+            return True
         entered = seen.entered and (seen.node_state == "maintenance" or not request.restart_follows)
         if entered if request.active else seen.left:
-            return True
+            return not moves.busy
         now = session.clock.monotonic()
         if request.active and not seen.switched_on and now - asked > UNHEARD:
             raise Conflict(
@@ -182,8 +273,8 @@ def _too_late(seen: Maintenance | None, request: MaintenanceRequest) -> TimedOut
     if request.active:
         names = ", ".join(f"{item.sid} ({item.state})" for item in seen.leaving) or "none"
         return TimedOut(
-            f"{node} still has active HA services after {limit}: {names}. The HA manager keeps trying without reporting"
-            " errors. See the tasks of the guests and the HA rules. Maintenance mode stays on until you set"
+            f"{node} still has active HA services after {limit}: {names}. The HA manager keeps trying."
+            " See the tasks of the guests and the HA rules. Maintenance mode stays on until you set"
             " state: inactive.",
             node=node,
             services=rows,
