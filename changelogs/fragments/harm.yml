@@ -12,3 +12,5 @@ bugfixes:
   - node_maintenance, evacuate_node, rolling_upgrade - a move of HA that fails three times with the same cause fails the task with
     that cause, and the guest runs again.
   - drain - a container under HA is tried on a second target.
+  - migrate, move_disk, drain, drain_storage - moves in progress count for ``max_down``, placement rules, memory and space, whoever
+    has started them. Where waiting helps, the task waits. Limits now hold in plays with several forks.

@@ -140,8 +140,8 @@ def test_a_service_that_cannot_move_is_named_when_the_time_is_up() -> None:
     for changed, timeout in ((True, 20), (False, 5)):
         with pytest.raises(TimedOut) as error:
             switch(lab, True, timeout=timeout)
-        assert ": vm:100" in error.value.message
-        assert [row["sid"] for row in error.value.details["services"]] == ["vm:100"]
+        assert " vm:100 (migrate)" in error.value.message
+        assert "vm:100" in [row["sid"] for row in error.value.details["services"]]
         assert error.value.details["changed"] is changed
 
 

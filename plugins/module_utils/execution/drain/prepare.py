@@ -32,6 +32,7 @@ from ...planning.placement.versions import one_way
 from ...work.report import Report
 from ..controller import is_controller
 from ..locate import read_resources
+from ..move.in_flight import FlightReader
 from ..move.policy import for_cluster
 from ..moving.ha_rules import require_right_to_relax
 from ..rights import Rights, read_rights, require
@@ -165,6 +166,10 @@ def snapshots(work: DrainRecord, may_move: Callable[[Guest], bool]) -> Iterator[
     for configs in (few_configs, None) if len(seen.guests) > MANY_GUESTS else (None,):
         parts = SnapshotParts(EVERYTHING | {"history"}, configs=configs, history=EARLIER_MOVES)
         state = collect(work.session, parts, seen)
+        if any(task.type == "vzmigrate" for task in state.tasks):
+            # A container that is off for its move is waited for, unlike one that is down.
+            moving = FlightReader(work.session).read(seen, (), own=few_configs)
+            state = replace(state, guests=moving.corrected(seen).guests)
         yield replace(state, nodes=with_cordons(state.nodes, cordons(work.records.all())))
 
 

@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+from contextlib import closing
 from dataclasses import replace
 
 from ...model.codec import plain
@@ -116,8 +117,9 @@ class DrainStep:
         """Do all that can be done. :param started: clock at the start of the task."""
         timeout = self.request.timeout
         # What moves does not need this run: it can wait for a while until the cluster answers again.
-        if not drive(self, self.session.clock, started + timeout if timeout else None, self.moves.report, PATIENCE):
-            raise self.moves.timeout_error(timeout)
+        with closing(self.moves):
+            if not drive(self, self.session.clock, started + timeout if timeout else None, self.moves.report, PATIENCE):
+                raise self.moves.timeout_error(timeout)
 
     def _plan_remaining(self) -> bool:
         """Plan for guests that the plan does not know, that have come back, or that are to be shut down."""

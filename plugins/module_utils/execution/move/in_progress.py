@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import replace
@@ -26,6 +27,8 @@ from ..locate import offline
 from .handle import Moving
 
 MOVE_TASKS = {"qmigrate", "vzmigrate"}
+DISK_TASKS = frozenset({"qmmove", "move_volume"})
+_COPYING = re.compile(r"^copying volume '([^']+)' from current storage '[^']+' to target storage '([^']+)'")
 SHUTDOWN = 200.0
 """Seconds for which a container's log may say nothing but that it is being shut down: 180 s by default, and some."""
 
@@ -144,12 +147,12 @@ def adopted_move(
     session: Session, guest: Guest, source: str, target: str, *, ha: bool, lines: Iterable[str] = ()
 ) -> Moving:
     """Return a move that others have started. :param lines: its log so far."""
-    was_running = _was_running(session, guest, lines)
-    moving = Moving.of(guest, target, mode=natural_mode(guest, was_running), was_running=was_running, ha=ha)
+    ran = was_running(session, guest, lines)
+    moving = Moving.of(guest, target, mode=natural_mode(guest, ran), was_running=ran, ha=ha)
     return replace(moving, source=source, adopted=True, seen_moving=True, asked_at=session.clock.monotonic())
 
 
-def _was_running(session: Session, guest: Guest, lines: Iterable[str]) -> bool:
+def was_running(session: Session, guest: Guest, lines: Iterable[str]) -> bool:
     """Return whether the guest must run after a move that others started, and that may have stopped it.
 
     :param lines: the log of the move. The list of resources lags by ten seconds, so the guest itself is asked.
@@ -179,3 +182,14 @@ def await_target(session: Session, moving: Moving) -> None:
         return bool(moving.target) or not tasks.status(session, log.upid).running
 
     wait(look, session.clock, session.clock.monotonic() + SHUTDOWN, 2.0, f"{moving.label} to shut down for its move")
+
+
+def is_calm(guest: Guest) -> bool:
+    """Whether the list of resources shows no running move of the guest."""
+    return guest.lock != "migrate" and guest.hastate not in MOVING
+
+
+def copied(lines: Iterable[str]) -> tuple[str, str]:
+    """Return the volume that a move copies and its target storage; empty for containers, whose logs lack both."""
+    found = next(filter(None, map(_COPYING.match, lines)), None)
+    return (found[1], found[2]) if found else ("", "")

@@ -4,6 +4,8 @@
 
 from __future__ import annotations
 
+from contextlib import closing
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
@@ -13,9 +15,11 @@ from ...api.session import Session
 from ...checks.nodes import MAINTENANCE
 from ...model.closing import GuestStart
 from ...model.cluster import Guest, Resources
+from ...model.in_flight import MovesInFlight
 from ...model.move import Mode, MoveFacts
 from ...planning.placement.budgets import budget_refusals
 from ...planning.placement.policy import Policy
+from ...work.claims import Claims
 from ...work.engine import drive
 from ...work.report import SILENT, Report
 from ..guest.closing import close_failure, closed
@@ -25,6 +29,8 @@ from ..node.cordon import require_in_service
 from ..replication.read import check_rights
 from ..rights import read_rights, require
 from . import outcome
+from .admission import MustWait, admit, claim_of, wait_for_partners, wait_if_space_is_unsure, waiting_for_room
+from .budgets import budget_excess
 from .follow import Follower
 from .handle import Moving
 from .policy import for_cluster, read_proofs
@@ -55,25 +61,69 @@ def run(
     :param around: what is known of other moves of the same work. :param policy: for a move that has no such work.
     :raises MobilityError: with where the guest is now.
     """
-    warnings: list[str] = []
-    alone = around is None
-    if around is None:
-        seen = read_resources(session)
-        policy = for_cluster(policy or Policy(), seen.guests, seen.nodes)
-        around = Around(None, seen, judge=policy.judge)
-        if (guest := find_guest(seen, request.guest)).node not in request.targets:
+    if around is not None:
+        decision = decide(session, request, around)
+        if decision.start and policy is not None:
+            require_budgets(around.seen, policy, decision.guest, Mode(decision.mode))
+        return _carry_out(session, request, decision, report=report, check=check, wait=wait, policy=policy)
+    seen = read_resources(session)
+    policy = for_cluster(policy or Policy(), seen.guests, seen.nodes)
+    guest, warnings = find_guest(seen, request.guest), list[str]()
+    with closing(Claims(session.clock, (node.name for node in seen.nodes))) as claims:
+        if guest.node not in request.targets:
             request, policy, warnings = read_proofs(
                 session, request, policy, guests=seen.guests, moving=[guest.vmid], check=check
             )
-    try:
-        decision = decide(session, request, around)
-    except MobilityError as error:
-        if alone:
+        decide_now = partial(_decide_alone, session, request, policy, None if check else claims)
+        try:
+            if check or guest.node in request.targets:
+                decision = decide_now(seen, MovesInFlight())
+            else:
+                decision = admit(session, claims, guest, decide_now, seen=seen, timeout=request.timeout, report=report)
+        except MobilityError as error:
             close_failure(session, error)
-        raise
-    if decision.start and policy is not None:
-        require_budgets(around.seen, policy, decision.guest, Mode(decision.mode))
-    result = outcome.result(decision) | {"warnings": warnings}
+            raise
+        result = _carry_out(session, request, decision, report=report, check=check, wait=wait, policy=policy)
+    return result | {"warnings": [*result["warnings"], *warnings]}
+
+
+def _decide_alone(
+    session: Session,
+    request: MoveRequest,
+    policy: Policy,
+    claims: Claims | None,
+    seen: Resources,
+    others: MovesInFlight,
+) -> MoveDecision:
+    """Judge a move that belongs to no larger work, and claim it. :raises MustWait: moves of others are in its way."""
+    guest = find_guest(seen, request.guest)
+    wait_for_partners(guest, policy.judge.placement, others)
+    with waiting_for_room(others, request.targets):
+        decision = decide(session, request, Around(None, seen, judge=policy.judge, others=others))
+    wait_if_space_is_unsure(decision.findings, others, decision.target)
+    if not decision.start or decision.moving is None:
+        return decision
+    require_budgets(seen, policy, decision.guest, Mode(decision.mode))
+    guest = replace(decision.guest, status="running" if decision.moving.was_running else "stopped")
+    excess = budget_excess(seen.guests, policy, guest, proofs=request.proofs, down=others.down)
+    if excess is not None and (awaited := others.of(excess.members)):
+        raise MustWait(awaited, excess.why)
+    if claims is not None:
+        claims.add(claim_of(decision.moving))
+    return decision
+
+
+def _carry_out(
+    session: Session,
+    request: MoveRequest,
+    decision: MoveDecision,
+    *,
+    report: Report,
+    check: bool,
+    wait: bool,
+    policy: Policy | None,
+) -> dict[str, Any]:
+    result = outcome.result(decision)
     report.findings(result["findings"])
     if (moving := decision.moving) is None:
         return without_a_move(session, decision.guest, result, check=check)
@@ -85,12 +135,10 @@ def run(
     if check:
         return result
     work = partial(_move, session, request, decision, moving, report=report, wait=wait, policy=policy)
-    if wait:
-        with noting_running(session, [decision.guest]):
-            result = closed(session, GuestStart(moving.guest, moving.ran, request.targets), work)
-    else:
-        result = work()
-    return result | {"warnings": [*result["warnings"], *warnings]}
+    if not wait:
+        return work()
+    with noting_running(session, [decision.guest]):
+        return closed(session, GuestStart(moving.guest, moving.ran, request.targets), work)
 
 
 def _move(

@@ -32,6 +32,7 @@ from ...checks.placement import YIELDS
 from ...checks.protection import BACKUP_LOST
 from ...model.cluster import Guest, Resources
 from ...model.condition import Condition
+from ...model.in_flight import MovesInFlight
 from ...model.mapped_devices import wanted
 from ...model.move import Mode, MoveFacts
 from ...model.precondition import Precondition, precondition
@@ -80,6 +81,7 @@ class Around:
     :ivar seen: the resources, read a moment ago.
     :ivar arriving: by vmid, the node to which the same work is just bringing a guest.
     :ivar following: the same for guests that it will move later.
+    :ivar others: the moves that it has not started itself.
     """
 
     state: ClusterState | None
@@ -87,6 +89,7 @@ class Around:
     arriving: Mapping[int, str] = field(default_factory=dict)
     judge: Options = field(default_factory=Options)
     following: Mapping[int, str] = field(default_factory=dict)
+    others: MovesInFlight = field(default_factory=MovesInFlight)
 
 
 def decide(session: Session, request: MoveRequest, around: Around | None = None) -> MoveDecision:
@@ -241,6 +244,7 @@ def _judge(session: Session, request: MoveRequest, around: Around, guest: Guest)
         skips = request.preflight == "skip"
         state = ClusterState() if skips else _known(session, around.seen, guest, request.targets, before)
     check_storages(state, request.storage_map)
+    state = around.others.counted_in(state)
     judged: list[tuple[MoveFacts, list[Finding]]] = []
     placement = around.judge.placement
     for name in request.targets:
@@ -257,7 +261,7 @@ def _judge(session: Session, request: MoveRequest, around: Around, guest: Guest)
             rules=rules,
             state=state,
             thresholds=around.judge.thresholds,
-            arriving=_going_to(name, around.arriving) - {guest.vmid},
+            arriving=(_going_to(name, around.arriving) | around.others.arriving_on(name)) - {guest.vmid},
             placement=placement,
             following=_going_to(name, around.following) & placement.partners(guest.vmid),
         )

@@ -9,7 +9,7 @@ Requests: 1 for all that begin within five seconds, 6 for each move that begins,
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from typing import Any
 
 from ...api import read
@@ -19,7 +19,7 @@ from ...checks.condition import LIVE_MOVES_KILL, stranded
 from ...model.cluster import Guest
 from ...model.condition import Condition
 from ...model.move import Mode
-from ...model.quantity import and_more, count
+from ...model.quantity import count
 from ...model.record import RecordedGuest, union
 from ...planning.placement.plan import ParallelLimits
 from ...planning.placement.progress import ALONG, DONE, FAILED, MOVING, SAME_FAILURES, WAITING, DrainMove, cause
@@ -29,23 +29,23 @@ from ...work.record import Lease
 from ...work.report import Report, Row
 from ..guest.paused import resume_left_paused
 from ..move import outcome
+from ..move.admission import MustWait
 from ..move.follow import POLL, Follower
 from ..move.handle import Moving
-from ..move.in_progress import overtaken_by_backup
-from ..move.migrate import foresee_refusal
-from ..move.prepare import MoveDecision, decide
+from ..move.in_progress import is_calm, overtaken_by_backup
+from ..move.prepare import MoveDecision
 from ..move.request import MoveRequest
 from ..move.rhythm import expected_end
 from ..move.start import start
 from ..node.cordon import FRESH_S
-from .budgets import budget_excess
 from .casualties import Casualties
+from .gate import MoveGate, OverBudget, shortened
 from .move_queue import MoveQueue
 from .other_runs import OtherRuns
 from .replicas import ReplicaUpdates
 from .state import RunState
 from .trial import QemuTrial, TriedQemu
-from .view import ClusterView, is_calm
+from .view import ClusterView
 
 REST = 10.0
 """Seconds after which a move that could not begin just now is tried again."""
@@ -91,6 +91,7 @@ class StepMoves:
     replicas: ReplicaUpdates = field(init=False)
     casualties: Casualties = field(init=False)
     trial: QemuTrial = field(init=False)
+    gate: MoveGate = field(init=False)
     _news: list[Row] = field(default_factory=list)
     _durations: list[float] = field(default_factory=list)
     _led_since: dict[int, float] = field(default_factory=dict)
@@ -102,6 +103,7 @@ class StepMoves:
         self.group = Group(self.session.clock)
         self.casualties = Casualties(self.state, self.view, accepts_deaths=LIVE_MOVES_KILL in self.request.accept)
         self.trial = QemuTrial(self.state, self.view, self.tried_qemu)
+        self.gate = MoveGate(self.state, self.view, self.request, exact=self.exact)
         self.replicas = ReplicaUpdates(
             session=self.session,
             state=self.state,
@@ -141,6 +143,10 @@ class StepMoves:
     def over(self) -> bool:
         return not self.state.open
 
+    def close(self) -> None:
+        """End the claims of the moves that are no longer followed. The cluster shows those that go on."""
+        self.gate.claims.close()
+
     def pause(self) -> float:
         return self.group.pause(POLL)
 
@@ -157,6 +163,7 @@ class StepMoves:
         self._watch_other_runs()
         for number, follower, error in self.group.poll():
             self._ended(self.state.entries[number], follower, error)
+            self.gate.claims.drop(follower.moving.vmid)
         self._note_tasks()
         self.replicas.poll()
         self._poll_partners()
@@ -304,6 +311,11 @@ class StepMoves:
         # The cause of the last attempt has its own line.
         self._news.append(row | ({"msg": "no further target is tried"} if why in entry.failed.values() else {}))
 
+    def _queue_up(self, entry: DrainMove, why: str) -> None:
+        """Postpone a move behind others. It waits for its turn, however long they take."""
+        self._notices.pop(entry.move.id, None)
+        self._postpone(entry, why)
+
     def _postpone(self, entry: DrainMove, why: str, patience: float = PATIENCE) -> None:
         """Postpone a move that cannot start now, for a reason that may pass."""
         now = self.session.clock.monotonic()
@@ -360,12 +372,18 @@ class StepMoves:
         targets = self._safe_targets(entry, guest, targets)
         if not targets:
             return None
-        if not self._within_budgets(entry, guest):
-            return None
         try:
-            decision = self._decide(guest, targets)
+            decision = self.gate.admit(guest, targets, [item.moving for item in self.followers.values()])
+        except MustWait as obstacle:
+            if entry.why != obstacle.what:
+                self.report.say(f"  {guest.label}  waits for {obstacle.what}")
+            return self._queue_up(entry, obstacle.what)
+        except OverBudget as excess:
+            if excess.by_own_moves:
+                return self._queue_up(entry, str(excess))
+            return self._postpone(entry, str(excess))
         except Blocked as refusal:
-            return self._handle_failure(entry, _shortened(refusal, guest, targets), targets)
+            return self._handle_failure(entry, shortened(refusal, guest, targets), targets)
         except (Locked, Conflict, TransientError, NotFound) as error:
             self.view.forget()
             if self.exact and (guest.node in self.view.state().offline or not isinstance(error, TransientError)):
@@ -374,6 +392,8 @@ class StepMoves:
         except MobilityError as error:
             return self._handle_failure(entry, error, targets if self.exact else targets[:1])
         self._start(entry, decision)
+        if entry.stage != MOVING:
+            self.gate.claims.drop(guest.vmid)
 
     def _safe_targets(self, entry: DrainMove, guest: Guest, targets: tuple[str, ...]) -> tuple[str, ...]:
         """Return the targets that have harmed no guest. If there is none for now, the move is postponed or fails."""
@@ -394,45 +414,10 @@ class StepMoves:
             refusal = Blocked(f"{guest.label} is not sent to {targets[0]}: {closed[targets[0]]}.")
             self._handle_failure(entry, refusal, targets[:1])
         elif first := self.trial.awaited(entry, targets[0]):
-            # It waits for its turn, however long the first move takes.
-            self._notices.pop(entry.move.id, None)
-            self._postpone(entry, f"{first.move.label} is the first to move to a new QEMU")
+            self._queue_up(entry, f"{first.move.label} is the first to move to a new QEMU")
         else:
             return tuple(name for name in targets if name not in closed and not self.trial.awaited(entry, name))
         return ()
-
-    def _within_budgets(self, entry: DrainMove, guest: Guest) -> bool:
-        """Return whether the move keeps the disruption budgets now. Otherwise it is postponed."""
-        going = [item.moving for item in self.followers.values()]
-        entries = self.state.entries.values()
-        excess = budget_excess(self.view, guest, entries=entries, going=going, proofs=self.request.proofs)
-        if excess is None:
-            return True
-        if excess.by_own_moves:
-            # It waits for its turn, however long the queue is.
-            self._notices.pop(entry.move.id, None)
-        self._postpone(entry, excess.why)
-        return False
-
-    def _decide(self, guest: Guest, targets: tuple[str, ...]) -> MoveDecision:
-        arriving = {item.moving.vmid: item.moving.target for item in self.followers.values()}
-        following = {entry.move.guest: entry.move.target for entry in self.state.entries.values() if entry.open}
-        around = self.view.around(arriving, following)
-        if self.exact:
-            request = replace(self.request, guest=str(guest.vmid), targets=targets)
-            decision = decide(self.session, request, around)
-            if decision.facts is not None:
-                foresee_refusal(self.session, request, decision.facts, storages=False)
-            return decision
-        request = self.view.request(self.request, guest, targets)
-        try:
-            return decide(self.session, request, around)
-        except Conflict as conflict:
-            # It is on its way to another node than those: that will do as well.
-            target = conflict.details.get("target")
-            if target is None or target == guest.node:
-                raise
-            return decide(self.session, self.view.request(self.request, guest, (str(target),)), around)
 
     def _start(self, entry: DrainMove, decision: MoveDecision) -> None:
         moving = decision.moving
@@ -489,12 +474,3 @@ class StepMoves:
             f" progress and {left} not started. Run this again to resume.",
             journal=str(self.state.journal.path),
         )
-
-
-def _shortened(refusal: Blocked, guest: Guest, targets: tuple[str, ...]) -> Blocked:
-    """Return the refusal with its first cause only. In a large cluster, there is one for each of many targets."""
-    causes = [item for item in refusal.details.get("findings", ()) if f"({item['id']})" in refusal.message]
-    if len(targets) < 3 or not causes:
-        return refusal
-    why = "{message} ({id}); {remedy}".format_map(causes[0])
-    return Blocked(f"{guest.label} cannot move to {targets[0]}{and_more(len(targets) - 1)}: {why}.", **refusal.details)

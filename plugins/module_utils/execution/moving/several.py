@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import closing
 from dataclasses import replace
 from typing import Any
 
@@ -28,6 +29,8 @@ from ..guest.closing import close
 from ..guest.paused import noting_running
 from ..locate import find_guest, find_node, read_resources
 from ..move import outcome
+from ..move.in_flight import FlightReader
+from ..move.in_progress import is_calm
 from ..move.migrate import require_budgets, run
 from ..move.policy import for_cluster, read_proofs
 from ..move.prepare import Around, MoveDecision, note_untouched, snapshot_for
@@ -36,7 +39,7 @@ from .journal import UnsavedJournal
 from .moves import StepMoves
 from .other_runs import OtherRuns
 from .state import RunState
-from .view import ClusterView, is_calm
+from .view import ClusterView
 
 Result = dict[str, Any]
 
@@ -78,6 +81,9 @@ def migrate_all(
     if pending := {name: guest for name, guest in found.items() if name not in rows}:
         away = {guest.vmid: guest for guest in pending.values()}
         request, policy, warnings = read_proofs(session, request, policy, guests=seen.guests, moving=away, check=check)
+        if policy.max_down:
+            # A container that is off for its move is waited for, unlike one that is down.
+            seen = FlightReader(session).read(seen, (), own=away).corrected(seen)
         moves = _Moves(session, request, policy, report=report, seen=seen, guests=list(away.values()))
         with noting_running(session, () if check else away.values()):
             moved = moves.run(check)
@@ -186,10 +192,10 @@ class _Moves:
             exact=True,
         )
         unfinished: MobilityError = TimedOut("the time limit was reached")
+        until = self.started + request.timeout if request.timeout else None
         try:
-            drive(
-                moves, session.clock, self.started + request.timeout if request.timeout else None, self.report, OUTAGE
-            )
+            with closing(moves):
+                drive(moves, session.clock, until, self.report, OUTAGE)
         except TransientError as silence:
             unfinished = silence
         for number in list(moves.followers):

@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 
@@ -11,7 +12,7 @@ from ...api.read import cluster_time
 from ...api.session import Session
 from ...checks.tasks import after_passing_tasks
 from ...model.cluster import Guest, Node, Resources
-from ...model.ha import MOVING as HA_MOVING
+from ...model.in_flight import MovesInFlight
 from ...model.record import cordons, summaries, with_cordons
 from ...model.state import ClusterState
 from ...planning.placement.policy import Policy
@@ -55,6 +56,10 @@ class ClusterView:
         """Something has changed: the next look is a new one."""
         self._seen = None
 
+    def expire(self) -> None:
+        """The free space has changed: the next snapshot is a new one."""
+        self._state_until = -math.inf
+
     def start_with(self, state: ClusterState) -> None:
         """Use a snapshot that was just made. It outlives short tasks, so the list of guests has to show their locks."""
         self._state, self._state_until = after_passing_tasks(state), self.session.clock.monotonic() + SNAPSHOT
@@ -94,11 +99,11 @@ class ClusterView:
         emptied = [work for work in emptied if work.subject not in self.planned_nodes]
         return with_cordons(self.seen().nodes, {work.subject: work.kind for work in emptied} | cordons(records))
 
-    def around(self, arriving: Mapping[int, str], following: Mapping[int, str]) -> Around:
+    def around(self, arriving: Mapping[int, str], following: Mapping[int, str], others: MovesInFlight) -> Around:
         """For :func:`decide`. What moves and what fills up is as fresh as the list of resources."""
-        seen = self.seen()
+        seen = others.corrected(self.seen())
         state = replace(self.state(), nodes=self.current_nodes(), guests=seen.guests)
-        return Around(state, seen=seen, arriving=arriving, judge=self.policy.judge, following=following)
+        return Around(state, seen=seen, arriving=arriving, judge=self.policy.judge, following=following, others=others)
 
     def request(self, base: MoveRequest, guest: Guest, targets: tuple[str, ...]) -> MoveRequest:
         """Return the request for a guest. Options that the HA manager ignores are left out."""
@@ -131,8 +136,3 @@ class ClusterView:
             self._time = found, now
         then, at = self._time
         return int(then + now - at)
-
-
-def is_calm(guest: Guest) -> bool:
-    """Whether the list of resources shows no running move of the guest."""
-    return guest.lock != "migrate" and guest.hastate not in HA_MOVING

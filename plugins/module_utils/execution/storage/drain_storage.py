@@ -8,6 +8,7 @@ A guest that cannot be moved does not stop the others.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from contextlib import closing
 from dataclasses import dataclass, field, replace
 from functools import cache, partial
 from typing import Any
@@ -25,19 +26,22 @@ from ...model.disk_move import DiskMove
 from ...model.quantity import count
 from ...planning.storage.content import Found, What
 from ...planning.storage.storage_drain import DrainOptions, DrainPlan, PlannedMove, plan_drain
+from ...work.claims import Claims
 from ...work.engine import OUTAGE, Group, drive
 from ...work.report import SILENT, Report, Row
 from ..accepting import accepted, check_minimum, names, requested
 from ..controller import is_controller
 from ..guest.closing import close
 from ..locate import read_resources
+from ..move.admission import MustWait
+from ..move.in_flight import FlightReader
 from ..rights import read_rights, require
 from . import new_id, outcome
 from .in_progress import left_off
 from .inventory import StorageReading, read_storage
 from .move_disk import finish, start_of
 from .mover import POLL, DiskMover
-from .prepare import decide_disks, read_balancing, with_encryption
+from .prepare import admit_disks, read_balancing, with_encryption
 from .request import DiskRequest
 from .work import DiskWork
 
@@ -119,7 +123,8 @@ def run(
     if check or not moves:
         return result
     drain = StorageDrain(session, request, reading=reading, queue=moves, report=report)
-    error = _carry_out(drain)
+    with closing(drain.claims):
+        error = _carry_out(drain)
     ends, notes = close(session, drain.starts.values())
     drain.done = [ends[row["vmid"]].added_to(row) for row in drain.done]
     lost = plain([loss for end in ends.values() for loss in end.lost])
@@ -208,6 +213,9 @@ class StorageDrain:
     starts: dict[int, GuestStart] = field(default_factory=dict)
     asked_at: float = field(init=False)
     movers: Group[int, DiskMover] = field(init=False)
+    claims: Claims = field(init=False)
+    _others: FlightReader = field(init=False)
+    _waits_for: str = ""
     _ended: list[Row] = field(default_factory=list)
     _moved: list[tuple[dict[str, Any], DiskMover]] = field(default_factory=list)
     _lost: list[DiskWork] = field(default_factory=list)
@@ -215,6 +223,8 @@ class StorageDrain:
     def __post_init__(self) -> None:
         self.asked_at = self.session.clock.monotonic()
         self.movers = Group(self.session.clock)
+        self.claims = Claims(self.session.clock, (node.name for node in self.reading.state.nodes))
+        self._others = FlightReader(self.session)
 
     @property
     def over(self) -> bool:
@@ -249,8 +259,9 @@ class StorageDrain:
 
     def poll(self) -> None:
         """Poll the moves that are due, and start others up to the limit."""
-        for _vmid, mover, error in self.movers.poll():
+        for vmid, mover, error in self.movers.poll():
             self._ended_with(mover, error)
+            self.claims.drop(vmid)
         self._fill()
         if not self.movers.items and (not self.queue or self.closed):
             for row, mover in self._moved:
@@ -298,7 +309,13 @@ class StorageDrain:
             move = next(ready, None)
             if move is None:
                 return
-            self._start(move)
+            try:
+                self._start(move)
+            except MustWait as obstacle:
+                if self._waits_for != obstacle.what:
+                    self.report.say(f"  {move.guest.label}  waits for {obstacle.what}")
+                self._waits_for = obstacle.what
+                return
             self.queue.remove(move)
 
     def _start(self, move: PlannedMove) -> None:
@@ -317,8 +334,12 @@ class StorageDrain:
         base = _guest_row(guest, move.target)
         self.starts.setdefault(guest.vmid, GuestStart(guest, ran=False))
         try:
-            seen = read_resources(self.session, FRESH)
-            decision = decide_disks(self.session, request, seen, self.reading)
+            with self.claims.turn() as others_were_here:
+                fresh = 0.0 if others_were_here else FRESH
+                seen = read_resources(self.session, fresh)
+                # The plan has counted the moves of this run.
+                others = self._others.read(seen, self.claims.of_others(), own=self.starts, fresh=fresh)
+                decision = admit_disks(self.session, request, self.claims, seen, others, self.reading)
         except TransientError:
             raise
         except MobilityError as error:

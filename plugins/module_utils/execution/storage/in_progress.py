@@ -4,8 +4,7 @@
 
 from __future__ import annotations
 
-import re
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
 from ...api import tasks
@@ -16,20 +15,13 @@ from ...api.upid import Upid
 from ...model.cluster import Guest
 from ...model.ha import MAY_START
 from ..guest.disk_note import KEPT, LATELY, STOP_TASKS, may_be_ours
+from ..move.in_progress import DISK_TASKS, copied
 from ..move.start import is_own
 from .work import DiskWork
 
-MOVE_TASKS = frozenset({"qmmove", "move_volume"})
+MOVE_TASKS = DISK_TASKS
 ASIDE = frozenset({"vzdump", "vncproxy"})
 """Backups and consoles leave a guest on or off as it was."""
-
-_COPYING = re.compile(r"^copying volume '([^']+)' from current storage '[^']+' to target storage '([^']+)'")
-
-
-def copied(lines: Iterable[str]) -> tuple[str, str]:
-    """Return the volume that a move copies and its target storage; empty for containers, whose logs lack both."""
-    found = next(filter(None, map(_COPYING.match, lines)), None)
-    return (found[1], found[2]) if found else ("", "")
 
 
 def running_move(session: Session, guest: Guest) -> tuple[list[dict[str, Any]], Upid | None]:

@@ -5,7 +5,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from contextlib import suppress
+from contextlib import closing, suppress
 from typing import Any
 
 from ...api import read, tasks
@@ -13,20 +13,24 @@ from ...api.errors import ApiError, MobilityError, PermissionDenied, TimedOut, T
 from ...api.session import Session
 from ...api.upid import Upid
 from ...model.closing import GuestStart
-from ...model.cluster import Guest
+from ...model.cluster import Guest, Resources
 from ...model.condition import guest_status
 from ...model.disk import DiskKind
 from ...model.guest_config import GuestConfig
+from ...model.in_flight import MovesInFlight
 from ...model.state import ClusterState
+from ...work.claims import Claims
 from ...work.engine import drive
 from ...work.report import SILENT, Report
 from ..guest.closing import close_failure, closed
+from ..locate import read_resources
+from ..move.admission import admit
 from ..rights import read_rights, require
 from . import new_id
 from . import outcome as disk_outcome
 from .mover import DiskMover
 from .orphans import Orphans, orphan_warning
-from .prepare import DiskDecision, decide_disks
+from .prepare import DiskDecision, admit_disks, claim_disks, decide_disks
 from .request import DiskRequest
 from .work import DiskWork
 
@@ -48,11 +52,41 @@ def run(
     :param check: send no write. :param wait: until all disks have moved; otherwise only start the first move.
     :param afterwards: see :class:`DiskWork`.
     """
-    try:
-        decision = decide_disks(session, request)
-    except MobilityError as error:
-        close_failure(session, error)
-        raise
+    seen = read_resources(session)
+    with closing(Claims(session.clock, (node.name for node in seen.nodes))) as claims:
+        try:
+            decision = decide_disks(session, request, seen)
+            if decision.work is not None and not check:
+                decision = _admitted(session, decision, claims, seen, report)
+        except MobilityError as error:
+            close_failure(session, error)
+            raise
+        return _carry_out(session, decision, report, check=check, wait=wait, afterwards=afterwards)
+
+
+def _admitted(session: Session, alone: DiskDecision, claims: Claims, seen: Resources, report: Report) -> DiskDecision:
+    """Return the decision with the moves of others counted. :param alone: the one without them."""
+    request = alone.request
+
+    def decide_now(now: Resources, others: MovesInFlight) -> DiskDecision:
+        is_first_look = now.guests is seen.guests
+        if others.moves or not is_first_look:
+            return admit_disks(session, request, claims, now, others)
+        claim_disks(claims, alone)
+        return alone
+
+    return admit(session, claims, alone.guest, decide_now, seen=seen, timeout=request.timeout, report=report)
+
+
+def _carry_out(
+    session: Session,
+    decision: DiskDecision,
+    report: Report,
+    *,
+    check: bool,
+    wait: bool,
+    afterwards: Callable[[], object] | None,
+) -> dict[str, Any]:
     result = _result(decision)
     report.findings(result["findings"])
     work = decision.work

@@ -35,6 +35,7 @@ from ...model.cluster import Guest, Resources
 from ...model.disk import Disk, DiskKind
 from ...model.disk_move import DiskMove, StoragePlace, StoredVolume, places
 from ...model.guest_config import GuestConfig
+from ...model.in_flight import MovesInFlight
 from ...model.meant import meant
 from ...model.node_facts import package_fields
 from ...model.offsite import noted_places
@@ -43,10 +44,12 @@ from ...model.release import Version, parse_version
 from ...model.replication import ReplicationJob
 from ...model.storage import DISKS, same_backing, same_volume, storage, takes_disks
 from ...model.storage_types import ZFS
+from ...work.claims import Claim, Claims
 from ...work.record import Records
 from ..changes import refuse_blocking
 from ..controller import is_controller
 from ..locate import find_guest, read_resources
+from ..move.admission import wait_if_space_is_unsure, waiting_for_room
 from ..move.prepare import note_untouched
 from ..snapshot.layouts import with_layouts
 from ..zfs.encryption import is_encrypted
@@ -55,6 +58,8 @@ from .inventory import StorageReading
 from .orphans import Orphans, find_orphans, snapshot_configs, volids
 from .request import DiskRequest, wanted_disks
 from .work import DiskStep, DiskWork
+
+_NO_MOVES = MovesInFlight()
 
 
 @dataclass(slots=True)
@@ -76,11 +81,16 @@ class DiskDecision:
 
 
 def decide_disks(
-    session: Session, request: DiskRequest, seen: Resources | None = None, reading: StorageReading | None = None
+    session: Session,
+    request: DiskRequest,
+    seen: Resources | None = None,
+    reading: StorageReading | None = None,
+    others: MovesInFlight = _NO_MOVES,
 ) -> DiskDecision:
     """Read and check; sends no write.
 
     :param seen: the list of guests, if it was read just now. :param reading: of the storage that is being emptied.
+    :param others: moves in progress, which may take space on the target.
     :raises MobilityError: when it cannot or must not happen, with what is known of the guest.
     """
     seen = seen or read_resources(session)
@@ -92,7 +102,7 @@ def decide_disks(
                 f"{guest.label} is on {guest.node}, which is offline. Its disks can be moved when the node is online.",
                 node=guest.node,
             )
-        decision = _decide(session, request, guest, reading)
+        decision = _decide(session, request, guest, reading, others)
     except MobilityError as error:
         note_untouched(error, guest)
         raise
@@ -101,7 +111,9 @@ def decide_disks(
     return decision
 
 
-def _decide(session: Session, request: DiskRequest, guest: Guest, reading: StorageReading | None) -> DiskDecision:
+def _decide(
+    session: Session, request: DiskRequest, guest: Guest, reading: StorageReading | None, others: MovesInFlight
+) -> DiskDecision:
     if guest.type == "lxc" and request.format is not None:
         raise Unsupported(f"{guest.label} is a container: Proxmox VE chooses the format of its volumes. Omit format.")
     config = read.config(session, guest)
@@ -121,7 +133,9 @@ def _decide(session: Session, request: DiskRequest, guest: Guest, reading: Stora
         raise Locked(f"{guest.label} on {guest.node} is locked ({config.lock}): {how}.", lock=config.lock)
     if upid is None and guest.managed and ha_will_start(read.current(session, guest)):
         raise in_the_way_of_ha(guest)
-    decision.moves = moves = _facts(session, decision, to_move, reading)
+    decision.moves = moves = [
+        _without_taken_space(move, others) for move in _facts(session, decision, to_move, reading)
+    ]
     if request.only_new_id and not all(move.renamed for move in moves):
         raise Conflict(f"{request.storage} is not another ID of the storage of these disks of {guest.label}.")
     decision.work = work = DiskWork(
@@ -145,6 +159,41 @@ def _decide(session: Session, request: DiskRequest, guest: Guest, reading: Stora
     if work.phase == "stop" and is_controller(config.name, config.nics):
         decision.findings.append(replace(stops_controller(guest.label), guest=guest.vmid))
     return decision
+
+
+def _without_taken_space(move: DiskMove, others: MovesInFlight) -> DiskMove:
+    target = move.target
+    taken = others.bytes_for(target.id, move.guest.node, shared=target.shared)
+    return replace(move, target=replace(target, avail=max(0, target.avail - taken))) if taken else move
+
+
+def admit_disks(
+    session: Session,
+    request: DiskRequest,
+    claims: Claims,
+    seen: Resources,
+    others: MovesInFlight,
+    reading: StorageReading | None = None,
+) -> DiskDecision:
+    """Judge the moves in this task's turn, and claim them. :raises MustWait: moves of others may take the space."""
+    node = find_guest(seen, request.guest).node
+    with waiting_for_room(others, [node]):
+        decision = decide_disks(session, request, seen, reading, others)
+    shared = any(move.target.shared for move in decision.moves)
+    wait_if_space_is_unsure(decision.findings, others, node, shared)
+    claim_disks(claims, decision)
+    return decision
+
+
+def claim_disks(claims: Claims, decision: DiskDecision) -> None:
+    """Tell the other tasks of this controller what is about to move."""
+    guest, work = decision.guest, decision.work
+    if work is not None:
+        storages = {str(step.disk.storage): work.request.storage for step in work.steps if not step.renamed}
+        stops = work.restart
+        claims.add(
+            Claim(guest.vmid, guest.name, guest.node, target=guest.node, ran=stops, stops=stops, storages=storages)
+        )
 
 
 def _unknown_source(session: Session, guest: Guest, request: DiskRequest) -> list[str]:

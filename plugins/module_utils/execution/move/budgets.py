@@ -9,31 +9,39 @@ from dataclasses import dataclass
 
 from ...model.cluster import Guest
 from ...planning.placement.budgets import budgets_of
+from ...planning.placement.policy import Policy
 from ...planning.placement.progress import ALONG, DrainMove
 from ..guest.proofs import Proofs
-from ..move.handle import Moving
-from .view import ClusterView, is_calm
+from .in_progress import is_calm
 
 
 @dataclass(frozen=True, slots=True)
 class BudgetExcess:
     """Why a move cannot start now.
 
-    :ivar by_own_moves: a move of this run uses the budget, so the turn of this one will come.
+    :ivar members: the guests that share the budget.
     """
 
     why: str
-    by_own_moves: bool
+    members: Collection[int]
 
 
 def budget_excess(
-    view: ClusterView, guest: Guest, *, entries: Collection[DrainMove], going: Collection[Moving], proofs: Proofs
+    guests: Collection[Guest],
+    policy: Policy,
+    guest: Guest,
+    *,
+    proofs: Proofs,
+    down: Collection[int],
+    entries: Collection[DrainMove] = (),
 ) -> BudgetExcess | None:
-    """Return the budget that the move of a guest would exceed; None if it keeps them all."""
-    policy = view.policy
+    """Return the budget that the move of a guest would exceed; None if it keeps them all.
+
+    :param down: guests that do not serve because of a move, or have yet to prove that they do.
+    :param entries: the moves of the same work.
+    """
     if not policy.max_down or not is_calm(guest):
         return None
-    guests = view.guests()
     containers = {item.vmid for item in guests if item.type == "lxc"}
     partners = {item.move.guest for item in entries if item.stage == ALONG and item.move.along == guest.vmid}
     stopping = containers & (partners | ({guest.vmid} if guest.running else set()))
@@ -41,10 +49,10 @@ def budget_excess(
     ours |= {item.move.guest for item in entries if item.stage == ALONG and item.move.along in ours}
     moving = containers & (ours | {item.vmid for item in guests if not is_calm(item)})
     moving |= {item.move.guest for item in entries if item.error is not None and "proof" in item.error.details}
-    # A VM with a proof may lose its service by a live move, so it counts from the start of that until it passes.
-    moving |= {item.vmid for item in going if item.proof}
+    moving |= set(down)
     for budget in budgets_of(guests, policy.max_down, policy.failing):
+        # A VM with a proof may lose its service by a live move, so it counts from the start of that until it passes.
         at_risk = guest.running and proofs.of(guest) and budget.members.keys() & (moving - {guest.vmid})
         if why := budget.excess(stopping | ({guest.vmid} if at_risk else set()), moving):
-            return BudgetExcess(why, by_own_moves=any(item.vmid in budget.members for item in going))
+            return BudgetExcess(why, budget.members.keys())
     return None

@@ -1,0 +1,135 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Admits a move of a guest or of disks: checks it in this task's turn, with the moves of others counted, and claims it.
+
+If those moves may be what stands in its way, it waits and checks again.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Iterator
+from contextlib import contextmanager
+from typing import TypeVar
+
+from ...api.errors import Blocked, TimedOut
+from ...api.session import Session
+from ...checks import disks, space
+from ...checks.capacity import MEMORY
+from ...checks.finding import Finding, Severity
+from ...checks.placement import STRICT
+from ...model.cluster import Guest, Resources
+from ...model.in_flight import MoveInFlight, MovesInFlight, named
+from ...model.placement import Placement
+from ...model.quantity import duration
+from ...work.claims import Claim, Claims
+from ...work.report import Report
+from ..locate import read_resources
+from .handle import Moving
+from .in_flight import FlightReader
+
+POLL_S = 5.0
+Decision = TypeVar("Decision")
+
+
+class MustWait(Exception):
+    """A move cannot start before others have ended. It has left no trace."""
+
+    def __init__(self, moves: Collection[MoveInFlight], why: str) -> None:
+        super().__init__(why)
+        self.awaited = {move.guest.vmid for move in moves}
+        self.what = f"{named(moves)} to end: {why.rstrip('.')}"
+
+
+def admit(
+    session: Session,
+    claims: Claims,
+    guest: Guest,
+    check: Callable[[Resources, MovesInFlight], Decision],
+    *,
+    seen: Resources,
+    timeout: float,
+    report: Report,
+) -> Decision:
+    """Return the decision of ``check``, which adds the claim itself and may raise :class:`MustWait`.
+
+    :param seen: the list of guests, read after ``claims`` was made. :param timeout: seconds to wait, 0 for no limit.
+    """
+    clock, reader = session.clock, FlightReader(session)
+    began, waiting = clock.monotonic(), None
+    while True:
+        with claims.turn() as others_were_here:
+            if others_were_here or waiting is not None:
+                seen = read_resources(session)
+            others = reader.read(seen, claims.of_others(), own={guest.vmid})
+            if waiting is None or len(others.of(waiting.awaited)) < len(waiting.awaited):
+                try:
+                    return check(others.corrected(seen), others)
+                except MustWait as obstacle:
+                    if waiting is None:
+                        report.say(f"  {guest.label}  waits for {obstacle.what}")
+                    waiting = obstacle
+        if timeout and clock.monotonic() - began > timeout:
+            raise TimedOut(
+                f"{guest.label} has waited {duration(timeout)} for {waiting.what}. Run this again, or raise timeout."
+            )
+        clock.sleep(POLL_S)
+
+
+@contextmanager
+def waiting_for_room(others: MovesInFlight, nodes: Collection[str]) -> Iterator[None]:
+    """Turn a refusal into :class:`MustWait` if the end of other moves may lift it. :param nodes: the targets."""
+    try:
+        yield
+    except Blocked as refusal:
+        for finding in refusal.details.get("findings", ()):
+            awaited = _in_the_way(finding["id"], others, nodes)
+            if awaited and finding["severity"] == Severity.BLOCK.value:
+                raise MustWait(awaited, finding["message"]) from None
+        raise
+
+
+def wait_if_space_is_unsure(
+    findings: Iterable[Finding], others: MovesInFlight, node: str, shared: bool = False
+) -> None:
+    """Wait while others write to a pool on which the data may not fit. A full pool would stop them all.
+
+    :param shared: whether the storage is. :raises MustWait: for these moves.
+    """
+    for finding in findings:
+        if finding.id in (space.SPACE_UNSURE.id, disks.SPACE_UNSURE.id):
+            storage = finding.storage or ""
+            if writers := [move for move in others.moves if move.bytes_for(storage, node, shared=shared)]:
+                raise MustWait(writers, finding.message)
+
+
+def _in_the_way(finding: str, others: MovesInFlight, nodes: Collection[str]) -> list[MoveInFlight]:
+    concerning = others.concerning(nodes)
+    if finding in (MEMORY.id, space.SPACE.id):
+        return concerning
+    if finding == disks.SPACE.id:
+        # The storage may be shared.
+        return [move for move in others.moves if move.of_disks or move in concerning]
+    if finding == STRICT.id:
+        # A guest that is known to arrive there will still be in the way afterwards.
+        return [move for move in concerning if move.target not in nodes]
+    return []
+
+
+def wait_for_partners(guest: Guest, placement: Placement, others: MovesInFlight) -> None:
+    """:raises MustWait: a guest that has to be on the same node is moving, so it is unknown which node that is."""
+    partners = [move for move in others.of(placement.partners(guest.vmid)) if not move.of_disks]
+    if partners:
+        raise MustWait(partners, f"a placement rule keeps {guest.label} on the same node")
+
+
+def claim_of(moving: Moving) -> Claim:
+    """Return the claim of a guest's move. A VM with a proof counts as down until it has given that."""
+    return Claim(
+        moving.vmid,
+        moving.name,
+        moving.source,
+        target=moving.target,
+        ran=moving.was_running,
+        stops=moving.was_running and (moving.type == "lxc" or bool(moving.proof)),
+        storages=dict(moving.storage_map),
+    )

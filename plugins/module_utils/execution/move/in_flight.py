@@ -1,0 +1,140 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Reads the moves that others have in progress: from the tasks of the cluster, the HA manager, and the claims.
+
+Requests: 1 for the tasks. Only if there are such moves: 1 for the HA manager, and up to 3 for each move, once.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, field
+from typing import Any
+
+from ...api import read
+from ...api.errors import ApiError, PermissionDenied
+from ...api.session import Session
+from ...api.tasks import TaskLog
+from ...api.upid import Upid
+from ...model.cluster import Guest, Resources
+from ...model.condition import Condition
+from ...model.guest_config import GuestConfig
+from ...model.ha import MAY_START, MOVING
+from ...model.in_flight import UNKNOWN_PLACE, MoveInFlight, MovesInFlight
+from ...work.claims import Claim
+from .in_progress import DISK_TASKS, MOVE_TASKS, copied, read_target, was_running
+
+JUST_NOW_S = 40
+"""So long after a task, the list of guests may not show its effect yet, and HA may not have started the guest."""
+HA_READS_S = 2
+"""A round of the HA manager that ends so soon after a request may not have read it."""
+
+
+@dataclass(slots=True)
+class FlightReader:
+    """Keeps what does not change about a move.
+
+    :ivar ended: the tasks of others that were seen to have moved something.
+    """
+
+    session: Session
+    ended: set[str] = field(default_factory=set)
+    _by_task: dict[str, Claim] = field(default_factory=dict)
+    _configs: dict[int, GuestConfig | None] = field(default_factory=dict)
+
+    def read(self, seen: Resources, claims: Iterable[Claim], own: Collection[int], fresh: float = 0.0) -> MovesInFlight:
+        """Return the moves of all guests but ``own``. :param fresh: seconds for which the list of tasks will do."""
+        guests = {guest.vmid: guest for guest in seen.guests if guest.condition is not Condition.STRANDED}
+        offline = {node.name for node in seen.nodes if node.status == "offline"}
+        guests = {vmid: guest for vmid, guest in guests.items() if vmid not in own and guest.node not in offline}
+        rows = self.session.get("/cluster/tasks", fresh=fresh) or ()
+        newest = max((_last_time(row) for row in rows), default=0)
+        rows = [row for row in rows if _vmid(row) in guests and row.get("node") not in offline]
+        moves = [row for row in rows if row.get("type") in MOVE_TASKS | DISK_TASKS]
+        recent = [row for row in rows if not row.get("endtime") or newest - _last_time(row) <= JUST_NOW_S]
+        self.ended |= {str(row["upid"]) for row in moves if row.get("endtime")}
+
+        # Each source knows more than the one before it.
+        found = {claim.vmid: claim for claim in self._by_ha(guests, recent)}
+        for row in moves:
+            if not row.get("endtime"):
+                claim = self._of_task(guests[_vmid(row)], Upid.parse(str(row["upid"])))
+                if claim.target or claim.vmid not in found:
+                    found[claim.vmid] = claim
+        for claim in claims:
+            if claim.vmid in guests and guests[claim.vmid].name == claim.name:
+                found[claim.vmid] = claim
+
+        just_moved = {_vmid(row) for row in recent if row.get("type") in MOVE_TASKS | DISK_TASKS} - found.keys()
+        landed = set()
+        for guest in (guests[vmid] for vmid in sorted(just_moved) if not guests[vmid].running):
+            if self._runs(guest):
+                landed.add(guest.vmid)
+            elif guest.hastate in MAY_START:
+                found[guest.vmid] = _claim(guest, guest.node, guest.node, ran=True)
+        return MovesInFlight(tuple(self._counted(guests[vmid], found[vmid]) for vmid in found), frozenset(landed))
+
+    def _by_ha(self, guests: Mapping[int, Guest], recent: Iterable[Mapping[str, Any]]) -> Iterator[Claim]:
+        """Yield what the HA manager moves, and what it has been asked for since its last round."""
+        asked = {_vmid(row): row for row in reversed(list(recent)) if row.get("type") == "hamigrate"}
+        suspects = [guest for guest in guests.values() if guest.hastate in MOVING or guest.vmid in asked]
+        if not suspects:
+            return
+        with suppress(PermissionDenied):
+            status = read.ha_manager(self.session)
+            for guest in suspects:
+                service, request = status.services.get(guest.sid), asked.get(guest.vmid)
+                unread = request is not None and _last_time(request) + HA_READS_S >= status.timestamp
+                if service is not None and (service.destination or unread):
+                    ran = guest.running or was_running(self.session, guest, ())
+                    yield _claim(guest, service.node, service.destination or UNKNOWN_PLACE, ran=ran)
+
+    def _of_task(self, guest: Guest, upid: Upid) -> Claim:
+        known = self._by_task.get(upid.text)
+        if known is not None and known.target:
+            return known
+        log, target = TaskLog(upid), UNKNOWN_PLACE
+        # What cannot be read counts at its worst.
+        with suppress(ApiError):
+            target = read_target(self.session, log)
+        if upid.type in DISK_TASKS:
+            storages = {"": copied(log.lines[:20])[1]}
+            claim = Claim(
+                guest.vmid, guest.name, upid.node, target=upid.node, ran=False, stops=False, storages=storages
+            )
+        else:
+            ran = guest.running or was_running(self.session, guest, log.lines)
+            claim = _claim(guest, upid.node, target, ran=ran)
+        self._by_task[upid.text] = claim
+        return claim
+
+    def _runs(self, guest: Guest) -> bool:
+        with suppress(ApiError):
+            return read.is_running(self.session, guest)
+        return False
+
+    def _counted(self, guest: Guest, claim: Claim) -> MoveInFlight:
+        if guest.vmid not in self._configs:
+            self._configs[guest.vmid] = None
+            with suppress(ApiError):
+                self._configs[guest.vmid] = read.config(self.session, guest)
+        config, brings = self._configs[guest.vmid], Counter[str]()
+        for disk in config.disks if config is not None else ():
+            to = claim.storages.get(str(disk.storage), claim.storages.get("", disk.storage))
+            if disk.storage is not None and to is not None and (to != disk.storage or claim.target != claim.source):
+                brings[to] += disk.size or 0
+        return MoveInFlight(guest, claim.source, claim.target, ran=claim.ran, stops=claim.stops, brings=brings)
+
+
+def _claim(guest: Guest, source: str, target: str, *, ran: bool) -> Claim:
+    return Claim(guest.vmid, guest.name, source, target=target, ran=ran, stops=ran and guest.type == "lxc")
+
+
+def _vmid(row: Mapping[str, Any]) -> int:
+    return int(row["id"]) if str(row.get("id")).isdigit() else 0
+
+
+def _last_time(row: Mapping[str, Any]) -> int:
+    return int(row.get("endtime") or row.get("starttime") or 0)

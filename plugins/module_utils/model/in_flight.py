@@ -1,0 +1,113 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Moves of guests and disks that others have in progress, and what they add to the state of the cluster.
+
+They count at their worst. So a refusal that they may have caused is not final: it is judged again after their end.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, field, replace
+
+from .cluster import Guest, Resources
+from .quantity import few
+from .state import ClusterState
+
+UNKNOWN_PLACE = ""
+"""A node or storage that the move has not named yet. It counts as each one."""
+
+
+@dataclass(frozen=True, slots=True)
+class MoveInFlight:
+    """One move of a guest, or of its disks.
+
+    :ivar target: the node; for disks, the one that the guest is on.
+    :ivar ran: the guest will run afterwards. :ivar stops: and does not serve meanwhile.
+    :ivar brings: the bytes that it writes at most, by storage.
+    """
+
+    guest: Guest
+    source: str
+    target: str
+    ran: bool = False
+    stops: bool = False
+    brings: Mapping[str, int] = field(default_factory=dict)
+
+    @property
+    def of_disks(self) -> bool:
+        return self.target == self.source
+
+    def may_arrive_on(self, node: str) -> bool:
+        """Return whether the guest is not listed on the node yet, and may be on its way there."""
+        if self.of_disks or self.guest.node != self.source or node == self.source:
+            return False
+        return self.target in (node, UNKNOWN_PLACE)
+
+    def bytes_for(self, storage: str, node: str, *, shared: bool) -> int:
+        """Return how much it may still write to a storage, as a node sees that."""
+        if self.of_disks and (shared or node == self.source):
+            return self.brings.get(storage, 0) + self.brings.get(UNKNOWN_PLACE, 0)
+        if self.may_arrive_on(node) and not shared:
+            return self.brings.get(storage, 0)
+        return 0
+
+
+@dataclass(frozen=True, slots=True)
+class MovesInFlight:
+    """All of them at one moment.
+
+    :ivar landed: guests whose move has just ended, and that run although the list of guests does not say so yet.
+    """
+
+    moves: tuple[MoveInFlight, ...] = ()
+    landed: frozenset[int] = frozenset()
+
+    @property
+    def down(self) -> set[int]:
+        """Return the guests that count against a disruption budget."""
+        return {move.guest.vmid for move in self.moves if move.stops}
+
+    def arriving_on(self, node: str) -> frozenset[int]:
+        return frozenset(move.guest.vmid for move in self.moves if move.may_arrive_on(node))
+
+    def corrected(self, seen: Resources) -> Resources:
+        """Return the list in which guests run that are only off for their move, so that their memory counts."""
+        return replace(seen, guests=self._running(seen.guests))
+
+    def counted_in(self, state: ClusterState) -> ClusterState:
+        """Return the state without the space that the moves may still take."""
+        if not self.moves and not self.landed:
+            return state
+        shared = {storage.id for storage in state.storages if storage.shared}
+        status = []
+        for item in state.storage_status:
+            taken = self.bytes_for(item.storage, item.node, shared=item.storage in shared)
+            status.append(replace(item, avail=max(0, item.avail - taken)) if taken else item)
+        return replace(state, guests=self._running(state.guests), storage_status=tuple(status))
+
+    def bytes_for(self, storage: str, node: str, *, shared: bool) -> int:
+        return sum(move.bytes_for(storage, node, shared=shared) for move in self.moves)
+
+    def concerning(self, nodes: Collection[str]) -> list[MoveInFlight]:
+        """Return the moves that change what one of the nodes holds."""
+        return [move for move in self.moves if move.source in nodes or any(map(move.may_arrive_on, nodes))]
+
+    def of(self, vmids: Collection[int]) -> list[MoveInFlight]:
+        return [move for move in self.moves if move.guest.vmid in vmids]
+
+    def _running(self, guests: tuple[Guest, ...]) -> tuple[Guest, ...]:
+        will_run = self.landed | {move.guest.vmid for move in self.moves if move.ran}
+        if not will_run:
+            return guests
+        return tuple(
+            replace(guest, status="running", mem=guest.maxmem)
+            if guest.vmid in will_run and not guest.running
+            else guest
+            for guest in guests
+        )
+
+
+def named(moves: Collection[MoveInFlight]) -> str:
+    """Return ``the move of 200 dns1``, or ``the moves of …``."""
+    return f"the move{'s' if len(moves) > 1 else ''} of {few([move.guest.label for move in moves])}"

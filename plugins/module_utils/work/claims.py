@@ -1,0 +1,139 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Lets the tasks of one controller take turns between the check of a move and its request.
+
+A task that has passed its checks leaves a claim: a file that says what it is about to move. The claim counts for as
+long as its task holds a lock on it, so it ends with the process and needs no cleaning up. Without a state folder that
+can be written, there are neither turns nor claims, and only what the cluster shows counts.
+"""
+
+from __future__ import annotations
+
+import fcntl
+import hashlib
+import json
+import os
+import uuid
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import asdict, dataclass, field
+from pathlib import Path
+
+from ..api.clock import Clock
+from .engine import WaitNotice
+from .stores import state_folder
+
+POLL_S = 0.2
+STUCK_S = 120.0
+"""A task that keeps its turn for so long is taken to be suspended. The others go on without it."""
+
+
+@dataclass(frozen=True, slots=True)
+class Claim:
+    """A move that a task has checked.
+
+    :ivar target: the node; for disks, the one that the guest is on.
+    :ivar storages: the storage on the target by that on the source, and under ``""`` that for all others.
+    :ivar ran: the guest will run afterwards. :ivar stops: and does not serve meanwhile.
+    """
+
+    vmid: int
+    name: str
+    source: str
+    target: str
+    ran: bool
+    stops: bool
+    storages: dict[str, str] = field(default_factory=dict)
+
+
+class Claims:
+    """The turn and the claims of one task.
+
+    :param nodes: of the cluster. Clusters whose nodes have the same names share the turn, which only costs time.
+    """
+
+    def __init__(self, clock: Clock, nodes: Iterable[str]) -> None:
+        self._clock = clock
+        key = hashlib.sha256(" ".join(sorted(nodes)).encode()).hexdigest()[:16]
+        self._folder = state_folder() / f"turns-{key}"
+        self._own: dict[int, tuple[Path, int]] = {}
+        self._last_holder = self._holder()
+
+    @contextmanager
+    def turn(self) -> Iterator[bool]:
+        """Keep the other tasks from checking. Yield whether one of them has had a turn since this one last looked."""
+        try:
+            self._folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+            descriptor = os.open(self._folder / "turn", os.O_RDWR | os.O_CREAT, 0o600)
+        except OSError:
+            yield False
+            return
+        try:
+            self._await_turn(descriptor)
+            others_were_here = self._holder() != self._last_holder
+            self._last_holder = uuid.uuid4().hex
+            with suppress(OSError):
+                os.pwrite(descriptor, self._last_holder.encode(), 0)
+            yield others_were_here
+        finally:
+            os.close(descriptor)
+
+    def add(self, claim: Claim) -> None:
+        """Tell the other tasks of a move. Only in this task's turn."""
+        self.drop(claim.vmid)
+        path = self._folder / f"claim-{uuid.uuid4().hex}"
+        with suppress(OSError):
+            descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
+            self._own[claim.vmid] = path, descriptor
+            fcntl.flock(descriptor, fcntl.LOCK_EX)
+            os.write(descriptor, json.dumps(asdict(claim)).encode())
+
+    def drop(self, vmid: int) -> None:
+        if vmid in self._own:
+            path, descriptor = self._own.pop(vmid)
+            with suppress(OSError):
+                path.unlink()
+            os.close(descriptor)
+
+    def close(self) -> None:
+        for vmid in list(self._own):
+            self.drop(vmid)
+
+    def of_others(self) -> list[Claim]:
+        """Return the claims of the tasks that are alive, and remove the rest. Only in this task's turn."""
+        own = {path for path, _descriptor in self._own.values()}
+        found = []
+        for path in sorted(set(self._folder.glob("claim-*")) - own):
+            # Its task may end at this moment, or be of another release.
+            with suppress(OSError, TypeError, ValueError), path.open(encoding="utf-8") as file:
+                if _lock(file.fileno()):
+                    path.unlink()
+                else:
+                    found.append(Claim(**json.load(file)))
+        return found
+
+    def _await_turn(self, descriptor: int) -> None:
+        notice, holder, since = WaitNotice(self._clock, self._clock.monotonic()), "", self._clock.monotonic()
+        while not _lock(descriptor):
+            now = self._clock.monotonic()
+            if holder != self._holder():
+                holder, since = self._holder(), now
+            if now - since > STUCK_S * self._clock.speed:
+                return
+            notice.waiting_for("other tasks of this machine to finish the checks of their moves")
+            self._clock.sleep(POLL_S)
+
+    def _holder(self) -> str:
+        try:
+            return (self._folder / "turn").read_text("ascii", "replace")
+        except OSError:
+            return ""
+
+
+def _lock(descriptor: int) -> bool:
+    """Return whether the file could be locked at once. A file system without locks keeps nobody waiting."""
+    try:
+        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except OSError as error:
+        return not isinstance(error, BlockingIOError)
+    return True
