@@ -93,7 +93,8 @@ def broken_off(seed: int, kill_worker: bool = False) -> Outcome:
     for attempt in range(6):
 
         def stop(number: int, wanted: int = limit if attempt == 0 else 10**9) -> None:
-            if number == wanted:
+            # Nothing is called after a request that is refused, so the next one counts.
+            if number >= wanted:
                 raise Killed
 
         session = LabSession(lab, stop if early else None, None if early else stop)

@@ -118,8 +118,8 @@ def test_it_is_made_true_and_then_rests() -> None:
     assert not again["changed"]
     assert again["created"] == again["updated"] == again["removed"] == []
     # Three of them ask whether the stopped guests that cannot be replicated have their disks, and three what
-    # their targets have. Each node is also asked whether its jobs fail.
-    assert again["requests"] <= 2 * len(NODES) + 16
+    # their targets have. Each node is also asked whether its jobs fail, and for the health of its pools.
+    assert again["requests"] <= 3 * len(NODES) + 16
 
 
 def test_the_jobs_of_a_node_do_not_fire_in_the_same_minute() -> None:

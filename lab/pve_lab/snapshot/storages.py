@@ -89,7 +89,10 @@ def _space(definition: dict[str, Any], status: dict[str, Map]) -> dict[str, Any]
     if not found:
         return {}
     sizes = [row for row in found.values() if "size" in row]
-    usual = max(sizes, key=lambda row: row["size"]) if sizes else {}
+    usual = dict(max(sizes, key=lambda row: row["size"])) if sizes else {}
+    for node, place in found.items():
+        if (health := status[node].text("health")) not in (None, "ONLINE"):
+            place["health"] = health
     if TYPES[definition["type"]].shared or definition.get("shared"):
         return {**usual, "per_node": {node: row for node, row in found.items() if "online" in row}}
     return {**usual, "per_node": {node: row for node, row in found.items() if row != usual}}

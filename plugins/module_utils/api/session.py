@@ -51,6 +51,8 @@ class Session:
         """Returns the shell of a node, where the task has an inventory."""
         self.encryption: dict[str, dict[str, bool]] = {}
         """What those shells have said of their datasets, by node."""
+        self.pool_health: dict[str, tuple[float, dict[str, str]]] = {}
+        """By node: when the health of its ZFS pools was read, and that of each pool."""
         self._answered = False
         self._answered_at = 0.0
         self._transports: dict[str, Transport] = {}

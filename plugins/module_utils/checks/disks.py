@@ -16,6 +16,7 @@ from ..model.replication import ReplicationJob
 from ..model.storage import DISK_CONTENT, takes_disks
 from ..model.storage_types import ZFS
 from ..model.zfs_space import SpaceNeed
+from . import receiving_pool
 from .devices import TPM_ADDRESS_SINCE
 from .finding import Finding, Kind, Severity
 
@@ -24,6 +25,8 @@ SPACE = Kind("disk-space", Severity.BLOCK, "free up space on the target, or choo
 SPACE_UNSURE = Kind(
     "disk-space-unsure", Severity.WARN, "check inside the guest how much is used, or choose a larger target"
 )
+HEADROOM = receiving_pool.HEADROOM
+UNHEALTHY = receiving_pool.UNHEALTHY
 SNAPSHOTS_DELETE = Kind(
     "disk-snapshots", Severity.BLOCK, "delete the snapshots first, or keep the source (delete: false)"
 )
@@ -364,3 +367,13 @@ def space(moves: Sequence[DiskMove]) -> Iterator[Finding]:
         needed=short.needed,
         free=place.avail,
     )
+
+
+def pool(moves: Sequence[DiskMove]) -> Iterator[Finding]:
+    """Judge the pool of the target, unless the disks only get another ID of their storage."""
+    copied = [move for move in moves if not move.renamed]
+    place, guest = moves[0].target, moves[0].guest
+    if copied and place.active:
+        what = f"the move of {', '.join(move.disk.key for move in copied)} of {guest.label}"
+        target = receiving_pool.ReceivingPool.of_place(place, guest.node)
+        yield from receiving_pool.judge_pool(target, SpaceNeed.total(move.needs for move in copied), what)

@@ -132,6 +132,7 @@ DISKS_CHANGE_STORAGE: Effect[Sequence[DiskMove]] = Effect(
         protection.by_disk_moves,
         disks.each_disk,
         disks.space,
+        disks.pool,
     ]
 )
 """The disks are of one guest, and go to one storage."""

@@ -14,7 +14,9 @@ from ..model.quantity import count, gib
 from ..model.storage_types import ZFS
 from ..model.travel import Route, Travel, travelling
 from ..model.zfs_space import MOST_PER_BYTE, Shortage, SpaceNeed, snapshot_space
+from . import receiving_pool
 from .finding import Finding, Kind, Severity
+from .receiving_pool import ReceivingPool, judge_pool, usable_bytes
 
 SPACE = Kind(
     "space", Severity.BLOCK, "free space on the target, map the storage to another one, or choose another target"
@@ -24,7 +26,8 @@ SPACE_UNSURE = Kind(
     Severity.WARN,
     "check that the used space of the volumes fits (zfs list, lvs), because a full pool stops its other guests too",
 )
-HEADROOM = Kind("space-headroom", Severity.WARN, "free space on the target, or choose another one")
+HEADROOM = receiving_pool.HEADROOM
+UNHEALTHY = receiving_pool.UNHEALTHY
 SOURCE = Kind(
     "space-source", Severity.WARN, "free space on the source, or make the volumes thin (zfs set refreservation=none)"
 )
@@ -44,42 +47,37 @@ def space(move: MoveFacts) -> Iterator[Finding]:
     route = Route(move.state, move.guest.node, move.target.name, live=move.live)
     yield from snapshots(route, move.guest, move.volumes)
     for name, need in needs(route, move.volumes).items():
-        status = move.state.storage_on(name, move.target.name)
-        if status is None or not status.active:
+        pool = ReceivingPool.of_state(move.state, name, move.target.name)
+        if pool is None:
             continue
-        free = status.avail
-        if not free and need.replicas:
-            yield SPACE.found(
-                f"storage {name} on {move.target.name} is full, but has to take the changes of"
-                f" {', '.join(need.replicas)} of {move.guest.label} since the last replication",
-                node=move.target.name,
-                storage=name,
-                free=free,
-                keys=need.replicas,
-            )
-        if not need.space.most:
-            continue
-        together = need.space + _others(move, name, free - need.space.most)
-        alone, with_others = need.space.shortage(free), together.shortage(free)
-        # The snapshot of a migration, for which a thick volume needs more, goes when it has ended.
-        lasting = min(together.most, together.full)
-        if alone and (alone.certain or not (with_others and with_others.certain)):
-            yield _short(move, name, need, alone, free, "")
-        elif with_others:
-            others = f" and {count(len(move.arriving), 'more guest')} moving there"
-            yield _short(move, name, need, with_others, free, others)
-        elif status.total and free - lasting < status.total * move.thresholds.storage_headroom / 100:
-            left = 100 * max(0, free - lasting) / status.total
-            yield HEADROOM.found(
-                f"storage {name} on {move.target.name} would only have {left:.0f} per cent free after the move of"
-                f" {move.guest.label}, less than {move.thresholds.storage_headroom:g}",
-                node=move.target.name,
-                storage=name,
-                needed=lasting,
-                free=free,
-                total=status.total,
-                headroom=move.thresholds.storage_headroom,
-            )
+        together = need.space
+        if need.space.most:
+            usable = usable_bytes(pool.total, pool.avail, move.thresholds.storage_headroom)
+            together += _others(move, name, usable - need.space.most)
+        yield from _shortages(move, pool, need, together)
+        yield from judge_pool(pool, together, f"the move of {move.guest.label}", move.thresholds.storage_headroom)
+
+
+def _shortages(move: MoveFacts, pool: ReceivingPool, need: StorageNeed, together: SpaceNeed) -> Iterator[Finding]:
+    """:param together: ``need``, and that of the other guests that the same work brings."""
+    name, free = pool.storage, pool.avail
+    if not free and need.replicas:
+        yield SPACE.found(
+            f"storage {name} on {move.target.name} is full, but has to take the changes of"
+            f" {', '.join(need.replicas)} of {move.guest.label} since the last replication",
+            node=move.target.name,
+            storage=name,
+            free=free,
+            keys=need.replicas,
+        )
+    if not need.space.most:
+        return
+    alone, with_others = need.space.shortage(free), together.shortage(free)
+    if alone and (alone.certain or not (with_others and with_others.certain)):
+        yield _short(move, name, need, alone, free, "")
+    elif with_others:
+        others = f" and {count(len(move.arriving), 'more guest')} moving there"
+        yield _short(move, name, need, with_others, free, others)
 
 
 def _short(move: MoveFacts, name: str, need: StorageNeed, short: Shortage, free: int, others: str) -> Finding:

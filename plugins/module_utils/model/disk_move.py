@@ -41,6 +41,7 @@ class StoragePlace:
     :ivar thin: volumes take only what is written to them. :ivar backing: see :attr:`Storage.backing`.
     :ivar layout: the other options that apply when a volume is created, such as ``data-pool`` and ``blocksize``.
     :ivar pool: the dataset of a ZFS storage. :ivar vdevs: of its pool, if they were read.
+    :ivar health: of its pool; None if it is unknown.
     """
 
     id: str
@@ -60,6 +61,7 @@ class StoragePlace:
     layout: Mapping[str, str] = field(default_factory=dict)
     pool: str | None = None
     vdevs: Layout = ()
+    health: str | None = None
 
     @property
     def can(self) -> StorageType:

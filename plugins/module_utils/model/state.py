@@ -35,10 +35,10 @@ from .storage import SeenVolume, Storage, StorageStatus
 from .unknown import Unknown
 from .votes import Votes
 
-SCHEMA = 3
+SCHEMA = 4
 """Version of the shape. It grows when a reader of the old shape would misunderstand the new one.
 
-Schemas 1 and 2 lack only fields that have defaults.
+Schemas 1 to 3 lack only fields that have defaults.
 """
 
 PARTS: dict[str, tuple[str, ...]] = {

@@ -97,6 +97,7 @@ class StorageStatus:
     """A storage as one node sees it. Bytes; all 0 when it is not active.
 
     :ivar layout: of a ZFS pool. It is only read where space may get short.
+    :ivar health: of a ZFS pool, such as ``ONLINE`` or ``DEGRADED``; None if it is unknown.
     """
 
     storage: StorageName
@@ -107,6 +108,7 @@ class StorageStatus:
     used: int = 0
     avail: int = 0
     layout: tuple[Vdev, ...] = ()
+    health: str | None = None
 
 
 @dataclass(frozen=True, slots=True)

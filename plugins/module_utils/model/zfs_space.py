@@ -155,6 +155,11 @@ class SpaceNeed:
             reasons=tuple(dict.fromkeys((*self.reasons, *other.reasons))),
         )
 
+    @property
+    def lasting(self) -> int:
+        """What it takes at most after the copy. The snapshot, for which a thick volume needs more, is gone then."""
+        return max(self.least, min(self.most, self.full))
+
     def shortage(self, free: int) -> Shortage | None:
         """Return what may not fit into the free space, None if all of it does."""
         if self.least > free:

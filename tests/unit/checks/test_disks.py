@@ -51,6 +51,16 @@ CLOUDINIT = "ide2: nfs:104/vm-104-cloudinit.qcow2,media=cdrom"
 REBALANCING = ClusterOptions(rebalance_on_start=True)
 UNDER_HA = replace(VM, status="running", hastate="started")
 CASES: dict[str, tuple[str, DiskMove, DiskMove]] = {
+    "degraded pool": (
+        "target-pool-health",
+        move(target=replace(TANK, health="DEGRADED")),
+        move(target=replace(SAME, health="DEGRADED")),
+    ),
+    "no headroom": (
+        "space-headroom",
+        move(target=replace(VG, avail=36 * GIB)),
+        move(target=replace(VG, avail=37 * GIB)),
+    ),
     "protected container": (
         "disk-protected",
         replace(move(target=SAME, protected=True), guest=CT),
@@ -179,14 +189,14 @@ def test_what_only_changes_its_id_needs_no_room_and_no_snapshot_holds_it_back() 
 def test_space_counts_all_disks_of_one_run() -> None:
     line = "scsi{}: nfs:104/vm-104-disk-{}.raw,size=32G"
     both = [move(line.format(number, number), FULL, volume=replace(STORED, used=8 * GIB)) for number in (0, 1)]
-    assert list(judge_disks(both[:1])) == []
+    assert [finding.id for finding in judge_disks(both[:1])] == ["space-headroom"]
     (finding,) = judge_disks(both)
     assert finding.message == "storage ceph has 12 GiB free, 16 GiB needed for scsi0, scsi1 of 104 billing-db"
     assert finding.evidence == {"needed": 16 * GIB, "free": 12 * GIB}
 
 
 def test_a_subvolume_takes_what_it_uses_even_where_volumes_are_thick() -> None:
-    thick = replace(TANK, thin=False, avail=5 * GIB)
+    thick = replace(TANK, thin=False, total=10 * GIB, avail=5 * GIB)
     volume = StoredVolume("nfs:200/vm-200-disk-0.raw", 200, 8 * GIB, 2 * GIB)
     disk = ct_disk("rootfs", "nfs:200/vm-200-disk-0.raw,size=8G")
     assert list(judge_disks([DiskMove(CT, disk, thick, "", source=NFS, volume=volume)])) == []

@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -46,7 +47,15 @@ def leaving(free: int, guest: Guest) -> MoveFacts:
     return disk("thick", 0, guest, state={"storages": (thick,), "storage_status": statuses})
 
 
+def onto(health: str | None, **more: Any) -> MoveFacts:
+    """A small VM, and a pool on the target with this health."""
+    pool = replace(status("tank", "pve2", 90 * GIB, 100 * GIB), health=health)
+    return disk("tank", 90, size="1G", state={"storage_status": (pool,), **more})
+
+
 FIXTURES = [
+    Fixture("target-pool-health", lambda: onto("DEGRADED"), lambda: onto("ONLINE")),
+    Fixture("target-pool-health", lambda: onto("DEGRADED", replication_jobs=(job(),)), lambda: onto(None)),
     Fixture("space-source", lambda: leaving(20, stopped(VM)), lambda: leaving(40, stopped(VM))),
     Fixture("space-source", lambda: leaving(20, stopped(VM)), lambda: leaving(20, VM)),
     Fixture("space", lambda: disk("vg", 20), lambda: disk("vg", 90)),

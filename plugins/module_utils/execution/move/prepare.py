@@ -30,6 +30,7 @@ from ...checks.finding import Finding
 from ...checks.judge import RISKS, judge_move
 from ...checks.placement import YIELDS
 from ...checks.protection import BACKUP_LOST
+from ...checks.receiving_pool import UNHEALTHY
 from ...model.cluster import Guest, Resources
 from ...model.condition import Condition
 from ...model.in_flight import MovesInFlight
@@ -288,13 +289,13 @@ def _going_to(node: str, targets: Mapping[int, str]) -> frozenset[int]:
     return frozenset(vmid for vmid, target in targets.items() if target == node)
 
 
-def _drawbacks(request: MoveRequest, findings: Sequence[Finding]) -> tuple[bool, bool, bool]:
-    """Return whether a target is blocked, may do harm, and breaks a preferred placement rule or ends backups."""
+def _drawbacks(request: MoveRequest, findings: Sequence[Finding]) -> tuple[bool, bool, bool, bool]:
+    """Return whether a target is blocked, may do harm, breaks a preferred rule or ends backups, and has a bad pool."""
     if request.preflight != "enforce":
-        return False, False, False
+        return False, False, False, False
     ids = {item.id for item in findings} - request.accept
     blocked = bool(Options(request.accept).blocking(findings))
-    return blocked, not ids.isdisjoint(RISKS), not ids.isdisjoint({YIELDS.id, BACKUP_LOST.id})
+    return blocked, not ids.isdisjoint(RISKS), not ids.isdisjoint({YIELDS.id, BACKUP_LOST.id}), UNHEALTHY.id in ids
 
 
 def _precondition(session: Session, guest: Guest) -> Precondition:

@@ -8,7 +8,7 @@ machine versions, and the processes of a node only where their machine version c
 another node, or a guest has a VNC clipboard. A local storage with cloud-init drives, or with hook scripts, is 1 more
 for each node, and so is one with unused disks or disks of stopped or HA guests, for their nodes. A guest with snapshots
 costs 1 more, and 1 for each snapshot. Nodes and guests alone are 1 request. Ceph is 7 more where the nodes run it.
-See also :mod:`replicas`, :mod:`usage`, :mod:`layouts` and ``FEW_GUESTS``.
+See also :mod:`replicas`, :mod:`usage`, :mod:`layouts`, :mod:`pool_health` and ``FEW_GUESTS``.
 
 A guest that moves while it is being read is looked up again, once; one that vanishes is left out.
 """
@@ -23,8 +23,10 @@ from typing import Any
 from ...api.session import Session
 from ...model.cluster import Guest, Node, Resources
 from ...model.grouped import grouped
+from ...model.guest_config import GuestConfig
 from ...model.record import cordons, with_cordons
 from ...model.state import PARTS, ClusterState
+from ...model.storage import Storage
 from ...model.unknown import Unknown
 from ..locate import read_resources
 from ..selector import Selector
@@ -36,6 +38,7 @@ from .history import HistoryReading
 from .layouts import LayoutReading
 from .nodes import NodeReading
 from .offsite import with_moved_disks
+from .pool_health import PoolHealthReading
 from .reader import Reader
 from .replicas import with_evidence_for_plans
 from .usage import UsageReading
@@ -142,13 +145,16 @@ def _read(reader: Reader, wanted: SnapshotParts, asked: tuple[Node, ...], guests
     later += volumes.steps(nodes.storages)
     usage = UsageReading(reader, cluster)
     layouts = LayoutReading(reader, cluster.storages)
+    health = PoolHealthReading(reader, cluster.storages)
     if for_moves or wanted.space:
         later += usage.steps(configs.found.values(), nodes.storages)
         later += layouts.steps(configs.found.values() if "guest_configs" in parts else None, nodes.storages)
+        if not wanted.guests or _has_local_disks(configs.found.values(), cluster.storages):
+            later += health.steps(nodes.storages)
     if "history" in parts:
         later += history.steps()
     reader.each(later)
-    nodes.storages = {node: layouts.completed(statuses) for node, statuses in nodes.storages.items()}
+    nodes.storages = {node: health.completed(layouts.completed(rows)) for node, rows in nodes.storages.items()}
     _note_silent_nodes(reader, parts, asked, by_node)
     fields = cluster.fields(guests, nodes.jobs)
     if "history" in parts:
@@ -165,6 +171,11 @@ def _read(reader: Reader, wanted: SnapshotParts, asked: tuple[Node, ...], guests
         "history": history.found(),
         "volumes": volumes.found(),
     }
+
+
+def _has_local_disks(configs: Iterable[GuestConfig], storages: Iterable[Storage]) -> bool:
+    local = {item.id for item in storages if not item.shared}
+    return any(disk.storage in local for config in configs for disk in config.all_disks)
 
 
 def _read_node(

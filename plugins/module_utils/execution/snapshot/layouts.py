@@ -18,6 +18,7 @@ from ...model.guest_config import GuestConfig
 from ...model.storage import Storage, StorageStatus
 from ...model.storage_types import ZFS
 from ...model.zfs_space import MOST_PER_BYTE, Layout, layout_of_tree
+from .pool_health import recent_health
 from .reader import Reader
 
 
@@ -29,14 +30,18 @@ def read_layout(session: Session, node: str, dataset: str) -> Layout:
 
 
 def with_layouts(session: Session, node: str, places: Mapping[str, StoragePlace], size: int) -> dict[str, StoragePlace]:
-    """Return the storages of a node with their layouts. :param size: bytes of the disks that may be copied."""
+    """Return the storages of a node with the health and layout of their pools.
+
+    :param size: bytes of the disks that may be copied.
+    """
     pools = [place for place in places.values() if place.pool and place.active]
-    if all(size * MOST_PER_BYTE <= place.avail for place in pools):
-        return dict(places)
-    return {
-        **places,
-        **{place.id: replace(place, vdevs=read_layout(session, node, str(place.pool))) for place in pools},
-    }
+    may_be_short = any(size * MOST_PER_BYTE > place.avail for place in pools)
+    found = dict(places)
+    for place in pools:
+        name = str(place.pool).partition("/")[0]
+        vdevs = read_layout(session, node, name) if may_be_short else place.vdevs
+        found[place.id] = replace(place, vdevs=vdevs, health=recent_health(session, node).get(name))
+    return found
 
 
 class LayoutReading:

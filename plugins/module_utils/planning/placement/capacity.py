@@ -8,6 +8,7 @@ from collections import Counter
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
+from ...checks.receiving_pool import usable_bytes
 from ...model.cluster import Guest, Node
 from ...model.guest_config import GuestConfig
 from ...model.mapped_devices import free_devices, wanted
@@ -76,7 +77,7 @@ class Ledger:
             {node.name: _limit(node, loads[node.name], thresholds.memory_headroom) for node in state.nodes},
             {name: load.memory for name, load in loads.items()},
             free={
-                (item.storage, item.node): int(item.avail - item.total * thresholds.storage_headroom / 100)
+                (item.storage, item.node): usable_bytes(item.total, item.avail, thresholds.storage_headroom)
                 for item in state.storage_status
                 if item.active and item.total
             },

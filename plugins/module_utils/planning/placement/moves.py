@@ -9,7 +9,9 @@ from dataclasses import dataclass, field
 
 from ...checks.finding import Finding, Severity
 from ...checks.judge import RISKS, judge_move, judge_scope
+from ...checks.receiving_pool import UNHEALTHY, is_unhealthy
 from ...checks.scope import Scope
+from ...checks.space import space
 from ...model.cluster import Guest, Node, unnamed
 from ...model.errors import Invalid
 from ...model.foresee import foresee
@@ -53,6 +55,7 @@ class Movers:
     state: ClusterState
     options: Options
     foreseen: dict[int, Precondition] = field(default_factory=dict)
+    _unhealthy_nodes: set[str] | None = field(default=None, init=False)
 
     def __post_init__(self) -> None:
         # Proxmox VE would ignore an unknown source, and put the disks elsewhere.
@@ -92,6 +95,15 @@ class Movers:
 
     def judge(self, facts: MoveFacts) -> Judged:
         return Judged(facts, tuple(judge_move(facts)), self.options)
+
+    def uses_unhealthy_pool(self, guests: Iterable[Guest], target: Node) -> bool:
+        """Return whether one of the guests would bring data to a pool that is not healthy."""
+        if self._unhealthy_nodes is None:
+            self._unhealthy_nodes = {row.node for row in self.state.storage_status if is_unhealthy(row.health)}
+        if target.name not in self._unhealthy_nodes or UNHEALTHY.id in self.options.accept:
+            return False
+        moves = (self.move(guest, target) for guest in guests if guest.node != target.name)
+        return any(found.id == UNHEALTHY.id for move in moves for found in space(move))
 
     def obstacles(self, guest: Guest, targets: Iterable[Node]) -> dict[str, tuple[Finding, ...]]:
         """Return what blocks a guest by node, fewest findings first; empty as soon as one node can take it."""

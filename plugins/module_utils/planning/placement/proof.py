@@ -12,6 +12,7 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
+from ...checks.receiving_pool import usable_bytes
 from ...model.cluster import Guest
 from ...model.grouped import grouped
 from ...model.move import Mode
@@ -106,7 +107,7 @@ def _begin(state: ClusterState, policy: Policy, releases_only: bool) -> _Replay:
         if item.active and item.total:
             place = (item.node, item.storage)
             replay.used[place] = item.total - item.avail
-            replay.limit[place] = int(item.total - item.total * thresholds.storage_headroom / 100)
+            replay.limit[place] = usable_bytes(item.total, item.total, thresholds.storage_headroom)
     return replay
 
 

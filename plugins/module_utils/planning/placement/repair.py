@@ -162,11 +162,13 @@ class Repair:
             change[rule.strict] += self._excess(rule, shift) - rule.excess(self.counts[rule])
         return change[True], change[False]
 
-    def _cost(self, shift: Shift) -> tuple[int, int, int, float]:
-        """Return what makes one of two equal shifts worse: restarts, not going home, memory, the load of the target."""
+    def _cost(self, shift: Shift) -> tuple[int, int, int, int, float]:
+        """Return what makes one of two equal shifts worse: bad pools, restarts, not going home, memory, load."""
         guests = self._guests(shift)
         memory = sum(guest.maxmem for guest in guests if guest.running)
+        targets = ((guest, self.state.node(shift[guest.vmid])) for guest in guests)
         return (
+            sum(self.movers.uses_unhealthy_pool([guest], node) for guest, node in targets if node is not None),
             sum(guest.type == "lxc" and guest.running for guest in guests),
             sum(node != (self.movable or {}).get(vmid) for vmid, node in shift.items()),
             memory,

@@ -26,8 +26,8 @@ ENOUGH = 2
 EXCLUDED = "it is excluded"
 EJECTIONS = 24
 """Guests that are asked to make room for one that finds none, before it is given up."""
-Rank = tuple[int, int, bool, int, float, int]
-"""Of a target: missing replicas, broken rules and lost backups, whether to avoid it, HA priority, load, arrivals."""
+Rank = tuple[int, int, bool, bool, int, float, int]
+"""Of a target: missing replicas, broken rules and lost backups, bad pool, avoided, HA priority, load, arrivals."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -300,7 +300,8 @@ class Placing:
             if backed_up:
                 breaches += sum(len(lost_by_move(self.state, guest, guest.node, name)) for guest in backed_up)
             avoided = name in self.worse or (load > 1 and name in self.reserved)
-            return missing, breaches, avoided, -priority, load, len(self.arriving.get(name, ()))
+            unhealthy = self.movers.uses_unhealthy_pool(unit, node)
+            return missing, breaches, unhealthy, avoided, -priority, load, len(self.arriving.get(name, ()))
 
         return key
 
@@ -314,11 +315,11 @@ class Placing:
         best: list[tuple[int, list[Placed]]] = []
         rank = self._ranking(unit)
         last_resort: list[tuple[int, list[Placed]]] = []
-        grade: tuple[int, int, bool] | None = None
+        grade: tuple[int, int, bool, bool] | None = None
         for node in nodes:
             if node.name == avoid:
                 continue
-            if best and rank(node)[:3] != grade:
+            if best and rank(node)[:4] != grade:
                 break
             tried = self._try(unit, node, how, why)
             if tried is None:
@@ -326,7 +327,7 @@ class Placing:
             if any(item.judged.risky for item in tried):
                 last_resort = last_resort or [(0, tried)]
                 continue
-            grade = rank(node)[:3]
+            grade = rank(node)[:4]
             warnings = sum(item.judged.warnings for item in tried)
             best.append((warnings, tried))
             if not warnings or len(best) >= ENOUGH:

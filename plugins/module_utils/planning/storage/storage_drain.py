@@ -13,6 +13,7 @@ from dataclasses import dataclass, field, replace
 from ...checks.disks import REPLICATION
 from ...checks.finding import Finding, Severity
 from ...checks.judge import judge_disks
+from ...checks.receiving_pool import is_unhealthy, usable_bytes
 from ...model.cluster import Guest
 from ...model.disk import Disk, DiskKind
 from ...model.disk_move import DiskMove, StoragePlace
@@ -163,7 +164,7 @@ def _size(items: Sequence[FoundDisk]) -> int:
 
 def _need(moves: Sequence[DiskMove]) -> int:
     """Return the space to set aside. Beyond what full disks take, the move itself warns."""
-    return sum(max(move.needs.least, min(move.needs.most, move.needs.full)) for move in moves)
+    return sum(move.needs.lasting for move in moves)
 
 
 def _kept(inventory: Inventory, item: Found) -> tuple[str, str]:
@@ -298,13 +299,15 @@ class _Placing:
         ]
         targets = self.options.targets
         if targets:
-            return sorted((place for place in fit if place.id in targets), key=lambda place: targets.index(place.id))
+            named = (place for place in fit if place.id in targets)
+            return sorted(named, key=lambda place: (is_unhealthy(place.health), targets.index(place.id)))
         source = self.inventory.place_on(guest.node)
         # Disks on shared storage stay on shared storage, so that live migration stays possible.
         return sorted(
             (place for place in fit if not self._same(place, guest.node)),
             key=lambda place: (
                 place.shared != self.inventory.shared,
+                is_unhealthy(place.health),
                 source is not None and place.type != source.type,
                 -self._free(place, guest.node),
                 place.id,
@@ -317,8 +320,8 @@ class _Placing:
         return source is not None and bool(source.backing & place.backing)
 
     def _free(self, place: StoragePlace, node: str) -> int:
-        kept = int(place.total * self.options.reserve / 100)
-        return place.avail - kept - self._taken.get(_where(place, node), 0)
+        usable = usable_bytes(place.total, place.avail, self.options.reserve)
+        return usable - self._taken.get(_where(place, node), 0)
 
     def _first_fit(self, items: Sequence[FoundDisk]) -> PlannedMove | None:
         """Return the move to the best storage that can take the disks, and reserve the space."""

@@ -1,0 +1,103 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The pool that receives data, by a move, a disk move or a new replica: is it healthy, and does it keep its headroom?
+
+Whether the data fits at all is decided by ``SpaceNeed.shortage``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+
+from ..model.cluster import Guest
+from ..model.disk_move import StoragePlace
+from ..model.state import ClusterState
+from ..model.thresholds import Thresholds
+from ..model.zfs_space import SpaceNeed
+from .finding import Finding, Kind, Severity
+
+HEADROOM = Kind("space-headroom", Severity.WARN, "free space on the target, or choose another one")
+UNHEALTHY = Kind("target-pool-health", Severity.WARN, "repair the pool first (zpool status), or choose another target")
+DEFAULT_HEADROOM = Thresholds().storage_headroom
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ReceivingPool:
+    """An active storage of any type, on the node where data arrives.
+
+    :ivar total: bytes; 0 if unknown.
+    :ivar avail: bytes that are free now.
+    :ivar health: of its ZFS pool; None if that is unknown, or it has none.
+    """
+
+    storage: str
+    node: str
+    total: int
+    avail: int
+    health: str | None
+
+    @classmethod
+    def of_state(cls, state: ClusterState, storage: str, node: str) -> ReceivingPool | None:
+        """Return None if the storage is not known to be active on the node."""
+        status = state.storage_on(storage, node)
+        if status is None or not status.active:
+            return None
+        return cls(storage=storage, node=node, total=status.total, avail=status.avail, health=status.health)
+
+    @classmethod
+    def of_place(cls, place: StoragePlace, node: str) -> ReceivingPool:
+        return cls(storage=place.id, node=node, total=place.total, avail=place.avail, health=place.health)
+
+
+def is_unhealthy(health: str | None) -> bool:
+    """Return whether a pool is known to be in trouble. Unknown health is no objection."""
+    return health not in (None, "ONLINE")
+
+
+def usable_bytes(total: int, avail: int, headroom: float) -> int:
+    """Return what a storage can take before less than ``headroom`` per cent are free. It can be negative."""
+    return int(avail - total * headroom / 100)
+
+
+def judge_pool(
+    pool: ReceivingPool, need: SpaceNeed, what: str, headroom: float = DEFAULT_HEADROOM
+) -> Iterator[Finding]:
+    """Return the warnings about a pool that receives data.
+
+    :param need: all that the same work brings there. If it may not fit, the caller reports that instead of headroom.
+    :param what: brings the data, such as ``the move of 100 web``.
+    """
+    where = f"storage {pool.storage} on {pool.node}"
+    if is_unhealthy(pool.health):
+        # It names no guest, so that work on many guests prints it once.
+        yield UNHEALTHY.found(
+            f"the ZFS pool of {where} is {pool.health}, and would receive data",
+            node=pool.node,
+            storage=pool.storage,
+            health=pool.health,
+        )
+    if not pool.total or not need.most or need.shortage(pool.avail):
+        return
+    if need.lasting > usable_bytes(pool.total, pool.avail, headroom):
+        left = 100 * max(0, pool.avail - need.lasting) // pool.total
+        yield HEADROOM.found(
+            f"{where} would only have {left} per cent free after {what}, less than {headroom:g}",
+            node=pool.node,
+            storage=pool.storage,
+            needed=need.lasting,
+            free=pool.avail,
+            total=pool.total,
+            headroom=headroom,
+        )
+
+
+def by_new_replica(state: ClusterState, guest: Guest, target: str, storage: str, need: SpaceNeed) -> list[Finding]:
+    """Return the warnings about a storage that gets the first copy of a guest.
+
+    :param need: of this copy, and of the other new replicas on the same pool.
+    """
+    pool = ReceivingPool.of_state(state, storage, target)
+    if pool is None:
+        return []
+    return [replace(found, guest=guest.vmid) for found in judge_pool(pool, need, f"the first copy of {guest.label}")]
