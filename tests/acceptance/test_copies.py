@@ -71,7 +71,22 @@ def offsite(site, cluster, stage, user, judge):
 
 def offsite_marks(judge, host, dataset):
     copies = [name for name in judge.datasets(host, dataset) if "-disk-" in name]
-    return sorted(judge.mark(host, dataset_path(name)) for name in copies)
+    return sorted(offsite_mark(judge, host, name) for name in copies)
+
+
+def offsite_mark(judge, host, copy):
+    """The copy of a VM's disk has no device, so its mark is read from a clone of its newest snapshot."""
+    if "/subvol-" in copy:
+        return judge.mark(host, dataset_path(copy))
+    cluster, clone = judge.cluster, f"{copy.rpartition('/')[0]}/{NAME}-clone"
+    snapshots = cluster.run(host, "zfs", "list", "-H", "-t", "snapshot", "-o", "name", copy).decode().split()
+    cluster.run(host, "zfs", "clone", "-o", "volmode=dev", snapshots[-1], clone)
+    try:
+        device = dataset_path(clone)
+        cluster.wait(f"udev to create {device}", lambda: cluster.run(host, "dd", f"if={device}", "count=1"))
+        return judge.mark(host, device)
+    finally:
+        cluster.run(host, "zfs", "destroy", clone)
 
 
 @pytest.mark.covers("offsite_copies", "offsite_restore")
