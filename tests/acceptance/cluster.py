@@ -177,6 +177,18 @@ class Cluster:
     def has_power_switch(self, node: str) -> bool:
         return {"acceptance_power_off", "acceptance_power_on"} <= self.hosts[node].keys()
 
+    def is_online(self, node: str) -> bool:
+        return any(row["name"] == node and row.get("online") for row in self.get("/cluster/status"))
+
+    def cut_power(self, node: str) -> None:
+        self.power(node, "off")
+        self.wait(f"{node} to be offline", lambda: not self.is_online(node))
+
+    def restore_power(self, node: str) -> None:
+        self.power(node, "on")
+        self.wait(f"the API of {node}", lambda: self.get(f"/nodes/{node}/status"))
+        self.wait(f"the status of {node}", lambda: {row["status"] for row in self.get("/nodes")} == {"online"})
+
     def power(self, node: str, state: str) -> None:
         """:param state: ``on`` or ``off``."""
         command = self.hosts[node][f"acceptance_power_{state}"].replace("{node}", node)

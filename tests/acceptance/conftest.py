@@ -135,6 +135,17 @@ def relax(cluster, scattered, user):
         cluster.change("PUT", f"/cluster/ha/rules/{APART}", type="resource-affinity", delete="disable")
 
 
+@pytest.fixture
+def doomed(cluster, stage):
+    """The node that loses its power. It is on again before the guests of the test are removed."""
+    node = cluster.nodes[0]
+    if not cluster.has_power_switch(node):
+        pytest.skip(f"the inventory has no acceptance_power_off and acceptance_power_on for {node}")
+    yield node
+    if not cluster.is_online(node):
+        cluster.restore_power(node)
+
+
 @pytest.fixture(scope="session")
 def judge(empty_stage):
     return empty_stage.judge

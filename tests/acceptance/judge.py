@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import asdict, dataclass, replace
@@ -153,21 +154,54 @@ class Judge:
 
     def mark(self, host: str, path: str) -> str:
         """:raises Unreadable: there is none."""
-        # The page cache of a zvol does not notice a receive or a rollback.
-        direct = ["iflag=direct"] if path.startswith("/dev/") else []
-        try:
-            data = self.cluster.run(host, "dd", f"if={path}", f"bs={BLOCK}", "count=1", "status=none", *direct)
-        except ClusterError as error:
-            raise Unreadable(f"{path} on {host} is unreadable: {error}") from None
-        found = _MARK.search(data)
+        found = _MARK.search(self._read(host, path, f"bs={BLOCK}", "count=1"))
         if found is None:
             raise Unreadable(f"{path} on {host} has no mark.")
         return found[1].decode()
+
+    def _read(self, host: str, path: str, *options: str) -> bytes:
+        # The page cache of a zvol does not notice a receive or a rollback.
+        direct = ["iflag=direct"] if path.startswith("/dev/") else []
+        try:
+            return self.cluster.run(host, "dd", f"if={path}", *options, "status=none", *direct)
+        except ClusterError as error:
+            raise Unreadable(f"{path} on {host} is unreadable: {error}") from None
 
     def marks_on(self, host: str, vmid: int) -> dict[str, str]:
         """Return the marks in a host's copies of a guest's disks, which have the names of the originals."""
         disks = disks_of(self.cluster.get(f"{self.places()[vmid]}/config"))
         return {key: self.mark(host, self.path(volid)) for key, volid in disks if holds_a_mark(key, volid)}
+
+    def disks(self, vmid: int) -> dict[str, str]:
+        """Return the dataset of each disk of a guest on ZFS."""
+        pools = {row["storage"]: row.get("pool") for row in self.cluster.get("/storage")}
+        volumes = {key: volid.split(":") for key, volid in disks_of(self.cluster.get(f"{self.places()[vmid]}/config"))}
+        return {key: f"{pools[storage]}/{name}" for key, (storage, name) in volumes.items()}
+
+    def checksums(self, vmid: int) -> dict[str, str]:
+        """Return the checksum of each disk on the guest's node. That of a container is the checksum of its mark."""
+        node = self.places()[vmid].split("/")[2]
+        return {key: self.checksum(node, dataset) for key, dataset in self.disks(vmid).items()}
+
+    def checksum(self, host: str, dataset: str) -> str:
+        path = dataset_path(dataset)
+        self.mark(host, path)
+        return hashlib.sha256(self._read(host, path, "bs=1M")).hexdigest()
+
+    def replication_snapshots(self, host: str, dataset: str) -> dict[str, str]:
+        """Return the GUID of each by its name; none if the host lacks the dataset."""
+        listing = self.cluster.run(host, "zfs", "list", "-H", "-p", "-t", "snapshot", "-o", "name,guid").decode()
+        return dict(line.split() for line in listing.splitlines() if line.startswith(f"{dataset}@__replicate_"))
+
+    def lacking_on(self, host: str, vmid: int) -> list[str]:
+        """Return the disks of a guest of which ``zfs list`` shows no snapshot that a host shares with the original."""
+        node = self.places()[vmid].split("/")[2]
+        lacking = []
+        for key, dataset in self.disks(vmid).items():
+            original, copy = (self.replication_snapshots(name, dataset) for name in (node, host))
+            if not original.items() & copy.items():
+                lacking.append(key)
+        return sorted(lacking)
 
     def datasets(self, host: str, below: str) -> list[str]:
         return self.cluster.run(host, "zfs", "list", "-H", "-r", "-o", "name", below).decode().split()

@@ -27,19 +27,24 @@ _NEVER = "*-01-01 00:00"
 """Runs that nobody has asked for would change replicas and lock guests while they are judged."""
 
 # The whole operating system of a VM. It reads and writes its disk, as a boot does. Then it sleeps until the ACPI power
-# button is pressed, and powers off.
-_SYSTEM = bytes.fromhex(
+# button is pressed, and powers off. A busy one repeats its write at each tick of the timer, with the same data.
+_SYSTEM = (
     "31c0 8ec0 bb0080"  # the buffer is at 0:8000
     "be2c01 b82002 b90100 b600 cd13 4e 75f3"  # int 0x13, 300 times: read 16 KiB
-    "b80103 b111 cd13"  # int 0x13: write sector 17, after the mark
+    "b80103 b111 ba8000 cd13"  # int 0x13: write sector 17, after the mark
     "fb"  # sti
     "ba0206 b80001 ef"  # out 0x602, 0x100: enable the power button
     "f4"  # hlt
-    "ba0006 ed f6c401 74f6"  # in 0x600: back to hlt unless it was pressed
+    "ba0006 ed f6c401 74{back}"  # in 0x600: jump back unless it was pressed
     "ba0406 b80020 ef"  # out 0x604, 0x2000: power off
 )
-_BOOT_SECTOR = _SYSTEM.ljust(510, b"\0") + b"\x55\xaa"
+_TO_HLT, _TO_WRITE = "f6", "e4"
 _VM = {"memory": 64, "kvm": 0, "cpu": "qemu64", "vga": "none", "tablet": 0, "boot": "order=virtio0"}
+
+
+def _boot_sector(busy: bool) -> bytes:
+    system = bytes.fromhex(_SYSTEM.format(back=_TO_WRITE if busy else _TO_HLT))
+    return system.ljust(510, b"\0") + b"\x55\xaa"
 
 
 class Unsuitable(Exception):
@@ -190,17 +195,21 @@ class Stage:
         self.write_marks(vmid)
         return f"{collection}/{vmid}"
 
-    def write_marks(self, vmid: int) -> None:
-        """Write a new mark to each disk, which no other disk has."""
+    def write_marks(self, vmid: int, *, busy: bool = False) -> None:
+        """Write a new mark to each disk, which no other disk has.
+
+        :param busy: from its next start, the VM keeps writing to its disk.
+        """
         place = self.judge.places()[vmid]
         for key, volid in disks_of(self.cluster.get(f"{place}/config")):
             if holds_a_mark(key, volid):
-                self.write_mark(place.split("/")[2], self.judge.path(volid), f"{vmid} {key} {secrets.token_hex(4)}")
+                mark = f"{vmid} {key} {secrets.token_hex(4)}"
+                self.write_mark(place.split("/")[2], self.judge.path(volid), mark, busy=busy)
 
-    def write_mark(self, node: str, path: str, mark: str) -> None:
+    def write_mark(self, node: str, path: str, mark: str, *, busy: bool = False) -> None:
         data = block_with(mark)
         if not path.endswith("/mark"):
-            data = (_BOOT_SECTOR + data)[:BLOCK]
+            data = (_boot_sector(busy) + data)[:BLOCK]
         self.cluster.run(node, "dd", f"of={path}", "conv=notrunc,fsync", "status=none", data=data)
 
     def start(self, *places: str) -> None:
@@ -228,7 +237,7 @@ class Stage:
         job = {"id": f"{vmid}-0", "type": "local", "target": target, "schedule": _NEVER}
         self.cluster.change("POST", "/cluster/replication", **job)
         # Proxmox VE keeps the state of a removed job for up to a minute, and a new one with its ID inherits it.
-        path = f"/nodes/{self.nodes[0]}/replication/{job['id']}"
+        path = f"/nodes/{self.judge.places()[vmid].split('/')[2]}/replication/{job['id']}"
         self._inherited_syncs[job["id"]] = self.cluster.get(f"{path}/status").get("last_sync", 0)
         self.cluster.change("POST", f"{path}/schedule_now")
 

@@ -13,33 +13,12 @@ from tests.acceptance.linux import EMPTY
 from tests.acceptance.usual_guests import CONTROL, FILES, SHOP, UEFI, WEB
 
 
-@pytest.fixture
-def doomed(cluster):
-    """The node that loses its power. It is on again after the test."""
-    node = cluster.nodes[0]
-    if not cluster.has_power_switch(node):
-        pytest.skip(f"the inventory has no acceptance_power_off and acceptance_power_on for {node}")
-    yield node
-    if not is_online(cluster, node):
-        power_on(cluster, node)
-
-
-def is_online(cluster, node):
-    return any(row["name"] == node and row.get("online") for row in cluster.get("/cluster/status"))
-
-
 def runs(cluster, place):
     return cluster.get(f"{place}/status/current")["status"] == "running"
 
 
 def runs_elsewhere(cluster, place, node):
     return place.split("/")[2] != node and runs(cluster, place)
-
-
-def power_on(cluster, node):
-    cluster.power(node, "on")
-    cluster.wait(f"the API of {node}", lambda: cluster.get(f"/nodes/{node}/status"))
-    cluster.wait(f"the status of {node}", lambda: {row["status"] for row in cluster.get("/nodes")} == {"online"})
 
 
 @pytest.mark.covers("recover_node")
@@ -50,8 +29,7 @@ def test_recover_node_starts_the_replicas_and_keeps_what_the_dead_node_wrote(
     user.grant_for("recover_node")
     stage.write_marks(WEB)
     not_replicated = judge.guests()[WEB].marks["virtio0"]
-    cluster.power(doomed, "off")
-    cluster.wait(f"{doomed} to be offline", lambda: not is_online(cluster, doomed))
+    cluster.cut_power(doomed)
     if stage.survives_a_node:
         cluster.wait("HA to start its guest", lambda: runs_elsewhere(cluster, judge.places()[SHOP], doomed))
     command = f"recover_node -e node={doomed} -e exclude={UEFI}"
@@ -61,7 +39,7 @@ def test_recover_node_starts_the_replicas_and_keeps_what_the_dead_node_wrote(
     recovered = {vmid: replace(rebooted[vmid], node=survivor, replicas=[]) for vmid in (WEB, FILES, SHOP)}
     assert judge.guests() == {vmid: guest for vmid, guest in guests.items() if guest.node != doomed} | recovered
 
-    power_on(cluster, doomed)
+    cluster.restore_power(doomed)
     # HA now starts the guest that no other node could take. That is no change by the playbook.
     stage.wait_for_ha()
     if CONTROL[0] in guests:
