@@ -50,11 +50,11 @@ def misplaced(guest=GUESTS["vm"], seconds=400, **more):
     return lab
 
 
-def with_one_of_two_disks(seconds=400):
+def with_one_of_two_disks(seconds=400, on="pve3"):
     lab = cluster(vm(ha=True, disks=TWO_DISKS, replicate=copies(pve2="10m", pve3="2m")))
     sh(lab, "pve3", "zfs destroy -r tank/vm-100-disk-1")
     kill(lab, seconds=seconds)
-    assert lab.cluster.guest(100).node == "pve3"
+    assert lab.cluster.guest(100).node == on
     return lab
 
 
@@ -185,6 +185,29 @@ def test_a_guest_whose_own_node_has_newer_data_stays_there():
     sh(lab, "pve3", "zfs destroy -r tank/vm-100-disk-1")
     result = recover(kill(lab))
     assert "data of their own" in result["msg"] and lab.cluster.guest(100).node == "pve3"
+
+
+class Slow(LabHost):
+    """Each node looks at its jobs while HA is being told to let go."""
+
+    def __init__(self, lab):
+        super().__init__(lab.cluster, "pve2")
+        self.lab = lab
+
+    def run(self, *commands):
+        if any("ignored" in command for command in commands):
+            self.lab.advance(61)
+        return super().run(*commands)
+
+
+@pytest.mark.parametrize("partial", [False, True])
+def test_the_held_job_leads_to_the_dead_node_although_the_wrong_one_claims_it_late(partial):
+    lab = with_one_of_two_disks(seconds=15, on="pve1") if partial else kill(cluster(), seconds=15)
+    result = recover(lab, host=Slow(lab))
+    assert states(result) == {100: "booted"} and stays_on(lab, "pve2")
+    # The one disk on pve3 is newer than the complete copy.
+    assert ("pve3 may have newer data" in str(result["lines"])) == partial
+    assert sorted(job_states(lab).values()) == [("pve1", "disabled"), *[("pve3", "disabled")] * partial]
 
 
 class Mortal(LabHost):

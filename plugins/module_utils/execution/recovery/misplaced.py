@@ -42,7 +42,17 @@ def find_misplaced(run: Recovery, finder: DiskFinder, *, skip: Collection[int] =
             (run.result.failures if wanted else run.result.warnings).append(unknown)
         else:
             found += [misplaced] if misplaced else []
+    _settle_jobs(run, {one.guest.node for one in found if run.state.jobs_of(one.guest.vmid)})
     return found
+
+
+def _settle_jobs(run: Recovery, nodes: Collection[str]) -> None:
+    """Read the jobs again, as they will stay. A node claims those of a new guest within a minute, or when asked."""
+    if not nodes:
+        return
+    for node in sorted(nodes):
+        run.session.insist(partial(read.replication_on, run.session, node))
+    run.state = replace(run.state, replication_jobs=run.session.insist(partial(read.replication_jobs, run.session)))
 
 
 def _suspects(run: Recovery) -> list[Guest]:
