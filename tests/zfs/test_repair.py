@@ -42,6 +42,7 @@ def test_only_the_blocking_volume_is_set_aside_and_it_reserves_no_space(real_poo
     assert not repair(lab, 100)["changed"]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("held", [False, True])
 def test_discard_deletes_the_old_copy_of_a_container_unless_it_has_a_hold(real_pools, held):
     lab = cluster({200: container()})
