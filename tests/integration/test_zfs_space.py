@@ -55,7 +55,8 @@ def test_a_job_whose_data_cannot_fit_is_refused_unless_a_replica_was_kept():
     assert (refused.result["failure"]["kind"], refused.writes) == ("blocked", [])
     assert "has 10 GiB free, 100 GiB needed for scsi0 of 100 db" in refused.result["msg"]
     cluster.cluster.storages.alloc("tank", "pve2", Volume("vm-100-disk-0", "images", "raw", 2**30, 0, 100))
-    assert "(replica-space)" in call(cluster, "replication_job", COMMANDS["replication_job"]).result["warnings"][0]
+    warnings = call(cluster, "replication_job", COMMANDS["replication_job"]).result["warnings"]
+    assert any("(replica-space)" in warning for warning in warnings)
 
 
 def test_thick_volumes_need_their_reservation_and_their_data_on_both_sides():
