@@ -14,3 +14,11 @@ bugfixes:
   - drain - a container under HA is tried on a second target.
   - migrate, move_disk, drain, drain_storage - moves in progress count for ``max_down``, placement rules, memory and space, whoever
     has started them. Where waiting helps, the task waits. Limits now hold in plays with several forks.
+  - recover_node, remote_migrate, import_vm, import_wave, offsite_restore - a guest that has failed by the end of the run is
+    reported, and no longer counted as booted or running.
+  - status - the command for an unfinished ``apply`` gives no consent. Guests that work has let go because they may be others stay
+    listed (``guest-unsure``).
+  - drain, rolling_upgrade, recover_node, apply - a container with a new MAC address is still the same container.
+  - Ctrl-C names the guests that stay shut down.
+  - drain, rolling_upgrade, migrate - the check just before a move ranks its targets as the plan does, so it no longer leaves a replica
+    for the sake of a preferred rule.

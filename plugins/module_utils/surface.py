@@ -233,6 +233,7 @@ def result_of(spec: Spec, work: Work, params: dict[str, Any], *, check: bool, re
     except MobilityError as error:
         return failure_result(error, Writes(mention_none=False))
     session.clock.announce = report.say
+    report.watch_off(session.written.off)
     try:
         try:
             # A module that accepts no findings moves no guest, so it may do without a placement rule.

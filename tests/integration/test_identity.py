@@ -181,3 +181,29 @@ def test_a_token_that_cannot_write_the_note_is_told():
     outcome = call(lab, "move_disk", MOVE, grant(lab, [*rights, ("/storage", "Datastore.AllocateSpace")]))
     assert "status only names it on this machine" in outcome.said
     assert not outcome.failed
+
+
+PINNED_CT = {"node": "pve1", "type": "ct", "name": "media", "disk": "nas:1G", "mp0": "/mnt/media,mp=/media"}
+NEW_ADDRESS = {"net0": "name=eth0,bridge=vmbr0,hwaddr=BC:24:11:00:00:01,ip=dhcp,type=veth"}
+
+
+def test_a_container_with_a_new_address_is_the_same():
+    lab = cluster({200: PINNED_CT}, NAS)
+    assert run(lab, "drain", node="pve1", pinned="stop")["empty"]
+    lab.put("/nodes/pve1/lxc/200/config", NEW_ADDRESS)
+    assert not run(lab, "drain", node="pve1", state="returned").get("failed")
+    assert 200 in lab.cluster.nodes["pve1"].running
+
+
+def test_a_debt_whose_guest_is_unsure_stays_in_status_until_it_is_paid():
+    lab = cluster({200: PINNED_CT}, NAS)
+    assert run(lab, "drain", node="pve1", pinned="stop")["empty"]
+    lab.advance(30)
+    lab.cluster.tasks.fork_worker(lab.cluster.nodes["pve1"], "vzrestore", "200", "root@pam", lambda _task: iter(()))
+    lab.put("/nodes/pve1/lxc/200/config", NEW_ADDRESS)
+    assert "it may be another guest" in str(run(lab, "drain", node="pve1", state="returned")["warnings"])
+    assert 200 not in lab.cluster.nodes["pve1"].running
+    assert "200 media may be another guest" in status(lab) and "pct start 200" in status(lab)
+    lab.post("/nodes/pve1/lxc/200/status/start")
+    lab.advance(30)
+    assert status(lab) == "No work is in progress."

@@ -11,9 +11,11 @@ import signal
 import subprocess
 import sys
 from pathlib import Path
+from unittest import mock
 
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal import printer
-from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.printer import sentence
+from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.printer import Terminal, sentence
+from tests.integration import drift_case, recovery_case
 from tests.integration.clusters import cluster
 from tests.integration.harness import HUNG, Lab, controller, running_lab
 
@@ -81,3 +83,18 @@ def test_many_moves_are_counted() -> None:
     assert "104 web and 2 more. " in sentence(rows)
     assert sentence([{"vmid": 100, "name": "", "state": "moving"}]).startswith("1 move continues in the cluster: 100. ")
     assert sentence([]).startswith("Nothing is moving now. ")
+
+
+def test_an_interruption_names_the_guests_that_stay_off() -> None:
+    lab = recovery_case.alive({120: {"node": "pve1", "disk": "nas:1G", "hostpci0": "0000:41:00.0"}})
+    lab.advance(30)
+    terminal, said = Terminal(), []
+
+    def look() -> None:
+        said.append(sentence([], {vmid for vmids in terminal.off.values() for vmid in vmids}))
+
+    with mock.patch.object(drift_case, "SILENT", terminal):
+        drift_case.run(lab, "drain", node="pve1", pinned="stop", step=look)
+        assert "stay" not in said[0] and "The guest 120 stays shut down." in said[-1]
+        drift_case.run(lab, "drain", node="pve1", state="returned", step=look)
+    assert "stay" not in said[-1]

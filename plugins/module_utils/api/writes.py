@@ -5,7 +5,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from ..model.record import PARENT_POOL
@@ -16,10 +16,12 @@ class Writes:
     """Shared by all sessions of a task.
 
     :ivar made: a write was accepted, or may have been. :ivar mention_none: a refusal says that nothing was changed.
+    :ivar off: the guests that stay shut down if the task ends now, by the title of their record.
     """
 
     made: bool = False
     mention_none: bool = True
+    off: dict[str, tuple[int, ...]] = field(default_factory=dict)
 
     def note(self, path: str, params: Mapping[str, Any]) -> None:
         """Count a request that is no GET, unless it only pings a guest or keeps the record of work."""

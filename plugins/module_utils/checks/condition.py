@@ -99,3 +99,22 @@ def live_moves_kill(dead: Sequence[str]) -> Finding:
         f"live moves have killed {few(dead)}",
         f"find the cause in the journals of their targets, or go on with accept={LIVE_MOVES_KILL}",
     )
+
+
+def unsure_guest(guest: Guest, *, off: bool, home: str) -> Finding:
+    """Return the finding for a guest that work has let go. :param home: empty if it is not away."""
+    owed, steps = [], []
+    if home:
+        owed.append(f"move back to {home}")
+        steps.append(f"ansible-playbook pve.mobility.migrate -e guest={guest.vmid} -e target={home}")
+    if off:
+        owed.append("start again")
+        steps.append(f"{'pct' if guest.type == 'lxc' else 'qm'} start {guest.vmid} on its node")
+    return finding(
+        Severity.WARN,
+        "guest-unsure",
+        f"{guest.label} may be another guest than the one that earlier work had to {' and '.join(owed)}",
+        f"if it is the same, run {', then '.join(steps)}",
+        guest=guest.vmid,
+        node=guest.node,
+    )

@@ -25,6 +25,7 @@ from ..model import debts
 from ..model.cluster import Guest, Resources
 from ..model.codec import plain
 from ..model.left_behind import DATASET, FAILBACK, LIST_DATASETS, recorded
+from ..model.notes import NoteKind, note_kind
 from ..model.placement import WantedRule
 from ..model.privileges import RECORDS
 from ..model.quantity import duration, few
@@ -42,7 +43,7 @@ from ..model.record import (
     summaries,
     utc,
 )
-from ..model.recovery import AWAITED, FROM_HA, RETIRING, is_retiring, local_disks
+from ..model.recovery import AWAITED, FROM_HA, RecoveryPhase, local_disks
 from ..work.record import Records
 from ..work.report import label_of
 from .drain.hooks import owed_lines
@@ -51,6 +52,7 @@ from .guest.debts import review_all
 from .guest.disk_note import stopped_for_disks
 from .guest.down_note import still_down
 from .guest.left_down import paused_by_moves, paused_for_unknown_reasons, stopped_by_moves
+from .guest.unsure_note import still_unsure
 from .imports.live_lock import LOCK_KIND
 from .locate import read_resources
 from .move.safeguards import known_in
@@ -69,7 +71,8 @@ _PLAYBOOKS = {
     "drain": "evacuate_node -e node={}",
     "upgrade": "rolling_upgrade",
     "recovery": "recover_node -e node={}",
-    "apply": "apply -e @FILE -e allow=moves,stops,removals",
+    # Its debts need no consent. For what else is left, it names the consent that it needs.
+    "apply": "apply -e @FILE",
     "remote": "remote_migrate -e guests=GUESTS -e target_cluster=INVENTORY_HOST",
 }
 _FLAGS = {
@@ -102,12 +105,15 @@ def run(session: Session, host_of: HostOf | None = None, rules: Sequence[WantedR
     """
     records = Records(session)
     stored, resources = records.all(), read_resources(session)
-    reviewed = review_all(session, [left_elsewhere(record, resources) for record in stored], resources)
+    sure = [record for record in stored if note_kind(record) is not NoteKind.GUESTS_UNSURE]
+    reviewed = review_all(session, [left_elsewhere(record, resources) for record in sure], resources)
     everything = [item.record for item in reviewed]
     notes = [note for item in reviewed if item.record.kind != REMINDER for note in item.notes]
     found = [record for record in everything if record.kind not in (LOCK_KIND, REMINDER)]
     guests = {guest.vmid: guest for guest in resources.guests}
     left = _left_behind(session, everything, resources, host_of)
+    if len(sure) < len(stored):
+        left += still_unsure(stored, resources, records.now())
     # Journals are found by the cluster's name. A user who may not read it cannot have drained a node.
     with contextlib.suppress(PermissionDenied):
         found += unrecorded_drains(session, found)
@@ -135,9 +141,9 @@ def _for_its_node(record: WorkRecord, resources: Resources) -> WorkRecord:
     """The step chooses the command. A node cannot return after ``pvecm delnode``, nor be recovered when it is back."""
     node = resources.node(record.subject)
     if record.kind == "recovery" and node is None:
-        return replace(record, step=f"{RETIRING} {record.subject}")
-    if record.kind == "recovery" and node and node.online and (record.step or "starting").startswith("starting"):
-        return replace(record, step=f"waiting for its guests to return to {record.subject}")
+        return replace(record, step=RecoveryPhase.RETIRING.step(record.subject))
+    if record.kind == "recovery" and node and node.online and RecoveryPhase.of(record) is RecoveryPhase.STARTING:
+        return replace(record, step=RecoveryPhase.BACK.step(record.subject))
     drained = {*record.cordoned, *(debt.node for debt in record.away), *(flag.subject for flag in record.flags)}
     if record.kind == "drain" and node is None and (record.settled or record.subject in drained):
         return replace(record, step=_NODE_REMOVED)
@@ -247,7 +253,7 @@ def _row(records: Records, record: WorkRecord, guests: Mapping[int, Guest]) -> d
         "step": record.problem or record.step or "starting",
         "cordoned": list(record.cordoned),
         "away": [describe(item) for item in away],
-        "stopped": [describe(item) for item in record.stopped if record.kind != "recovery" or item in record.away],
+        "stopped": [describe(item) for item in record.owed_starts],
         "flags": plain(record.flags),
         "safeguards": known_in(safeguards_of(record)),
         "command": _command(record, running),
@@ -266,12 +272,10 @@ def _command(record: WorkRecord, running: bool) -> str:
             value = open_moves(record).options.get(option, default)
             if value != default and re.fullmatch(r"[\w.,=+-]+", value):
                 variables.append(f"{name}={value}")
-    elif record.kind == "recovery" and is_retiring(record):
-        variables.append("state=retired")
-    elif record.kind == "drain" or (
-        record.kind == "recovery" and record.step.startswith(("waiting", "moving", "resuming"))
-    ):
+    elif record.kind == "drain":
         variables.append("state=returned")
+    elif record.kind == "recovery" and (state := RecoveryPhase.of(record).next_state):
+        variables.append(f"state={state}")
     playbook = _PLAYBOOKS[record.kind].format(record.subject)
     return " -e ".join(
         [f"ansible-playbook pve.mobility.{playbook}", *variables, *(["take_over=true"] if running else [])]

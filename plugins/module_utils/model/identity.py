@@ -10,7 +10,7 @@ from __future__ import annotations
 import enum
 import hashlib
 import re
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
 _MARK = re.compile(r"(uid|uuid|mac)=([0-9a-z]{8})|(created|seen)=([0-9]{1,11})")
@@ -30,6 +30,7 @@ class Identity:
     :ivar uid: from Proxmox VE 9.3 on.
     :ivar uuid: of a VM's SMBIOS.
     :ivar mac: of its first network device, which is all that an older container has.
+    :ivar genid: the ``vmgenid`` of a VM. Only moves between clusters read it.
     :ivar created: of a VM. A clone has the time of its source.
     :ivar seen: a time after which the deletion of a guest with this ID was the deletion of this one.
     """
@@ -39,6 +40,7 @@ class Identity:
     uid: str = ""
     uuid: str = ""
     mac: str = ""
+    genid: str = ""
     created: int = 0
     seen: int = 0
 
@@ -79,10 +81,11 @@ def from_marks(marks: str, *, name: str = "", seen: int = 0) -> Identity:
     )
 
 
-def recognize(known: Identity, now: Identity, deleted_at: int = 0) -> Sameness:
+def recognize(known: Identity, now: Identity, deleted_at: int = 0, *, kept: bool = False) -> Sameness:
     """Compare a guest as it was with the one that has its ID now. One that was restored from its backup is the same.
 
     :param deleted_at: when a guest with that ID was last deleted; 0 if no node remembers that.
+    :param kept: the tasks of all nodes show that no guest was created or restored with this ID since.
     """
     was_deleted = deleted_at > known.seen and bool(known.marks)
     renamed = _differ(known.name, now.name)
@@ -101,11 +104,52 @@ def recognize(known: Identity, now: Identity, deleted_at: int = 0) -> Sameness:
     if changed:
         return Sameness.ANOTHER
     if _differ(known.mac, now.mac):
-        # Its network device may have been replaced.
-        return Sameness.ANOTHER if was_deleted else Sameness.UNSURE
+        # A container gets a new address whenever its network device is set without one.
+        if was_deleted:
+            return Sameness.ANOTHER
+        return Sameness.SAME if kept and not renamed else Sameness.UNSURE
     if known.seen and not known.created and now.created > known.seen:
         return Sameness.ANOTHER
     return Sameness.UNSURE if was_deleted or renamed else Sameness.SAME
+
+
+def is_copy(known: Identity, other: Identity) -> bool:
+    """Return whether a guest is the known one, or a copy of it by a move or a backup, whatever its ID and its cluster.
+
+    Nothing ties the two together but their marks, so one has to agree. A clone shares none.
+    """
+    if _agree(known.uid, other.uid) or _agree(known.genid, other.genid):
+        return True
+    if known.type != other.type:
+        return False
+    if known.uuid or other.uuid:
+        return known.uuid == other.uuid
+    if known.mac or other.mac:
+        return known.mac == other.mac
+    return _agree(known.name, other.name)
+
+
+@dataclass(frozen=True, slots=True)
+class TransferMarks:
+    """An identity in the form in which the record of a move between clusters stores it.
+
+    :ivar hardware: the type, then the SMBIOS UUID, or else the MAC addresses, or else the name.
+    :ivar instance: the ``uid`` and the ``vmgenid``.
+    """
+
+    hardware: str = ""
+    instance: frozenset[str] = frozenset()
+
+    def identities(self) -> Iterator[Identity]:
+        """Yield what it can stand for. It does not say which of its addresses is the first, or which word is which."""
+        for word in self.instance:
+            yield Identity(uid=short_uid(word), genid=digest(word))
+        kind, _blank, mark = self.hardware.partition(" ")
+        if ":" in mark:
+            yield from (Identity(type=kind, mac=digest(address)) for address in mark.split(","))
+        elif mark:
+            yield Identity(type=kind, uuid=digest(mark))
+            yield Identity(type=kind, name=mark)
 
 
 @dataclass(frozen=True, slots=True)
@@ -114,13 +158,15 @@ class Occupants:
 
     :ivar now: by VMID; without marks where the configuration was not read.
     :ivar deleted_at: by VMID, when the ID last lost its guest.
+    :ivar kept: see :func:`recognize`. It is only found out for guests with a new MAC address.
     """
 
     now: Mapping[int, Identity]
     deleted_at: Mapping[int, int]
+    kept: frozenset[int] = frozenset()
 
     def sameness(self, vmid: int, known: Identity) -> Sameness:
-        return recognize(known, self.now.get(vmid, Identity()), self.deleted_at.get(vmid, 0))
+        return recognize(known, self.now.get(vmid, Identity()), self.deleted_at.get(vmid, 0), kept=vmid in self.kept)
 
 
 def _agree(one: str, other: str) -> bool:

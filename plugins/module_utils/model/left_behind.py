@@ -14,7 +14,8 @@ from dataclasses import dataclass
 from .cluster import Guest
 from .ha_config import HaRule
 from .names import NodeName, Path
-from .record import REMINDER, RecordFlag, WorkRecord
+from .notes import NoteKind, note_kind
+from .record import RecordFlag, WorkRecord
 from .recovery import KIND
 
 GUEST, DATASET, FAILBACK, SOURCE = "guest", "dataset", "failback", "source"
@@ -52,7 +53,7 @@ def recorded(records: Iterable[WorkRecord]) -> tuple[LeftBehind, ...]:
     for record in records:
         if record.kind == KIND:
             found += [LeftBehind(GUEST, debt.vmid, debt.node) for debt in set(record.stopped) - set(record.away)]
-        for flag in record.flags if record.kind == REMINDER else ():
+        for flag in record.flags if note_kind(record) is NoteKind.LEFT_BEHIND else ():
             match = _SUBJECT.fullmatch(flag.subject)
             if match and flag.kind == DATASET:
                 found += kept_datasets(match[1], [match[2]])

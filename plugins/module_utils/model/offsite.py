@@ -9,9 +9,9 @@ from dataclasses import dataclass
 
 from .grouped import grouped
 from .names import JobName, NodeName
-from .record import REMINDER, WorkRecord, printable
+from .notes import NoteKind, note_kind
+from .record import WorkRecord, printable
 
-SUBJECT = "offsite"
 """Of the reminder. Its data is ``{"NODE JOB": "100 101!"}``."""
 _DISK_MOVED = "!"
 """From format 4 on, this follows a guest whose disk had moved when the note was written."""
@@ -34,7 +34,7 @@ def noted_places(records: Iterable[WorkRecord]) -> tuple[OffsitePlace, ...]:
     """Entries that were edited by hand are left out."""
     found = []
     for record in records:
-        if (record.kind, record.subject) == (REMINDER, SUBJECT):
+        if note_kind(record) is NoteKind.OFFSITE:
             for key, vmids in record.data.items():
                 node, _blank, job = printable(key).partition(" ")
                 for word in str(vmids).split():

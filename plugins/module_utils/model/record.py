@@ -30,7 +30,7 @@ PARENT_POOL = "pve-mobility"
 MAX_UNPACKED_BYTES = 2_000_000
 MAX_TEXT = 200
 REMINDER = "reminder"
-"""The kind of record that is not work: see :mod:`left_behind` and :mod:`offsite`."""
+"""The kind of record that is not work: see :mod:`notes`."""
 TITLES = {
     "drain": "drain of",
     "upgrade": "rolling upgrade",
@@ -146,6 +146,11 @@ class WorkRecord:
     @property
     def disabled_rules(self) -> list[str]:
         return [flag.subject for flag in self.flags if flag.kind == RULE_DISABLED]
+
+    @property
+    def owed_starts(self) -> tuple[RecordedGuest, ...]:
+        """Return the guests to start again. A recovery also lists those in ``stopped`` that it could not take away."""
+        return tuple(debt for debt in self.stopped if self.kind != "recovery" or debt in self.away)
 
     @property
     def settled(self) -> bool:

@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import enum
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
@@ -17,8 +18,6 @@ from .replication import ReplicationJob
 from .storage import Storage
 
 KIND = "recovery"
-RETIRING = "retiring"
-"""The first word of the step, from ``state=retired`` on."""
 FROM_HA = "ha-ignored"
 """The flag of a service that HA was told to ignore, with the state that it is to get again: ``vm:100 started``."""
 AWAITED = "copy-awaited"
@@ -87,6 +86,35 @@ def dead_node_remedy(node: str) -> str:
     return f"bring {node} back, or start its guests on other nodes ({command(node)})"
 
 
+class RecoveryPhase(enum.Enum):
+    """How far a recovery is. The value is its stored form, which all releases read, and so must never change."""
+
+    STARTING = "starting its guests"
+    WAITING = "waiting for {} to return or to be retired"
+    BACK = "waiting for its guests to return to {}"
+    RETURNING = "moving guests back to {}"
+    RETIRING = "retiring {}"
+
+    @classmethod
+    def of(cls, record: WorkRecord) -> RecoveryPhase:
+        for phase in cls:
+            if record.step == phase.step(record.subject):
+                return phase
+        # A record that was just made has no step, and older releases had other words.
+        older = {"waiting": cls.WAITING, "moving": cls.RETURNING, "resuming": cls.RETURNING, "retiring": cls.RETIRING}
+        return older.get(record.step.partition(" ")[0], cls.STARTING)
+
+    def step(self, node: str) -> str:
+        return self.value.format(node)
+
+    @property
+    def next_state(self) -> str:
+        """Return the ``state`` with which the recovery goes on; empty for the default."""
+        if self is RecoveryPhase.STARTING:
+            return ""
+        return "retired" if self is RecoveryPhase.RETIRING else "returned"
+
+
 def is_retiring(record: WorkRecord) -> bool:
     """Whether the operator has given the node up."""
-    return record.step.startswith(RETIRING)
+    return RecoveryPhase.of(record) is RecoveryPhase.RETIRING

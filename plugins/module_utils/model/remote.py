@@ -5,7 +5,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from .cluster import Guest
@@ -13,26 +13,12 @@ from .disk import Disk, DiskKind
 from .disk_move import StoredVolume
 from .guest_config import GuestConfig
 from .ha_config import HaRule
+from .identity import Identity, TransferMarks, digest, is_copy
 from .propstring import properties
 from .replication import ReplicationJob
 from .state import ClusterState
 
 HA_SETTINGS = ("state", "max_restart", "max_relocate", "comment", "failback", "auto-rebalance", "group")
-
-
-@dataclass(frozen=True, slots=True)
-class GuestIdentity:
-    """What a move keeps and a clone does not.
-
-    :ivar hardware: the SMBIOS UUID, otherwise the MAC addresses, otherwise the name. A restored backup has it too.
-    :ivar instance: the ``uid`` of 9.3, and the ``vmgenid`` of a VM.
-    """
-
-    hardware: str = ""
-    instance: frozenset[str] = frozenset()
-
-    def matches(self, other: GuestIdentity) -> bool:
-        return bool(self.instance & other.instance) or (bool(self.hardware) and self.hardware == other.hardware)
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,11 +35,25 @@ class GuestCopy:
         return properties(str(self.raw.get("meta", ""))).get("uid", "")
 
     @property
-    def identity(self) -> GuestIdentity:
+    def genid(self) -> str:
+        """Return the ``vmgenid``. Before the first start, 0 and 1 stand in for one."""
+        value = str(self.raw.get("vmgenid", ""))
+        return "" if value in ("0", "1") else value
+
+    @property
+    def identity(self) -> Identity:
+        return replace(self.config.identity, genid=digest(self.genid))
+
+    @property
+    def marks(self) -> TransferMarks:
+        """Return its identity as it is recorded."""
         macs = ",".join(sorted(nic.mac.upper() for nic in self.config.nics if nic.mac))
         hardware = properties(str(self.raw.get("smbios1", ""))).get("uuid") or macs or self.config.name
-        instance = frozenset({self.uid, str(self.raw.get("vmgenid", ""))}) - {"", "0", "1"}
-        return GuestIdentity(hardware and f"{self.guest.type} {hardware}", instance)
+        return TransferMarks(hardware and f"{self.guest.type} {hardware}", frozenset({self.uid, self.genid}) - {""})
+
+    def belongs_to(self, transfer: Transfer) -> bool:
+        """Return whether it is the guest of a move, in either cluster."""
+        return any(is_copy(known, self.identity) for known in transfer.identity.identities())
 
     @property
     def volumes(self) -> list[Disk]:
@@ -112,7 +112,7 @@ class Transfer:
     source: str
     target: str
     target_vmid: int
-    identity: GuestIdentity = field(default_factory=GuestIdentity)
+    identity: TransferMarks = field(default_factory=TransferMarks)
     status: str = ""
     had: Belongings = field(default_factory=Belongings)
     gets: Belongings = field(default_factory=Belongings)

@@ -336,6 +336,7 @@ class Lease:
                 self.store.delete(mine.pool)
             return False
         self.head, self.record = mine, record
+        session.written.off[record.title] = tuple(debt.vmid for debt in record.owed_starts)
         self._renew_at = session.clock.monotonic() + lease_s - self.lease_s / 2
         # The next write deletes what is left.
         with contextlib.suppress(ApiError, Conflict):

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import os
 import signal
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from types import FrameType
 from typing import Any
@@ -17,7 +17,7 @@ from typing import Any
 from ansible.utils.display import Display
 
 from ...module_utils.api.clock import Clock
-from ...module_utils.model.quantity import few
+from ...module_utils.model.quantity import are, few
 from ...module_utils.work.report import Report, Row, label_of
 from .plan import drain_lines
 from .progress import line
@@ -37,6 +37,7 @@ class Terminal(Report):
     def __init__(self, each: bool = False) -> None:
         self.each = each
         self.moving: list[Row] = []
+        self.off: Mapping[str, tuple[int, ...]] = {}
         self.speaking = False
         self.afterwards: Callable[[], None] | None = None
         self._clock = Clock(1.0)
@@ -49,6 +50,9 @@ class Terminal(Report):
         self.speaking = False
         if self.afterwards is not None:
             self.afterwards()
+
+    def watch_off(self, off: Mapping[str, tuple[int, ...]]) -> None:
+        self.off = off
 
     def plan(self, plan: Mapping[str, Any], step: int | None = None) -> None:
         for text, colour in drain_lines(plan, step, each=self.each):
@@ -97,7 +101,7 @@ def interruptible(terminal: Report) -> Iterator[None]:
         # Ansible sends SIGTERM right after SIGINT.
         for other in before:
             signal.signal(other, lambda *_: None)
-        _say(sentence(terminal.moving))
+        _say(sentence(terminal.moving, {vmid for vmids in terminal.off.values() for vmid in vmids}))
         restore()
         os.kill(os.getpid(), number)
 
@@ -112,7 +116,7 @@ def interruptible(terminal: Report) -> Iterator[None]:
         restore()
 
 
-def sentence(rows: list[Mapping[str, Any]]) -> str:
+def sentence(rows: list[Mapping[str, Any]], off: Collection[int] = ()) -> str:
     """``2 moves continue in the cluster: 102 mail, 104 billing-db. Run the same command again to resume.``"""
     if any(row["state"] == "booting" for row in rows):
         return "Temporary guests stay in the cluster. The next failover drill removes them."
@@ -120,6 +124,11 @@ def sentence(rows: list[Mapping[str, Any]]) -> str:
     kind = rows[0].get("kind", "move") if rows else ""
     what = f"1 {kind} continues" if len(names) == 1 else f"{len(names)} {kind}s continue"
     continues = f"{what} in the cluster: {few(names)}." if names else "Nothing is moving now."
+    if off:
+        guests = [str(vmid) for vmid in sorted(off)]
+        continues += (
+            f" {are(guests, 'The guest', 'The guests')} {few(guests, 20)} {are(guests, 'stays', 'stay')} shut down."
+        )
     return f"{continues} Run the same command again to resume."
 
 

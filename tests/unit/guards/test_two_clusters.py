@@ -41,9 +41,9 @@ def scene(monkeypatch, change, module=deletion):
     [
         ({}, ""),
         ({"source.find.return_value": None}, "belongs to another guest"),
-        ({"old.identity.matches.return_value": False}, "belongs to another guest"),
+        ({"old.belongs_to.return_value": False}, "belongs to another guest"),
         ({"target.find.return_value": None}, "no longer in cluster"),
-        ({"new.identity.matches.return_value": False}, "no longer in cluster"),
+        ({"new.belongs_to.return_value": False}, "no longer in cluster"),
         ({"old.guest.lock": None}, "unlocked or started"),
         ({"old.guest.status": "running"}, "unlocked or started"),
         ({"new.config.disk.return_value": None}, "has no scsi0"),

@@ -14,6 +14,7 @@ from typing import Any
 from ...api.session import Session
 from ...model.cluster import Guest
 from ...model.codec import Malformed, built, plain
+from ...model.notes import NoteKind
 from ...model.record import REMINDER, WorkRecord
 from ...planning.fates import ACTIONS, Owed, owed_with, owed_without
 from ...work.record import Records
@@ -24,8 +25,6 @@ from .drain import DrainRun
 from .record import KIND, DrainRecord
 from .request import DrainRequest
 from .restore import wait_for_returning
-
-_PREFIX = "hooks-"
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,7 +39,7 @@ class OwedHooks:
         folder = request.journal.parent if request.journal is not None else None
         self.records = Records(session, place=request.record, folder=folder)
         self.session, self.node, self.check = session, request.node, check
-        self.subject = _PREFIX + self.node.lower()
+        self.subject = NoteKind.HOOKS.subject(self.node.lower())
         self.all = self.session.insist(self.records.all)
         self.owed = _read(self._find(REMINDER, self.subject))
 
@@ -96,9 +95,9 @@ def wait_for_moves(session: Session, request: DrainRequest, report: Report, *, r
 
 def owed_lines(records: Iterable[WorkRecord], guests: Collection[Guest]) -> Iterator[str]:
     """Yield a line of ``status`` for each node."""
-    for record in records:
-        if record.kind == REMINDER and record.subject.startswith(_PREFIX) and (owed := _read(record)):
-            node = record.subject.removeprefix(_PREFIX)
+    for record in NoteKind.HOOKS.among(records):
+        if owed := _read(record):
+            node = NoteKind.HOOKS.about(record)
             yield f"{not_run_for(node, owed, guests)} {_remedy(node)}"
 
 

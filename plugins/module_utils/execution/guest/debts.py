@@ -16,14 +16,19 @@ from ...model.record import RecordedGuest, WorkRecord
 from ...work.record import Lease, Records
 from ..locate import read_resources
 from .identity import read_occupants
+from .unsure_note import note_unsure
 
 
 @dataclass(frozen=True, slots=True)
 class Reviewed:
-    """A record as it applies now. :ivar notes: a sentence for each guest that it no longer has."""
+    """A record as it applies now. :ivar notes: a sentence for each guest that it no longer has.
+
+    :ivar unsure: the part of the record about those of them that may still be the same.
+    """
 
     record: WorkRecord
     notes: list[str] = field(default_factory=list)
+    unsure: WorkRecord = field(default_factory=lambda: WorkRecord(""))
 
 
 def debt_to(vmid: int, node: str, config: GuestConfig | None, home: str = "") -> RecordedGuest:
@@ -63,7 +68,13 @@ def review_all(
         # A recovery only moves guests to its own node.
         if record.kind != recovery.KIND:
             rest = debts.homeward(rest, everything, where)
-        found.append(Reviewed(rest, list(notes.values())))
+        doubted = {
+            debt
+            for debt in void
+            if debt.vmid in guests and occupants.sameness(debt.vmid, _known(debt)) is Sameness.UNSURE
+        }
+        unsure = debts.without_guests(record, set(_guests_of(record)) - doubted)
+        found.append(Reviewed(rest, list(notes.values()), unsure))
     return found
 
 
@@ -75,9 +86,10 @@ def review(records: Records, record: WorkRecord) -> Reviewed:
 def review_own(lease: Lease) -> list[str]:
     """Bring the record of this run up to date, and return the notes."""
     reviewed = review(lease.records, lease.record)
+    warnings = note_unsure(lease.records, reviewed.unsure)
     if reviewed.record != lease.record:
         lease.save(away=reviewed.record.away, stopped=reviewed.record.stopped, ran=reviewed.record.ran)
-    return reviewed.notes
+    return [*reviewed.notes, *warnings]
 
 
 def _guests_of(record: WorkRecord) -> tuple[RecordedGuest, ...]:

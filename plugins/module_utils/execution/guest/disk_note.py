@@ -12,6 +12,7 @@ from ...api import read, tasks
 from ...api.errors import ApiError, MobilityError
 from ...api.session import Session
 from ...model.cluster import Guest, Resources
+from ...model.notes import NoteKind
 from ...model.record import REMINDER, RecordedGuest, WorkRecord
 from ...work.record import Lease, Records
 
@@ -23,7 +24,6 @@ LATELY = 900
 """Seconds after a stop in which a move shows what the stop was for."""
 _SKEW_S = 60
 """The note has the time of the API host, and a task that of its node."""
-_PREFIX = "disks-of-"
 _STARTS = ("vzstart", "qmstart")
 
 
@@ -55,20 +55,20 @@ def note_start(session: Session, guest: Guest) -> None:
 def remove_notes(session: Session, started: Iterable[Guest]) -> None:
     """Remove what interrupted moves of disks have noted about guests that other work has started."""
     with suppress(MobilityError):
-        subjects = {record.subject for record in Records(session).all() if record.kind == REMINDER}
+        subjects = {record.subject for record in NoteKind.DISK_MOVE.among(Records(session).all())}
         for guest in started:
-            if f"{_PREFIX}{guest.vmid}" in subjects:
+            if NoteKind.DISK_MOVE.subject(guest.vmid) in subjects:
                 note_start(session, guest)
 
 
 def _acquire(session: Session, guest: Guest) -> Lease:
-    return Records(session).acquire(REMINDER, f"{_PREFIX}{guest.vmid}", take_over=True, discard=True)
+    return Records(session).acquire(REMINDER, NoteKind.DISK_MOVE.subject(guest.vmid), take_over=True, discard=True)
 
 
 def may_be_ours(session: Session, guest: Guest) -> bool:
     """Whether a move of disks may have shut the guest down. Its user may have done that, with the same token."""
     records = Records(session)
-    note = records.find(REMINDER, f"{_PREFIX}{guest.vmid}")
+    note = records.find(REMINDER, NoteKind.DISK_MOVE.subject(guest.vmid))
     if note is None:
         # It may be in a file of another controller.
         return bool(records.remedy_for_file())
@@ -77,8 +77,7 @@ def may_be_ours(session: Session, guest: Guest) -> bool:
 
 def stopped_for_disks(session: Session, records: Iterable[WorkRecord], seen: Resources) -> Iterator[Guest]:
     """Return the noted guests that nobody has started since. What cannot be read is left out."""
-    notes = (record for record in records if record.kind == REMINDER and record.subject.startswith(_PREFIX))
-    for note in notes:
+    for note in NoteKind.DISK_MOVE.among(records):
         for noted in note.stopped:
             guest = seen.guest(noted.vmid)
             with suppress(ApiError):

@@ -13,12 +13,12 @@ from ...api.session import Session
 from ...model.closing import PAUSED_ON_REQUEST, GuestEnd
 from ...model.cluster import Guest, Resources
 from ...model.condition import Condition
+from ...model.notes import NoteKind
 from ...model.record import REMINDER, RecordedGuest, WorkRecord, union
 from ...work.record import Records
 from ..locate import read_resources
 from .halted import STARTS, STOPS
 
-SUBJECT = "guests-down"
 _BY_HAND = STARTS | STOPS | {"qmresume"}
 
 
@@ -29,7 +29,7 @@ def note_failed(records: Records, ends: Iterable[GuestEnd]) -> list[str]:
         return []
     session = records.session
     try:
-        with records.acquire(REMINDER, SUBJECT, take_over=True, discard=True) as lease:
+        with records.acquire(REMINDER, NoteKind.GUESTS_DOWN.subject(), take_over=True, discard=True) as lease:
             earlier = still_down(session, [lease.previous] if lease.previous else [], read_resources(session))
             kept = [RecordedGuest(guest.vmid, guest.node) for guest in earlier]
             lease.save(step="guests have failed after their move", stopped=union(failed, kept))
@@ -40,9 +40,7 @@ def note_failed(records: Records, ends: Iterable[GuestEnd]) -> list[str]:
 
 def still_down(session: Session, records: Iterable[WorkRecord], seen: Resources) -> Iterator[Guest]:
     """Yield the noted guests that do not run, unless somebody has started or stopped them since."""
-    for note in records:
-        if (note.kind, note.subject) != (REMINDER, SUBJECT):
-            continue
+    for note in NoteKind.GUESTS_DOWN.among(records):
         for guest in filter(None, (seen.guest(item.vmid) for item in note.stopped)):
             works = guest.condition is Condition.RUNNING or guest.status in PAUSED_ON_REQUEST
             if not works and (guest.running or not _was_started(session, guest, note.updated)):

@@ -17,10 +17,12 @@ from ...model.cluster import Node, Resources
 from ...model.guest_config import guest_config
 from ...model.identity import Identity, Occupants, Sameness
 from ..locate import read_resources
+from ..rights import read_rights
 from ..snapshot.collect import FEW_GUESTS
 from ..snapshot.reader import Reader
 
 _DELETIONS = ("qmdestroy", "vzdestroy")
+_CREATIONS = ("qmcreate", "qmrestore", "vzcreate", "vzrestore")
 _MOST = 5000
 _PART = "guest_configs"
 
@@ -75,7 +77,28 @@ def read_occupants(
     online = {node.name for node in seen.nodes if node.online}
     with Reader(session) as reader:
         reader.each([partial(read, vmid) for vmid in sorted(due) if guests[vmid].node in online])
-    return Occupants(now, listed.deleted_at)
+    new_address = [(vmid, identity) for vmid, identity in known if _has_new_address(identity, now.get(vmid))]
+    kept = {vmid for vmid, identity in new_address if _was_kept(session, seen, vmid, identity.seen)}
+    return Occupants(now, listed.deleted_at, frozenset(kept))
+
+
+def _has_new_address(known: Identity, now: Identity | None) -> bool:
+    return now is not None and bool(known.mac and now.mac) and known.mac != now.mac
+
+
+def _was_kept(session: Session, seen: Resources, vmid: int, since: int) -> bool:
+    """Return whether no node has made a guest with this ID since then. False if that cannot be seen."""
+    try:
+        rights = read_rights(session)
+        for node in seen.nodes:
+            if not node.online or not rights.may(f"/nodes/{node.name}", "Sys.Audit"):
+                return False
+            rows = tasks.listed(session, node.name, vmid=vmid, limit=_MOST)
+            if any(row["type"] in _CREATIONS and int(row["starttime"]) > since for row in rows):
+                return False
+    except ApiError:
+        return False
+    return True
 
 
 def with_recognized_guests(session: Session, options: dict[str, Any]) -> dict[str, Any]:

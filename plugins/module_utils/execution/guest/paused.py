@@ -15,12 +15,12 @@ from ...api.session import Session
 from ...checks.condition import left_paused, maybe_left_paused
 from ...model.closing import GuestStart
 from ...model.cluster import Guest
+from ...model.notes import NoteKind, note_kind
 from ...model.record import REMINDER
 from ...work.engine import wait
 from ...work.record import Records
 from ..locate import read_resources
 from ..rights import read_rights
-from . import down_note
 from .closing import closed
 from .halted import halted_by
 from .left_down import paused_by_moves, paused_for_unknown_reasons
@@ -56,7 +56,7 @@ def noting_running(session: Session, guests: Iterable[Guest]) -> Iterator[None]:
     with suppress(MobilityError):
         if vmids:
             records = Records(session, place="file")
-            lease = records.acquire(REMINDER, f"move-of-{vmids[0]}", take_over=True, discard=True)
+            lease = records.acquire(REMINDER, NoteKind.LIVE_MOVE.subject(vmids[0]), take_over=True, discard=True)
             lease.save(ran=vmids)
     yield
     with suppress(MobilityError):
@@ -103,7 +103,7 @@ def _noted_as_running(records: Records) -> set[int]:
         if record.kind == REMINDER and records.now() - record.updated > NOTE_S:
             continue
         found.update(record.ran)
-        if (record.kind, record.subject) == (REMINDER, down_note.SUBJECT):
+        if note_kind(record) is NoteKind.GUESTS_DOWN:
             found.update(guest.vmid for guest in record.stopped)
     return found
 

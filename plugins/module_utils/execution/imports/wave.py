@@ -12,6 +12,8 @@ from typing import Any
 from ...api import read
 from ...api.errors import MobilityError
 from ...api.session import Session
+from ...model.closing import ClosingLook, GuestStart, how_to_start
+from ...model.cluster import Guest
 from ...model.foreign_vm import ANY_ESXI
 from ...model.quantity import count, duration, gib
 from ...model.storage_types import ESXI
@@ -20,6 +22,7 @@ from ...work.engine import Group, drive
 from ...work.report import Report, Row
 from ...work.steps import ClusterSteps, Lane
 from ..changes import refuse_blocking, warnings_of
+from ..guest.closing import closing_look
 from ..guest.start import POLL
 from ..rights import read_rights, require
 from .importing import VmImport
@@ -157,7 +160,17 @@ def _run(
     if not check:
         wave = Wave(parallel=parallel, queue=list(todo), group=Group(session.clock), since=session.clock.monotonic())
         drive(wave, session.clock, None, report)
+        _close(session, [item.row for item in todo if item.row["state"] == "boots"])
     return todo
+
+
+def _close(session: Session, rows: Sequence[dict[str, Any]]) -> None:
+    """Look once more at the VMs that have booted. Hours may have passed since the first one did."""
+    starts = [GuestStart(Guest(row["vmid"], "qemu", row["node"], name=row["name"]), ran=True) for row in rows]
+    look = closing_look(session, starts) if starts else ClosingLook({})
+    for row, end in zip(rows, map(look.end_of, starts), strict=True):
+        if end.failed:
+            row |= {"state": "imported", "problem": f"{end.sentence}.{how_to_start([end])}"}
 
 
 def _row(plan: ImportPlan) -> dict[str, Any]:

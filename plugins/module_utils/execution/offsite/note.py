@@ -9,7 +9,8 @@ from typing import Any
 
 from ...api.errors import Conflict, Invalid
 from ...api.session import Session
-from ...model.offsite import SUBJECT, OffsitePlace, as_data, noted_places
+from ...model.notes import NoteKind
+from ...model.offsite import OffsitePlace, as_data, noted_places
 from ...model.privileges import RECORDS
 from ...model.record import REMINDER
 from ...work.record import Records
@@ -57,7 +58,7 @@ def run(
         return _not_noted(f"that needs a node of Proxmox VE 9 in api_host, such as {newer}")
     if not check:
         try:
-            with records.acquire(REMINDER, SUBJECT, discard=True) as lease:
+            with records.acquire(REMINDER, NoteKind.OFFSITE.subject(), discard=True) as lease:
                 lease.save(step="kept up to date by offsite_copies", data=as_data(after))
         except Conflict as error:
             return _not_noted(error.message.rstrip("."))

@@ -14,6 +14,7 @@ from ...api.clock import Clock
 from ...api.connection import Connection
 from ...api.errors import ApiError, Blocked, MobilityError, TaskFailed
 from ...api.session import Session
+from ...model.closing import ClosingLook, GuestStart, how_to_start
 from ...model.cluster import Guest
 from ...model.grouped import grouped
 from ...model.guest_config import GuestConfig, guest_config
@@ -25,6 +26,7 @@ from ...work.engine import Group, drive
 from ...work.report import SILENT, Row
 from ...work.steps import ClusterSteps, Lane, Steps
 from ..guest.boot import Boot, BootResult, in_container
+from ..guest.closing import closing_look
 from ..guest.proofs import NO_PROOFS, Proofs, is_address
 from ..guest.start import POLL
 from .restore_guest import Target
@@ -114,6 +116,17 @@ class RestoredStarts:
             for config in together:
                 self._group.add(config.vmid, Lane(self._boot(copies[config.vmid], config)))
             drive(self, clock, None, SILENT)
+        self._close(copies)
+
+    def _close(self, copies: Mapping[int, SavedCopy]) -> None:
+        """Look once more at the guests that were started."""
+        started = [vmid for vmid, result in self.results.items() if isinstance(result, BootResult)]
+        guests = [Guest(vmid, copies[vmid].type, self.target.node, name=copies[vmid].name) for vmid in started]
+        starts = [GuestStart(guest, ran=True) for guest in guests]
+        look = closing_look(self.session, starts) if starts else ClosingLook({})
+        for end in map(look.end_of, starts):
+            if end.failed:
+                self.results[end.guest.vmid] = TaskFailed(f"{end.sentence}.{how_to_start([end])}")
 
     def _config(self, vmid: int, copy: SavedCopy) -> GuestConfig:
         node = self.target.node

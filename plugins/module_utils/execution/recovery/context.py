@@ -18,12 +18,13 @@ from ...model.codec import plain
 from ...model.guest_config import config_path
 from ...model.quantity import few
 from ...model.record import HELD, RecordedGuest, RecordFlag, WorkRecord
-from ...model.recovery import AWAITED, FROM_HA, KIND, RETIRING, held_jobs, is_retiring
+from ...model.recovery import AWAITED, FROM_HA, KIND, RecoveryPhase, held_jobs, is_retiring
 from ...model.state import ClusterState
 from ...planning.recovery.plan import Casualty, casualty
 from ...work.record import Lease, Records
 from ...work.report import Report, Row
 from ..guest.debts import review
+from ..guest.unsure_note import note_unsure
 from ..snapshot.collect import SnapshotParts, collect
 from .request import RecoveryRequest
 from .result import RecoveryResult
@@ -86,6 +87,8 @@ class Recovery(Report):
         reviewed = review(self.records, self.record)
         if reviewed.notes and self.state.quorate is not False:
             self.result.warnings += reviewed.notes
+            if not self.check:
+                self.result.warnings += note_unsure(self.records, reviewed.unsure)
             self.save(away=reviewed.record.away, stopped=reviewed.record.stopped)
 
     def own(self) -> Lease:
@@ -120,22 +123,21 @@ class Recovery(Report):
             changes["cordoned"] = (self.node,) if any(copy.node == self.node for copy in unsaved) else ()
         changes |= {name: _sorted(changes[name]) for name in ("away", "stopped") if name in changes}
         record = replace(self.record, **changes)
-        record = replace(record, step=self._step(record))
+        record = replace(record, step=self._phase(record).step(self.node))
         retiring = not record.settled and is_retiring(record) != is_retiring(self.record)
         if retiring or _debts(record) != _debts(self.record):
             if not self.check:
                 self.own().save(step=record.step, **changes)
             self.record, self.result.changed = record, True
 
-    def _step(self, record: WorkRecord) -> str:
-        """``status`` chooses the command that goes on by the first word."""
+    def _phase(self, record: WorkRecord) -> RecoveryPhase:
         if self.request.state == "returned":
-            return f"moving guests back to {self.node}"
+            return RecoveryPhase.RETURNING
         if self.request.state == "retired" or is_retiring(self.record):
-            return f"{RETIRING} {self.node}"
+            return RecoveryPhase.RETIRING
         if set(record.stopped) & set(record.away) or any(flag.kind == FROM_HA for flag in record.flags):
-            return "starting its guests"
-        return f"waiting for {self.node} to return or to be retired"
+            return RecoveryPhase.STARTING
+        return RecoveryPhase.WAITING
 
     def say_what_is_held(self) -> None:
         if (held := sorted(held_jobs(self.record))) and not self.result.failures:

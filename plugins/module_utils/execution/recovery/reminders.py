@@ -9,6 +9,7 @@ from collections.abc import Collection
 from ...api.errors import Conflict
 from ...checks.left_behind import how_to_turn_on
 from ...model.left_behind import DATASET, FAILBACK, LIST_DATASETS, MOST_REMINDERS, LeftBehind, kept_datasets, recorded
+from ...model.notes import NoteKind
 from ...model.record import REMINDER, printable
 from .context import Recovery
 
@@ -17,14 +18,16 @@ def update_reminders(run: Recovery) -> None:
     """Call this at the end of a run. The nodes are asked, so that nothing is missed after an interruption."""
     if run.check or (run.state.quorate is False and not run.result.needs_proof):
         return
-    record = run.session.insist(lambda: run.records.find(REMINDER))
+    record = run.session.insist(lambda: run.records.find(REMINDER, NoteKind.LEFT_BEHIND.subject()))
     before = recorded([record] if record else [])
     after = sorted({*_failbacks(run, before), *_datasets(run, before)}, reverse=True)[:MOST_REMINDERS]
     if set(after) == set(before):
         return
     flags = tuple(item.flag for item in after if item.flag.subject == printable(item.flag.subject))
     try:
-        with run.records.acquire(REMINDER, take_over=run.request.take_over, discard=True) as lease:
+        with run.records.acquire(
+            REMINDER, NoteKind.LEFT_BEHIND.subject(), take_over=run.request.take_over, discard=True
+        ) as lease:
             lease.save(step="waiting for the administrator", flags=flags)
     except Conflict as error:
         run.result.warnings.append(f"pve.mobility.status may not name what this run has left: {error.message}")

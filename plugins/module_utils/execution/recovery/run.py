@@ -4,12 +4,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Container
 from contextlib import ExitStack
 from dataclasses import replace
 from typing import Any
 
 from ...api.errors import Invalid, MobilityError, TaskFailed
 from ...api.session import Session
+from ...model.closing import GuestStart, failure_of
 from ...model.cluster import Node, Resources
 from ...model.meant import spelled
 from ...model.quantity import and_more, few
@@ -19,6 +21,7 @@ from ...model.state import ClusterState
 from ...planning.replication.replica_set import JobChange
 from ...work.record import Records
 from ...work.report import SILENT, Report
+from ..guest.closing import close
 from ..locate import find_node
 from ..node.host import Host
 from ..node.last_seen import was_member
@@ -100,6 +103,8 @@ def _run(session: Session, request: RecoveryRequest, host: Host, report: Report,
                 # Releasing removes an empty record that an interrupted run has left.
                 recovery.own()
             update_reminders(recovery)
+            if not check:
+                _close(recovery, ran={guest.vmid for guest in state.guests if guest.running})
         except MobilityError as error:
             if recovery.result.changed and not check:
                 error.details |= {"changed": True, "guests": recovery.result.as_dict(check)["guests"]}
@@ -113,6 +118,22 @@ def _run(session: Session, request: RecoveryRequest, host: Host, report: Report,
             "failure": TaskFailed(first).failure(),
         }
     return result
+
+
+def _close(recovery: Recovery, ran: Container[int]) -> None:
+    """Look once more at the guests that this run has started or moved. :param ran: those that ran before it."""
+    rows = {}
+    for row in recovery.result.guests.values():
+        if row.state in ("booted", "started") or (row.state == "home" and row.vmid in ran):
+            rows[row.vmid] = row
+    guests = filter(None, map(recovery.state.guest, rows))
+    ends, warnings = close(recovery.session, [GuestStart(guest, ran=True) for guest in guests])
+    recovery.result.warnings += warnings
+    for vmid, end in ends.items():
+        if end.failed:
+            rows[vmid].fail(failure_of([end]))
+        elif end.sentence:
+            rows[vmid].notes.append(end.sentence)
 
 
 def _was_removed(session: Session, state: ClusterState, node: str) -> bool:

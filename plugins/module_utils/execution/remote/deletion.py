@@ -17,9 +17,9 @@ _USING = ("start", "resume", "restore", "create", "rollback")
 def objection(source: Side, target: Side, transfer: Transfer, attempt: Attempt | None) -> str:
     """Read both copies again, and return why the source must not be deleted; empty if it may be."""
     old, new = source.find(transfer.origin), target.find(transfer.arrival)
-    if old is None or not old.identity.matches(transfer.identity):
+    if old is None or not old.belongs_to(transfer):
         return "its ID now belongs to another guest"
-    if new is None or not new.identity.matches(transfer.identity):
+    if new is None or not new.belongs_to(transfer):
         return f"it is no longer in cluster {target.name}"
     if old.guest.lock != "migrate" or old.guest.status == "running":
         return "somebody has unlocked or started it"

@@ -141,7 +141,7 @@ def earlier_move(survey: Survey, guest: Guest) -> Transfer | None:
             source=guest.node,
             target=node,
             target_vmid=vmid,
-            identity=copy.identity,
+            identity=copy.marks,
             status=status,
         )
     rebuild = Rebuild(

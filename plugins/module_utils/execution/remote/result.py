@@ -81,7 +81,8 @@ class TransferResult:
         elif self.state == "running":
             lines = [f"Is still moving from {self.source} to {there}."]
         elif self.state in GOOD:
-            where = f"Runs on {there}" if self.runs_on == "target" else f"Is on {there}, not running"
+            places = {"target": f"Runs on {there}", "unknown": f"Is on {there}"}
+            where = places.get(self.runs_on, f"Is on {there}, not running")
             unknown = "The source has no guest of this name, and no log of its move"
             lines = [f"{where}. {f'The source on {self.source} is {fate}' if self.source else unknown}."]
         else:

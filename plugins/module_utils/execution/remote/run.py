@@ -15,6 +15,7 @@ from ...api.errors import Blocked, MobilityError, NodeUnreachable, NoQuorum, Tas
 from ...api.session import Session
 from ...checks.finding import Finding
 from ...checks.remote import SOURCE_KEPT
+from ...model.closing import End, GuestStart, how_to_start
 from ...model.cluster import Guest
 from ...model.quantity import count
 from ...planning.placement.options import Options
@@ -23,6 +24,7 @@ from ...planning.remote.rebuild import TOGETHER_OR_APART
 from ...work.engine import Group, drive
 from ...work.owner import NotOwner
 from ...work.report import Report, Row
+from ..guest.closing import closing_look
 from ..node.shell import Shell
 from .debts import Debts
 from .mover import RemoteMover
@@ -47,7 +49,9 @@ def remote_migrate(
         try:
             work.run()
         except MobilityError as error:
+            work.close()
             return work.result(error)
+        work.close()
         return work.result(None)
 
 
@@ -90,6 +94,19 @@ class RemoteMoves:
             self._give_up()
         if not self.check:
             session.insist(debts.save)
+
+    def close(self) -> None:
+        """Look once more at the guests that this run has brought to the other cluster."""
+        rows = [row for row in self.results.values() if row.state == "moved" and row.runs_on == "target"]
+        if self.check or not rows:
+            return
+        starts = [GuestStart(Guest(row.target_vmid, "", row.target, name=row.name), ran=True) for row in rows]
+        look = closing_look(self.target.session, starts)
+        for row, end in zip(rows, map(look.end_of, starts), strict=True):
+            if end.sentence:
+                row.runs_on = "unknown" if end.end is End.UNKNOWN else "nowhere"
+                said = f"In {self.target.name}, {end.sentence}.{how_to_start([end])}"
+                (row.problems if end.failed else row.notes).append(said)
 
     def _survey(self) -> Survey:
         survey = Survey(self.source, self.target, self.request, rules=self.debts.rules)

@@ -60,10 +60,10 @@ class Settlement:
         switched = attempt is not None and (attempt.switched or (attempt.good and not attempt.log.lines))
         silent = False
         found = yield from self.source.ask(self.source.find, transfer.origin)
-        old = self.old = found if found is not None and found.identity.matches(transfer.identity) else None
+        old = self.old = found if found is not None and found.belongs_to(transfer) else None
         try:
             found = yield from self.target.ask(self.target.find, transfer.arrival)
-            self.new = found if found is not None and found.identity.matches(transfer.identity) else None
+            self.new = found if found is not None and found.belongs_to(transfer) else None
             self.stub = found if found is not None and found.guest.lock == "create" else None
             if attempt is not None and (not attempt.good or (self.new is not None and self.new.guest.lock)):
                 self.received = yield from self.target.ask(reception, self.target.session, attempt.tunnel)

@@ -20,6 +20,7 @@ from ...model.cluster import Guest, Node
 from ...model.disk_move import StoredVolume
 from ...model.grouped import grouped
 from ...model.ha_config import HaRule
+from ...model.identity import is_copy
 from ...model.meant import meant, spelled
 from ...model.propstring import truth
 from ...model.remote import HA_SETTINGS, Belongings, ClusterFacts, Departure, GuestCopy
@@ -115,7 +116,7 @@ class Survey:
             alike = other.type == guest.type and (other.vmid in vmids or other.name in ("", guest.name))
             if alike and other.node not in state.offline:
                 twin = self.target.session.insist(partial(self.target.read_copy, other))
-                if twin.identity.matches(copy.identity):
+                if is_copy(copy.identity, twin.identity):
                     yield twin
 
     def departure(self, guest: Guest, target_vmid: int) -> Departure:

@@ -11,6 +11,7 @@ from ...api.errors import Blocked, Conflict, MobilityError, TaskFailed
 from ...api.read import cluster_time
 from ...api.session import Session
 from ...model.left_behind import MOST_REMINDERS, kept_datasets, recorded
+from ...model.notes import NoteKind
 from ...model.record import REMINDER
 from ...model.replica import judge_replica
 from ...model.replication import ReplicationJob
@@ -161,7 +162,7 @@ def _note_kept_datasets(session: Session, repairs: Sequence[ReplicaRepair], repo
     if not kept:
         return
     try:
-        with Records(session).acquire(REMINDER) as lease:
+        with Records(session).acquire(REMINDER, NoteKind.LEFT_BEHIND.subject()) as lease:
             known = recorded([lease.record])
             flags = tuple(item.flag for item in sorted({*known, *kept}, reverse=True)[:MOST_REMINDERS])
             lease.save(step="waiting for the administrator", flags=flags)

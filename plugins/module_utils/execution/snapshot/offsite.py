@@ -10,8 +10,9 @@ from dataclasses import replace
 from ...api import tasks
 from ...api.errors import ApiError
 from ...api.session import Session
-from ...model.offsite import SUBJECT, OffsitePlace, noted_places
-from ...model.record import REMINDER, WorkRecord
+from ...model.notes import NoteKind
+from ...model.offsite import OffsitePlace, noted_places
+from ...model.record import WorkRecord
 
 _TASKS = ("qmmove", "move_volume")
 _MOST = 1000
@@ -22,7 +23,7 @@ def with_moved_disks(
 ) -> tuple[OffsitePlace, ...]:
     """Return the noted jobs. Two requests for each of the nodes that has some."""
     places = noted_places(records)
-    noted_at = max((item.updated for item in records if (item.kind, item.subject) == (REMINDER, SUBJECT)), default=0)
+    noted_at = max((item.updated for item in NoteKind.OFFSITE.among(records)), default=0)
     moved = set()
     for node in sorted({place.node for place in places}.intersection(nodes)):
         moved |= set(_guests_with_moved_disks(session, node, noted_at))

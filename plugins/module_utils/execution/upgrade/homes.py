@@ -12,11 +12,12 @@ from ...api.errors import MobilityError
 from ...model.cluster import Resources
 from ...model.codec import Malformed, built, plain
 from ...model.grouped import grouped
+from ...model.notes import NoteKind, note_kind
 from ...model.propstring import natural
 from ...model.record import REMINDER, RecordedGuest, WorkRecord
 from ...work.stores import FileStore
 from ..guest.debts import review
-from .run import KIND, UpgradeRun, UpgradeTask
+from .run import UpgradeRun, UpgradeTask
 
 VALID_S = 7 * 86400
 """After that, guests belong where they are."""
@@ -31,7 +32,7 @@ class GuestsAway:
 
 def recall(task: UpgradeTask) -> dict[int, str]:
     """Return the homes of the guests that the last upgrade has left elsewhere, and that nobody has moved since."""
-    record = task.session.insist(lambda: task.records.find(REMINDER, KIND))
+    record = task.session.insist(lambda: task.records.find(REMINDER, NoteKind.UPGRADE_HOMES.subject()))
     if record is None or task.records.now() - record.updated > VALID_S:
         return {}
     reviewed = review(task.records, left_elsewhere(record, task.resources()))
@@ -40,7 +41,7 @@ def recall(task: UpgradeTask) -> dict[int, str]:
 
 def left_elsewhere(record: WorkRecord, seen: Resources) -> WorkRecord:
     """Return the note of an upgrade with its guests in ``away``, and any other record as it is."""
-    if (record.kind, record.subject) != (REMINDER, KIND):
+    if note_kind(record) is not NoteKind.UPGRADE_HOMES:
         return record
     try:
         homes = built(GuestsAway, record.data).homes
@@ -66,8 +67,10 @@ def remember(run: UpgradeRun) -> None:
         # What has kept the record out of the cluster applies to the note too.
         task.records.use_files()
     try:
-        if homes or task.records.find(REMINDER, KIND):
-            with task.records.acquire(REMINDER, KIND, take_over=True, discard=True) as lease:
+        if homes or task.records.find(REMINDER, NoteKind.UPGRADE_HOMES.subject()):
+            with task.records.acquire(
+                REMINDER, NoteKind.UPGRADE_HOMES.subject(), take_over=True, discard=True
+            ) as lease:
                 lease.save(step="homing=end can bring guests home", data={"homes": plain(homes)} if homes else {})
         else:
             # A run may have been killed while it removed the note.

@@ -77,7 +77,7 @@ class Rebuild:
             source=guest.node,
             target=self.node,
             target_vmid=departure.target_vmid,
-            identity=departure.copy.identity,
+            identity=departure.copy.marks,
             status=guest.status,
             had=had,
             gets=gets,

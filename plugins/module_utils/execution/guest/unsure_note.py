@@ -1,0 +1,54 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Notes the debts that work has let go because it is unsure of their guest, so that ``status`` still names them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+
+from ...api.errors import MobilityError
+from ...checks.condition import unsure_guest
+from ...checks.finding import Finding
+from ...model.cluster import Resources
+from ...model.notes import NoteKind
+from ...model.record import REMINDER, RecordedGuest, WorkRecord, union
+from ...work.record import Records
+from ..locate import read_resources
+
+VALID_S = 30 * 86400
+"""After that, a guest that nobody has started or brought back is taken to be where it belongs."""
+
+
+def note_unsure(records: Records, debts: WorkRecord) -> list[str]:
+    """Add the guests of ``debts`` to the note, and forget those that are settled. Return warnings."""
+    if not debts.away and not debts.stopped:
+        return []
+    try:
+        with records.acquire(REMINDER, NoteKind.GUESTS_UNSURE.subject(), take_over=True, discard=True) as lease:
+            away, stopped = _open(lease.record, read_resources(records.session), records.now())
+            lease.save(
+                step="guests may be others than were recorded",
+                away=union(debts.away, away),
+                stopped=union(debts.stopped, stopped),
+            )
+    except MobilityError as error:
+        return [f"status will not name these guests, because that could not be noted: {error.message}"]
+    return []
+
+
+def still_unsure(records: Iterable[WorkRecord], seen: Resources, now: int) -> Iterator[Finding]:
+    """Yield a finding for each noted guest that is still off, or not back on its node."""
+    for note in NoteKind.GUESTS_UNSURE.among(records):
+        away, stopped = _open(note, seen, now)
+        homes, off = {debt.vmid: debt.node for debt in away}, {debt.vmid for debt in stopped}
+        for guest in filter(None, map(seen.guest, sorted(off | homes.keys()))):
+            yield unsure_guest(guest, off=guest.vmid in off, home=homes.get(guest.vmid, ""))
+
+
+def _open(note: WorkRecord, seen: Resources, now: int) -> tuple[list[RecordedGuest], list[RecordedGuest]]:
+    """Return the guests that are still away, and those that are still off."""
+    if now - note.updated > VALID_S:
+        return [], []
+    away = [debt for debt in note.away if (guest := seen.guest(debt.vmid)) and guest.node != debt.node]
+    stopped = [debt for debt in note.stopped if (guest := seen.guest(debt.vmid)) and not guest.running]
+    return away, stopped

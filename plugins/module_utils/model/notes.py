@@ -1,0 +1,52 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The kinds of note: records that are no work, but tell later runs and ``status`` what is left.
+
+All are stored with the kind ``reminder``, and their subject tells them apart.
+"""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Iterable
+
+from .record import REMINDER, WorkRecord
+
+
+class NoteKind(enum.Enum):
+    """The value is the subject of the record. One that ends with a hyphen is followed by what the note is about."""
+
+    LEFT_BEHIND = ""
+    """Datasets that were set aside, and failback that was turned off."""
+    UPGRADE_HOMES = "upgrade"
+    """Where the guests were before the last upgrade."""
+    OFFSITE = "offsite"
+    """Which node makes the offsite copies of a guest."""
+    GUESTS_DOWN = "guests-down"
+    """Guests that had failed at the end of a run."""
+    GUESTS_UNSURE = "guests-unsure"
+    """Guests that work neither starts nor moves, because they may be others than it has recorded."""
+    HOOKS = "hooks-"
+    """The guests of a node for which the user's ``after_drain`` has yet to run."""
+    DISK_MOVE = "disks-of-"
+    """A guest that is shut down while its disks move."""
+    LIVE_MOVE = "move-of-"
+    """VMs that ran when ``migrate`` began."""
+
+    def subject(self, about: object = "") -> str:
+        return f"{self.value}{about}"
+
+    def about(self, record: WorkRecord) -> str:
+        return record.subject.removeprefix(self.value)
+
+    def among(self, records: Iterable[WorkRecord]) -> list[WorkRecord]:
+        return [record for record in records if note_kind(record) is self]
+
+
+def note_kind(record: WorkRecord) -> NoteKind | None:
+    """Return None for work, and for a note of a newer release."""
+    if record.kind == REMINDER:
+        for kind in NoteKind:
+            if record.subject == kind.value or (kind.value.endswith("-") and record.subject.startswith(kind.value)):
+                return kind
+    return None
