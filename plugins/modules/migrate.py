@@ -55,8 +55,9 @@ options:
   target:
     description:
       - One or more nodes, best first. A guest that is on any of them stays there. Otherwise it moves to the first node
-        that no finding blocks. Nodes with the warning C(placement-preferred) come later, and those with C(memory),
-        C(space-unsure) or C(cpu-vendor) last.
+        that no finding blocks. Nodes with a replica of the guest come first. Those with the warning
+        C(placement-preferred) or C(target-pool-health) come later, and those with C(memory), C(space-unsure) or
+        C(cpu-vendor) last.
       - Several guests are spread over the nodes as in a drain, by replicas, placement rules and load.
     type: list
     aliases: [targets, to]

@@ -11,9 +11,6 @@ from unittest import mock
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.checks.receiving_pool import by_new_replica
-from ansible_collections.pve.mobility.plugins.module_utils.model.snapshot import from_plain
-from ansible_collections.pve.mobility.plugins.module_utils.model.zfs_space import SpaceNeed
 from ansible_collections.pve.mobility.plugins.module_utils.planning.access import AccessScope, grants
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
 from pve_lab.snapshot import document
@@ -149,10 +146,20 @@ def test_the_copy_of_a_cluster_has_its_degraded_pools(anonymize):
     assert [found.count("DEGRADED") for found in pools] == [1, 1, 0]
 
 
-def test_the_pool_of_a_new_replica_is_judged_alike():
-    lab = with_pools({100: VM}, health="DEGRADED", size="100G", used="90G")
-    state = from_plain(run(lab, "cluster_info", subset=["all"]))
-    need = SpaceNeed.between(8 * GIB, 8 * GIB, 8 * GIB)
-    found = by_new_replica(state, state.guest(100), "pve2", "tank", need)
-    assert [(item.id, item.guest) for item in found] == [("target-pool-health", 100), ("space-headroom", 100)]
-    assert by_new_replica(state, state.guest(100), "pve3", "tank", need) == []
+@pytest.mark.parametrize(("target", "expected"), [("pve2", ["space-headroom", "target-pool-health"]), ("pve3", [])])
+def test_the_pool_of_a_new_replica_is_judged_alike(target, expected):
+    lab = with_pools({100: FULL_DISK}, health="DEGRADED", size="1000G", used="900G")
+    warnings = str(run(lab, "replication_job", guest="100", replicas=[target])["warnings"])
+    assert sorted(re.findall(r"\((space-headroom|target-pool-health)\)", warnings)) == expected
+
+
+def test_the_check_before_a_move_keeps_the_replica_that_the_plan_has_chosen():
+    guests = {
+        200: FULL_DISK | {"type": "ct", "tags": ["dns"], "replicate": ["pve2"]},
+        201: FULL_DISK | {"type": "ct", "tags": ["dns"], "node": "pve2"},
+    }
+    rule = {"name": "dns", "guests": [200, 201], "keep": "apart", "strict": False}
+    for module, options in (("drain", {"node": "pve1"}), ("migrate", {"guest": "200", "target": ["pve2", "pve3"]})):
+        lab = with_pools(guests)
+        assert not run(lab, module, placement=[rule], **options).get("failed")
+        assert lab.cluster.fs.vmlist[200].node == "pve2"

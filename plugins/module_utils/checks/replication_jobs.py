@@ -22,6 +22,7 @@ from ..model.zfs_facts import ZfsFacts
 from ..model.zfs_space import SpaceNeed
 from .encryption import by_replica
 from .finding import Finding, Kind, Severity, finding
+from .receiving_pool import by_new_replica
 from .replication import drills, exclusion, health, incomplete, interval, paused, spell, unreplicable
 from .scope import Scope
 from .space import needs, snapshots
@@ -177,6 +178,16 @@ def first_copy(
                 free=status.avail,
                 certain=certain,
             )
+
+
+def receiving_pools(
+    state: ClusterState, guest: Guest, target: str, taken: Mapping[tuple[str, str], SpaceNeed]
+) -> Iterator[Finding]:
+    """Warn of the health and the headroom of the pools that get a new replica. :param taken: see :func:`first_copy`."""
+    for name in sorted({str(disk.storage) for disk in replicated_disks(state, guest.vmid)}):
+        if (storage := state.storage(name)) is not None:
+            need = taken.get((target, (storage.where or name).partition("/")[0]), SpaceNeed())
+            yield from by_new_replica(state, guest, target, name, need)
 
 
 def unsupported(state: ClusterState, guest: Guest) -> Iterator[Finding]:

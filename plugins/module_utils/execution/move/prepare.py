@@ -28,9 +28,6 @@ from ...api.session import Session
 from ...checks.condition import stranded
 from ...checks.finding import Finding
 from ...checks.judge import RISKS, judge_move
-from ...checks.placement import YIELDS
-from ...checks.protection import BACKUP_LOST
-from ...checks.receiving_pool import UNHEALTHY
 from ...model.cluster import Guest, Resources
 from ...model.condition import Condition
 from ...model.in_flight import MovesInFlight
@@ -42,6 +39,7 @@ from ...model.recovery import dead_node_remedy
 from ...model.release import parse_version
 from ...model.replication import ReplicationJob
 from ...model.state import ClusterState
+from ...planning.placement.grade import TargetGrade, grade_by_findings
 from ...planning.placement.moves import check_storages, find_mode, judge_around
 from ...planning.placement.options import Options
 from ..locate import find_guest, find_node, read_resources
@@ -51,6 +49,8 @@ from .conntrack import takes_conntrack
 from .handle import Moving
 from .in_progress import await_target, find_by_ha, find_by_tasks, find_move, locked, unfinished_tasks
 from .request import MoveRequest
+
+_BEST = False, False, TargetGrade()
 
 
 @dataclass(slots=True)
@@ -270,10 +270,11 @@ def _judge(session: Session, request: MoveRequest, around: Around, guest: Guest)
         if around.state is None and request.preflight != "skip":
             findings += judge_around(state, around.judge, {guest.node, name}, [guest])
         judged.append((facts, findings))
-        if not any(_drawbacks(request, findings)):
+        if _rank(request, facts, findings) == _BEST:
             break
-    facts, findings = min(judged, key=lambda item: _drawbacks(request, item[1]))
-    if _drawbacks(request, findings)[0]:
+    facts, findings = min(judged, key=lambda item: _rank(request, *item))
+    is_blocked, _is_risky, _grade = _rank(request, facts, findings)
+    if is_blocked:
         raise _blocked(guest, request, judged)
     moving = Moving.of(guest, facts.target.name, mode=mode, was_running=before.running, ha=facts.managed)
     moving.since = ha.timestamp if ha is not None else 0
@@ -289,13 +290,15 @@ def _going_to(node: str, targets: Mapping[int, str]) -> frozenset[int]:
     return frozenset(vmid for vmid, target in targets.items() if target == node)
 
 
-def _drawbacks(request: MoveRequest, findings: Sequence[Finding]) -> tuple[bool, bool, bool, bool]:
-    """Return whether a target is blocked, may do harm, breaks a preferred rule or ends backups, and has a bad pool."""
+def _rank(request: MoveRequest, facts: MoveFacts, findings: Sequence[Finding]) -> tuple[bool, bool, TargetGrade]:
+    """Return whether a target is blocked, whether it may do harm, and its grade."""
     if request.preflight != "enforce":
-        return False, False, False, False
-    ids = {item.id for item in findings} - request.accept
+        return _BEST
     blocked = bool(Options(request.accept).blocking(findings))
-    return blocked, not ids.isdisjoint(RISKS), not ids.isdisjoint({YIELDS.id, BACKUP_LOST.id}), UNHEALTHY.id in ids
+    counted = [finding for finding in findings if finding.id not in request.accept]
+    replicas = {job.target for job in facts.replication if job.removing is None and job.target in request.targets}
+    grade = grade_by_findings(facts.target.name, replicas, counted)
+    return blocked, any(finding.id in RISKS for finding in counted), grade
 
 
 def _precondition(session: Session, guest: Guest) -> Precondition:

@@ -18,7 +18,7 @@ from ...api.errors import ApiError, Invalid, NodeUnreachable
 from ...api.read import ANALYZE
 from ...api.session import Session
 from ...checks.finding import Finding, Severity
-from ...checks.replication_jobs import first_copy, gaps
+from ...checks.replication_jobs import first_copy, gaps, receiving_pools
 from ...model.cluster import Guest, Resources
 from ...model.quantity import are, joined
 from ...model.release import NEWEST_KNOWN, parse_version
@@ -171,6 +171,7 @@ def with_gaps(state: ClusterState, plans: Sequence[GuestPlan], jobs: Sequence[Re
     for plan in plans:
         found = [item for job in plan.created for item in gaps(state, plan.guest, job, jobs)]
         found += [item for job in plan.created for item in first_copy(state, plan.guest, job.target, taken)]
+        found += [item for job in plan.created for item in receiving_pools(state, plan.guest, job.target, taken)]
         found += [item for item in plan.old_volumes() if item.severity is not Severity.BLOCK]
         texts = {f"{item.message} ({item.id}); {item.remedy}." for item in found}
         warned.append(replace(plan, gaps=tuple(sorted(texts))))

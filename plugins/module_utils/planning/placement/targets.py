@@ -17,6 +17,7 @@ from ...model.state import ClusterState
 from .affinity import Affinity, is_running
 from .capacity import Ledger, ResourceNeed, need_of
 from .explain import ROOM, Why
+from .grade import TargetGrade, missing_replicas
 from .moves import Judged, Movers, check_storages
 from .plan import How, Stay
 from .policy import Pinned, Policy
@@ -26,8 +27,8 @@ ENOUGH = 2
 EXCLUDED = "it is excluded"
 EJECTIONS = 24
 """Guests that are asked to make room for one that finds none, before it is given up."""
-Rank = tuple[int, int, bool, bool, int, float, int]
-"""Of a target: missing replicas, broken rules and lost backups, bad pool, avoided, HA priority, load, arrivals."""
+Rank = tuple[TargetGrade, bool, int, float, int]
+"""Of a target: its grade, whether the plan avoids it, its priority for HA, its load, and the guests that arrive."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -290,7 +291,7 @@ class Placing:
 
         def key(node: Node) -> Rank:
             name = node.name
-            missing = sum(name not in nodes for nodes in replicas) if replicas else 0
+            missing = missing_replicas(name, replicas) if replicas else 0
             priority = max(self.affinity.priority(vmid, name) for vmid in ruled) if ruled else 0
             need = part.get(name, whole)
             if name in self.reserved:
@@ -301,7 +302,7 @@ class Placing:
                 breaches += sum(len(lost_by_move(self.state, guest, guest.node, name)) for guest in backed_up)
             avoided = name in self.worse or (load > 1 and name in self.reserved)
             unhealthy = self.movers.uses_unhealthy_pool(unit, node)
-            return missing, breaches, unhealthy, avoided, -priority, load, len(self.arriving.get(name, ()))
+            return TargetGrade(missing, breaches, unhealthy), avoided, -priority, load, len(self.arriving.get(name, ()))
 
         return key
 
@@ -315,11 +316,11 @@ class Placing:
         best: list[tuple[int, list[Placed]]] = []
         rank = self._ranking(unit)
         last_resort: list[tuple[int, list[Placed]]] = []
-        grade: tuple[int, int, bool, bool] | None = None
+        grade: tuple[TargetGrade, bool] | None = None
         for node in nodes:
             if node.name == avoid:
                 continue
-            if best and rank(node)[:4] != grade:
+            if best and rank(node)[:2] != grade:
                 break
             tried = self._try(unit, node, how, why)
             if tried is None:
@@ -327,7 +328,7 @@ class Placing:
             if any(item.judged.risky for item in tried):
                 last_resort = last_resort or [(0, tried)]
                 continue
-            grade = rank(node)[:4]
+            grade = rank(node)[:2]
             warnings = sum(item.judged.warnings for item in tried)
             best.append((warnings, tried))
             if not warnings or len(best) >= ENOUGH:
