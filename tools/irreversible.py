@@ -320,6 +320,8 @@ HARMLESS = {
         "plugin_utils/reports/page.py:write_text rm",
         "plugin_utils/terminal/printer.py:interruptible kill",
         "plugin_utils/versions_file.py:write_versions_file rm",
+        "work/claims.py:drop rm",
+        "work/claims.py:of_others rm",
         "work/stores.py:delete DELETE rm",
     ),
     "A question, a simulation, a download, or the signal 0": (

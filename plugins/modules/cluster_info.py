@@ -221,7 +221,9 @@ storages:
     [{id: tank, type: zfspool, content: [images, rootdir], nodes: null, disabled: false, shared: false, where: tank/vm,
     bwlimit: {migration: 512000.0}}]
 storage_status:
-  description: Status of each storage on each node, in bytes. C(enabled) means that it is defined for the node.
+  description:
+    - Status of each storage on each node, in bytes. C(enabled) means that it is defined for the node.
+    - C(health) is that of its ZFS pool, if it has one and that was read.
   returned: when V(storages) is in O(subset)
   type: list
   elements: dict

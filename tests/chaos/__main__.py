@@ -13,6 +13,7 @@ from collections import Counter
 from dataclasses import replace
 
 from tests.chaos.draw import draw
+from tests.chaos.harm import with_harm
 from tests.chaos.mishaps import with_mishaps
 from tests.chaos.others import with_others
 from tests.chaos.run import KINDS, run
@@ -29,6 +30,9 @@ def main() -> int:
     parser.add_argument("--safeguards", action="store_true", help="with strict placement rules and backup jobs")
     parser.add_argument("--others", action="store_true", help="with HA that balances, and people who shut nodes down")
     parser.add_argument("--mishaps", action="store_true", help="with guests that crash, halt or are paused")
+    parser.add_argument(
+        "--harm", action="store_true", help="with VMs that die at the switch, and HA that keeps failing"
+    )
     options = parser.parse_args()
     if options.new_seeds:
         options.seed = random.randrange(10**8, 10**9)
@@ -42,6 +46,8 @@ def main() -> int:
             case = with_others(case)
         if options.mishaps:
             case = with_mishaps(case)
+        if options.harm:
+            case = with_harm(case)
         if options.calm:
             case = replace(case, events=(), kills=(), rival=None)
         outcome = run(case)

@@ -141,6 +141,8 @@ class Judge:
                         yield f"{vmid} still has a disk on {options['storage']}."
             case "drain" if options.get("state", "drained") == "drained":
                 there = {vmid for vmid, node in where.items() if node == options["node"]}
+                # The result says that only maintenance mode can move these.
+                there -= set() if result["empty"] else set(result.get("maintenance", ()))
                 # A stopped guest that cannot leave fails no drain. "Empty" means that none runs, or is about to.
                 off = left - running(cluster)
                 there -= off - self.managed(but=("stopped", "error")) if result["empty"] else off

@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import copy
 import re
+import threading
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import nullcontext
 from dataclasses import dataclass, field
@@ -16,6 +17,7 @@ from pve_lab.control import Control
 from pve_lab.pve.storage import Backing
 from pve_lab.sim.engine import Sim
 from tests.chaos.draw import Case, Event, Task
+from tests.chaos.harm import Harm
 from tests.chaos.judge import Judge, paused, run_twice, running
 from tests.chaos.mishaps import Mishaps
 from tests.chaos.safeguards import MOVING, Safeguards
@@ -73,7 +75,9 @@ class Run:
         self.judge = Judge(self.cluster)
         self.safeguards = Safeguards(case, self.cluster)
         self.mishaps = Mishaps(self)
-        self.sight, self.requests = Sight(self.cluster), 0
+        self.harm, self.requests = Harm(self.cluster), 0
+        self.controller = threading.local()
+        """What the controller of this thread has seen and sent in its current task."""
         self.filled: dict[str, list[tuple[Backing, int]]] = {}
         self.began = self.lab.now
         self.deadline = 0.0
@@ -141,11 +145,8 @@ class Run:
     def step(self) -> None:
         """Before each request of the controller, and after its answer."""
         self.outcome.lost += run_twice(self.cluster)
-        log = self.lab.gateway.log
         # Between an answer and the next request, the controller sees nothing.
-        for request in log.since(self.requests):
-            self.sight.after(request)
-        self.requests = log.requests
+        self._note_requests()
         self.outcome.unguarded += self.safeguards.broken()
         if self.lab.now > self.deadline:
             raise Hung
@@ -154,6 +155,14 @@ class Run:
             if self.left <= 0:
                 self.left = None
                 raise Killed
+
+    def _note_requests(self) -> None:
+        """Controllers only take turns while they wait, so the newest requests are those of this one."""
+        log = self.lab.gateway.log
+        for request in log.since(self.requests) if hasattr(self.controller, "sight") else ():
+            self.controller.sight.after(request)
+            self.controller.sent.append(request)
+        self.requests = log.requests
 
     def work(self, journal: str | None = None) -> dict[str, Any] | None:
         """Return the first result that is a failure, None when all went well."""
@@ -172,8 +181,11 @@ class Run:
     def task(self, task: Task) -> dict[str, Any] | None:
         name, options = task
         hosts = list(self.cluster.nodes)
-        began, last = self.lab.now, self.lab.gateway.log.requests
-        self.sight.begin()
+        began, began_in_lab = self.lab.now, int(self.cluster.engine.now)
+        self._note_requests()
+        sight = self.controller.sight = Sight(self.cluster)
+        self.controller.sent = []
+        sight.begin()
         unsaved = self.safeguards.without_backup()
         self.deadline = began + _seconds(options.get("timeout", "30m")) + GRACE
         try:
@@ -182,16 +194,19 @@ class Run:
             self.outcome.hung.append(f"{name} {options} has not ended after {self.lab.now - began:.0f} s.")
             raise
         # A run of replication changes nothing that anybody would miss, and neither does the record of work.
-        writes = [entry for entry in self.lab.gateway.log.since(last) if entry.write and entry.status == 200]
+        self._note_requests()
+        writes = [entry for entry in self.controller.sent if entry.write and entry.status == 200]
         times = [entry.time for entry in writes if not entry.path.endswith(("/schedule_now", "/pools"))]
-        self.judge.last_seen = {vmid: truth.node for vmid, truth in self.sight.last_look(result)[0].items()}
+        self.judge.last_seen = {vmid: truth.node for vmid, truth in sight.last_look(result)[0].items()}
         said = result["msg"] if result.get("failed") else "ok" if result["changed"] else "ok, unchanged"
         self.say(f"{name} {options}: {said}")
-        if self.case.rival is None:
-            found = list(self.judge.untrue(name, options, result, bool(times)))
-            found += self.sight.untrue(name, result, times, self.judge.halted_by_others())
-            self.outcome.untrue += [f"{name} said '{said}'. {sentence}" for sentence in found]
-            self.outcome.unguarded += self.safeguards.untold_by(result, unsaved) if name in MOVING else []
+        found = list(self.judge.untrue(name, options, result, bool(times)))
+        found += sight.untrue(name, result, times, self.judge.halted_by_others())
+        self.outcome.untrue += [f"{name} said '{said}'. {sentence}" for sentence in found]
+        self.outcome.unguarded += self.safeguards.untold_by(result, unsaved) if name in MOVING else []
+        moves = [entry for entry in writes if re.fullmatch(r"/nodes/\w+/qemu/\d+/migrate", entry.path)]
+        live = [(entry.time, int(entry.path.split("/")[4])) for entry in moves if entry.params.get("online")]
+        self.outcome.unguarded += self.harm.unguarded(name, result, began_in_lab, live)
         if "Internal error" in said:
             self.outcome.untrue.append(said)
         return result if result.get("failed") else None

@@ -18,6 +18,7 @@ from tests.chaos.bad_input import MODULES, tried
 from tests.chaos.bad_variables import tried as tried_variables
 from tests.chaos.controllers import Controllers
 from tests.chaos.draw import draw
+from tests.chaos.harm import with_harm
 from tests.chaos.judge import Judge, run_twice
 from tests.chaos.mishaps import with_mishaps
 from tests.chaos.others import with_others
@@ -98,6 +99,16 @@ def test_nothing_is_lost_and_the_work_is_finished_in_the_end() -> None:
 
 def test_results_stay_true_while_others_act_too() -> None:
     assert {seed: bad for seed in (*range(30), *FOUND_WITH_OTHERS) if (bad := run(with_others(draw(seed))).bad)} == {}
+
+
+def test_runs_stop_when_their_moves_do_harm():
+    assert {seed: bad for seed in range(10) if (bad := run(with_harm(draw(seed))).bad)} == {}
+
+
+def test_the_judge_notices_a_run_that_goes_on_after_two_deaths():
+    with mock.patch(f"{MODULES.removesuffix('modules')}module_utils.execution.moving.casualties.MOST_DEATHS", 99):
+        cases = (replace(case, events=case.events[:1], kills=()) for case in map(with_harm, map(draw, range(40))))
+        assert any("after the second death" in str(run(case).unguarded) for case in cases if case.work == "drain")
 
 
 def test_results_stay_true_while_guests_fail_after_their_move():

@@ -138,6 +138,18 @@ def test_a_restart_by_a_person_is_no_death(start):
     assert runs(lab, victim[0])
 
 
+def test_status_names_a_vm_that_has_died_while_no_run_was_looking(start):
+    lab = cluster(start)
+    lab.cluster.faults.add(CRASH)
+    lab.wait_task(lab.post("/nodes/pve1/qemu/100/migrate", {"target": "pve2", "online": 1}))
+    lab.advance(20)
+    assert [(row["guest"], row["id"]) for row in succeeds(lab, "status_info")["left_behind"]] == [(100, "guest-failed")]
+    for command in ("start", "stop"):
+        lab.wait_task(lab.post(f"/nodes/pve2/qemu/100/status/{command}"))
+    lab.advance(20)
+    assert succeeds(lab, "status_info")["left_behind"] == []
+
+
 def live_moves(lab):
     found = [task for node in lab.cluster.nodes for task in lab.cluster.tasks.of_node(node) if task.type == "qmigrate"]
     return sorted(found, key=lambda task: task.starttime)

@@ -148,7 +148,7 @@ def test_the_copy_of_a_cluster_has_its_degraded_pools(anonymize):
 
 @pytest.mark.parametrize(("target", "expected"), [("pve2", ["space-headroom", "target-pool-health"]), ("pve3", [])])
 def test_the_pool_of_a_new_replica_is_judged_alike(target, expected):
-    lab = with_pools({100: FULL_DISK}, health="DEGRADED", size="1000G", used="900G")
+    lab = with_pools({100: FULL_DISK}, health="DEGRADED", size="1000G", used="945G")
     warnings = str(run(lab, "replication_job", guest="100", replicas=[target])["warnings"])
     assert sorted(re.findall(r"\((space-headroom|target-pool-health)\)", warnings)) == expected
 

@@ -51,7 +51,7 @@ from .drain.record import open_moves, unrecorded_drains
 from .guest.debts import review_all
 from .guest.disk_note import stopped_for_disks
 from .guest.down_note import still_down
-from .guest.left_down import paused_by_moves, paused_for_unknown_reasons, stopped_by_moves
+from .guest.left_down import killed_by_moves, paused_by_moves, paused_for_unknown_reasons, stopped_by_moves
 from .guest.unsure_note import still_unsure
 from .imports.live_lock import LOCK_KIND
 from .locate import read_resources
@@ -222,7 +222,8 @@ def _left_down(session: Session, records: Sequence[WorkRecord], resources: Resou
     unsure = [guest for guest in paused_for_unknown_reasons(resources, guests) if guest not in paused]
     found = [*map(left_paused, paused), *map(maybe_left_paused, unsure), *map(left_off, off)]
     named = owed | {item.guest for item in found}
-    failed = (guest for guest in still_down(session, records, resources) if guest.vmid not in named)
+    down = [*still_down(session, records, resources), *killed_by_moves(session, resources, guests)]
+    failed = {guest.vmid: guest for guest in down if guest.vmid not in named}.values()
     return [*found, *map(failed_after_move, failed)]
 
 

@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""VMs that a failed move has left paused, and containers that it has left off. Their tasks show that, to any run.
+"""Guests that a failed move has left paused or off. Their tasks show that, to any run.
 
 That is enough to name a guest. It is only resumed or started by a note from before its move.
 """
@@ -17,6 +17,7 @@ from ...api.session import Session
 from ...api.upid import Upid
 from ...model.cluster import Guest, Resources
 from ...model.condition import guest_status
+from .halted import STARTS
 
 _FAILED_MOST = 200
 _ON_PURPOSE = frozenset(
@@ -43,14 +44,40 @@ def stopped_by_moves(session: Session, seen: Resources, guests: Iterable[Guest])
     return _since_their_move(session, seen, [guest for guest in containers if guest.status == "stopped"])
 
 
-def _since_their_move(session: Session, seen: Resources, guests: Sequence[Guest]) -> list[Guest]:
-    """What cannot be read counts as no such move. :param guests: of one type."""
+def killed_by_moves(session: Session, seen: Resources, guests: Iterable[Guest]) -> list[Guest]:
+    """Return the VMs that have died at the switch of a live move, and that nobody has started since."""
+    off = {guest.vmid: guest for guest in guests if guest.type == "qemu" and guest.status == "stopped"}
+    off = {vmid: guest for vmid, guest in off.items() if not guest.managed and not guest.template}
+    oldest_first = sorted(_failed_moves(session, seen, list(off.values())), key=lambda row: int(row["starttime"]))
+    last = {str(row.get("id")): row for row in oldest_first}
+    found = []
+    for guest in off.values():
+        move = last.get(str(guest.vmid))
+        if move is None or move["node"] == guest.node:
+            continue
+        with suppress(ApiError):
+            rows = tasks.listed(session, guest.node, vmid=guest.vmid)
+            if any(row["type"] in STARTS and int(row["starttime"]) >= int(move["endtime"]) for row in rows):
+                continue
+            if died_at_switch(tasks.TaskLog(Upid.parse(str(move["upid"]))).read_on(session), guest.vmid):
+                found.append(guest)
+    return found
+
+
+def _failed_moves(session: Session, seen: Resources, guests: Sequence[Guest]) -> list[Mapping[str, Any]]:
+    """Return the failed tasks that have moved guests of this type. No request without guests."""
     failed: list[Mapping[str, Any]] = []
     for node in seen.nodes:
         if guests and node.online:
             params = {"typefilter": guests[0].task_type, "errors": True, "limit": _FAILED_MOST}
             with suppress(ApiError):
                 failed += session.get(f"/nodes/{node.name}/tasks", params) or ()
+    return failed
+
+
+def _since_their_move(session: Session, seen: Resources, guests: Sequence[Guest]) -> list[Guest]:
+    """What cannot be read counts as no such move. :param guests: of one type."""
+    failed = _failed_moves(session, seen, guests)
     found = []
     for guest in guests:
         moves = [Upid.parse(str(row["upid"])) for row in failed if str(row.get("id")) == str(guest.vmid)]
@@ -92,3 +119,8 @@ def _is_to_blame(session: Session, guest: Guest, move: Upid) -> bool:
 def resume_failed(lines: Iterable[str]) -> bool:
     """Whether the log of a migration says so. Proxmox VE does not try to resume a VM that was paused before."""
     return any("ERROR" in line and "resume" in line for line in lines)
+
+
+def died_at_switch(lines: Iterable[str], vmid: int) -> bool:
+    """Whether the log of a migration says that there was no VM to resume on the target."""
+    return resume_failed(line for line in lines if f"VM {vmid} not running" in line)

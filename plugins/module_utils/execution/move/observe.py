@@ -16,7 +16,7 @@ from ...api.upid import Upid
 from ...model.closing import PAUSED_ON_REQUEST
 from ...model.ha import MOVING, RECOVERING, HaStatus
 from ..guest.halted import halted_by
-from ..guest.left_down import resume_failed
+from ..guest.left_down import died_at_switch, resume_failed
 from ..guest.paused import resume
 from ..guest.restarts import restarted
 from ..locate import offline, read_resources
@@ -201,7 +201,7 @@ class MoveObserver:
         moving = self.moving
         if not self.went_live:
             return False
-        if resume_failed(line for line in self.lines if f"VM {moving.vmid} not running" in line):
+        if died_at_switch(self.lines, moving.vmid):
             return True
         if began := moving.start.moved_live_at:
             # The closing look asks again.

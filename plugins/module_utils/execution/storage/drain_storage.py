@@ -17,6 +17,7 @@ from ...api.errors import Invalid, Lost, MobilityError, TaskFailed, TimedOut, Tr
 from ...api.session import Session
 from ...checks.judge import disk_kinds
 from ...checks.protection import OFFSITE_LOST
+from ...checks.receiving_pool import HEADROOM, UNHEALTHY
 from ...checks.ties import stops_controller
 from ...inputs.guests import select_guests
 from ...model.closing import GuestStart, failure_of
@@ -49,6 +50,8 @@ FRESH = 30.0
 """Maximum age in seconds of lists of all guests, or of all volumes of a storage."""
 LONG = 90.0
 """Maximum pause in seconds between polls of a long copy."""
+_WARNINGS = (OFFSITE_LOST.id, UNHEALTHY.id, HEADROOM.id)
+"""The findings that the result repeats."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,6 +104,7 @@ def run(
         request = replace(request, options=replace(request.options, exclude=frozenset(guest.vmid for guest in guests)))
     reading, plan = _plan(session, request)
     moves = [*_left_off(session, request.options, reading, plan), *plan.moves]
+    findings = [item for move in plan.moves for item in move.findings]
     result: dict[str, Any] = {
         "changed": moves != [],
         "storage": plan.storage,
@@ -110,14 +114,14 @@ def run(
         "lost": [],
         "waiting": [],
         "excluded": sorted(request.options.exclude),
-        "warnings": [f"{item.message}." for move in plan.moves for item in move.findings if item.id == OFFSITE_LOST.id],
+        "warnings": list(dict.fromkeys(f"{item.message}." for item in findings if item.id in _WARNINGS)),
         **_left(plan),
         "diff": {
             "before": {volid: plan.storage for move in plan.moves for volid in move.volids},
             "after": {volid: move.target for move in plan.moves for volid in move.volids},
         },
     }
-    report.findings(item.as_dict() for move in plan.moves for item in move.findings)
+    report.findings(item.as_dict() for item in findings)
     stopped = (move.guest for move in plan.moves if move.stop)
     report.findings(stops_controller(guest.label).as_dict() for guest in stopped if is_controller(guest.name))
     if check or not moves:
