@@ -11,7 +11,6 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from ...api.errors import ApiError, MobilityError, PermissionDenied, TaskFailed
-from ...api.rehearsal import has_copy
 from ...model.boot import boot_problem, counter, is_empty
 from ...work.steps import ClusterSteps, Steps
 from .find import find_again
@@ -124,9 +123,6 @@ class Boot:
     def _prove(self) -> Steps:
         """Return what proves that the guest has booted; None if nothing does yet."""
         session = self.cluster.session
-        if self.outside and has_copy():
-            # The address is that of the real guest.
-            return f"{self.proof} is not tried in a rehearsal"
         if self.outside:
             host, _colon, port = self.proof.rpartition(":")
             with contextlib.suppress(OSError), socket.create_connection((host, int(port)), 1.0):
