@@ -138,7 +138,7 @@ failure:
       elements: dict
       sample: []
     switched:
-      description: Whether the node is in the requested state all the same.
+      description: Whether the node is in the requested state despite the failure.
       returned: when a move has failed
       type: bool
       sample: false

@@ -142,7 +142,7 @@ class ClosingLook:
     :ivar problem: why not even the list of guests could be read.
     :ivar in_backup: guests that a backup has halted, and will start again.
     :ivar maybe_in_backup: halted guests with the lock of a backup whose log could not be read.
-    :ivar restarted: VMs that HA has started anew since their live move began.
+    :ivar restarted: VMs that HA has restarted since their live move began.
     """
 
     guests: Mapping[int, Guest]

@@ -59,7 +59,7 @@ def taken_from_ha(record: WorkRecord) -> dict[str, str]:
 
 
 def local_disks(config: GuestConfig, storages: Iterable[Storage]) -> list[Disk]:
-    """Return the volumes that a node must have to start a guest. A cloud-init drive is made anew."""
+    """Return the volumes that a node must have to start a guest. A cloud-init drive is made again."""
     local = {storage.id for storage in storages if not storage.shared}
     attached = (disk for disk in config.disks if disk.attached and disk.kind is not DiskKind.CLOUDINIT)
     return [disk for disk in attached if disk.storage in local]

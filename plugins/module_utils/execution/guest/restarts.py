@@ -22,7 +22,7 @@ _MOST_STARTS = 5000
 
 
 def restarted(session: Session, node: str, moved_at: Mapping[int, int]) -> set[int]:
-    """Return the VMs on a node that were started anew, without a request of anybody.
+    """Return the VMs on a node that were started again, without a request of anybody.
 
     :param moved_at: for each VM, the Unix time at which its live move to the node began.
     :raises ApiError: the tasks of the node cannot be read.

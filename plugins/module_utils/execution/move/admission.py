@@ -52,7 +52,8 @@ def admit(
 ) -> Decision:
     """Return the decision of ``check``, which adds the claim itself and may raise :class:`MustWait`.
 
-    :param seen: the list of guests, read after ``claims`` was made. :param timeout: seconds to wait, 0 for no limit.
+    :param seen: the list of guests, read after ``claims`` was made.
+    :param timeout: seconds to wait, 0 for no limit.
     """
     clock, reader = session.clock, FlightReader(session)
     began, waiting = clock.monotonic(), None
@@ -116,7 +117,7 @@ def _in_the_way(finding: str, others: MovesInFlight, nodes: Collection[str]) -> 
 
 
 def wait_for_partners(guest: Guest, placement: Placement, others: MovesInFlight) -> None:
-    """:raises MustWait: a guest that has to be on the same node is moving, so it is unknown which node that is."""
+    """Wait while a guest moves that has to be on the same node, because it is unknown which node that will be."""
     partners = [move for move in others.of(placement.partners(guest.vmid)) if not move.of_disks]
     if partners:
         raise MustWait(partners, f"a placement rule keeps {guest.label} on the same node")

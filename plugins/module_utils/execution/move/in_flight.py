@@ -121,9 +121,12 @@ class FlightReader:
             with suppress(ApiError):
                 self._configs[guest.vmid] = read.config(self.session, guest)
         config, brings = self._configs[guest.vmid], Counter[str]()
-        for disk in config.disks if config is not None else ():
-            to = claim.storages.get(str(disk.storage), claim.storages.get("", disk.storage))
-            if disk.storage is not None and to is not None and (to != disk.storage or claim.target != claim.source):
+        disks = config.disks if config is not None else ()
+        for disk in disks:
+            if disk.storage is None:
+                continue
+            to = claim.storages.get(disk.storage, claim.storages.get("", disk.storage))
+            if to != disk.storage or claim.target != claim.source:
                 brings[to] += disk.size or 0
         return MoveInFlight(guest, claim.source, claim.target, ran=claim.ran, stops=claim.stops, brings=brings)
 

@@ -78,7 +78,7 @@ class MoveObserver:
 
     @property
     def went_live(self) -> bool:
-        """Whether the task has begun to send memory. HA also moves VMs by a restart, if it is told to."""
+        """Whether the task has started to send memory. HA also moves VMs by a restart, if it is told to."""
         return any(GOES_LIVE in line for line in self.lines)
 
     @property

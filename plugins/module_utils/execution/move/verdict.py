@@ -58,7 +58,7 @@ class Observation:
     :ivar task: status of the task that moves the guest. :ivar target: the guest as its target shows it.
     :ivar ha: the HA manager's status, for HA guests. :ivar hangs: the migration will never end.
     :ivar abandoned: the guest on its target, if the source died after it had handed it over.
-    :ivar live: the task has begun to send the memory of the VM.
+    :ivar live: the task has started to send the memory of the VM.
     """
 
     now: float
@@ -82,7 +82,8 @@ class MoveVerdict:
 
     :ivar hangs: its task still runs, and will not end by itself. :ivar taken_to: the node to which the HA manager has
         moved it on. :ivar remedy: sentences on what has to be repaired by hand.
-    :ivar died: the VM has not survived the switch. :ivar final: no other target is to be tried.
+    :ivar died: the VM has not survived the switch.
+    :ivar final: no other target is to be tried.
     """
 
     state: MoveState

@@ -122,7 +122,8 @@ class HaMoves:
     def look(self, moving: Collection[Service], services: Iterable[Service]) -> None:
         """Follow what moves now.
 
-        :param moving: services on their way from or to the node. :param services: all that the manager has.
+        :param moving: services on their way from or to the node.
+        :param services: all that the manager has.
         """
         for sid, follower, error in self._group.poll():
             self._ended(self.moves[sid], follower, error)

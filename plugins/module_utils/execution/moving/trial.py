@@ -72,8 +72,8 @@ class QemuTrial:
         self.passed.add(self.version_of(entry.target))
 
     def _trials(self, version: str) -> list[DrainMove]:
-        begun = [entry for entry in self.state.entries.values() if entry.stage == MOVING or entry.arrived]
-        return [entry for entry in begun if not entry.harm and self.untried(entry, entry.target) == version]
+        started = [entry for entry in self.state.entries.values() if entry.stage == MOVING or entry.arrived]
+        return [entry for entry in started if not entry.harm and self.untried(entry, entry.target) == version]
 
     def _has_survived(self, entry: DrainMove) -> bool:
         now = self.view.session.clock.monotonic()
