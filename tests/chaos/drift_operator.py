@@ -46,8 +46,8 @@ def one(dice):
         taken = [step["what"] for step in result["steps"] if step["state"] in ("done", "failed")]
         assert taken == [step["what"] for step in checked["steps"] if step["state"] == "planned"], result["steps"]
         # A replica on a node that is off cannot be removed, and the step says so.
-    failed = [step for step in result["steps"] if step["state"] == "failed" and "marked for removal" not in str(step)]
-    assert not failed, result["msg"]
+        failed = [step for step in result["steps"] if step["state"] == "failed"]
+        assert all("marked for removal" in str(step) for step in failed), result["msg"]
 
 
 def _apply(lab, wanted, hosts, check=False):

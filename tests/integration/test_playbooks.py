@@ -68,7 +68,7 @@ def test_a_guest_is_replicated() -> None:
         assert "pve2  */15  the copy is " in first, first.text
         assert "changed=1" in first and "changed=0" in again
         moved = play("pve.mobility.replicate", own, "-e", "guest=db replicas=pve1,pve3 rate=0 schedule=*/5")
-        assert "Job 100-0 is removed, with its copy" in moved, moved.text
+        assert "Job 100-0 is removed\n" in moved.text and "still on pve2" not in moved, moved.text
         assert [(job["target"], job["schedule"]) for job in own.api("/cluster/replication")] == [("pve3", "*/5")]
 
 

@@ -122,10 +122,7 @@ def _say_what_is_kept(run: Recovery) -> None:
 def _move_home(run: Recovery, guests: Sequence[Guest]) -> None:
     if not guests:
         return
-    # The copies were brought up to date just now.
-    request = replace(
-        run.request.move, targets=(run.node,), sync_first=bool(run.request.move.sync_first), timeout=run.request.timeout
-    )
+    request = replace(run.request.move, targets=(run.node,), timeout=run.request.timeout)
     request = replace(request, proofs=replace(request.proofs, inside=partial(run_inside, run)))
     # The cordon of this recovery is for the guests whose old disks are still in the way, and those are not among these.
     accept = frozenset() if run.node in cordons(run.other_records()) else frozenset({CORDONED.id})
