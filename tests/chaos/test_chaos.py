@@ -17,7 +17,7 @@ from ansible.module_utils.common.parameters import PASS_VARS
 from tests.chaos.bad_input import MODULES, tried
 from tests.chaos.bad_variables import tried as tried_variables
 from tests.chaos.controllers import Controllers
-from tests.chaos.draw import draw
+from tests.chaos.draw import Event, draw
 from tests.chaos.harm import with_harm
 from tests.chaos.judge import Judge, run_twice
 from tests.chaos.mishaps import with_mishaps
@@ -106,9 +106,14 @@ def test_runs_stop_when_their_moves_do_harm():
 
 
 def test_the_judge_notices_a_run_that_goes_on_after_two_deaths():
-    with mock.patch(f"{MODULES.removesuffix('modules')}module_utils.execution.moving.casualties.MOST_DEATHS", 99):
-        cases = (replace(case, events=case.events[:1], kills=()) for case in map(with_harm, map(draw, range(40))))
-        assert any("after the second death" in str(run(case).unguarded) for case in cases if case.work == "drain")
+    guests = {vmid: {"node": "pve1", "memory": "4G", "disk": "ceph:8G"} for vmid in range(100, 112)}
+    case = replace(draw(2), work="drain", tasks=(("drain", {"node": "pve1", "parallel": 1}),), kills=(), rival=None)
+    crash = Event(0.0, "/lab/fault", {"task": "qmigrate", "effect": "crash"})
+    case = replace(case, cluster=case.cluster | {"guests": guests}, events=(crash,))
+    assert run(case).bad == {}
+    casualties = f"{MODULES.removesuffix('modules')}module_utils.execution.moving.casualties.Casualties"
+    with mock.patch(f"{casualties}.closed", {}), mock.patch(f"{casualties}.end_of_live_moves", None):
+        assert "after the second death" in str(run(case).unguarded)
 
 
 def test_results_stay_true_while_guests_fail_after_their_move():
