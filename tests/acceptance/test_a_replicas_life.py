@@ -172,6 +172,8 @@ def test_a_power_cut_follows_a_live_move_and_ha_picks_a_node_without_disks(clust
     cluster.cut_power(doomed)
     cluster.wait(f"HA to pick {bare}", lambda: judge.places()[MANAGED].split("/")[2] == bare)
     assert judge.disks(MANAGED)["virtio0"] not in judge.datasets(bare, stage.dataset)
+    # Until its new node has reported, the list of guests has the last word of the dead one.
+    cluster.wait(f"{bare} to report {MANAGED}", lambda: listed_status(cluster, MANAGED) == "stopped")
     assert f"{MANAGED} db cannot start" in user.run("status")
     user.run(f"recover_node -e node={doomed} -e powered_off={doomed}")
     assert_running(judge, replica, written)
@@ -181,6 +183,10 @@ def test_a_power_cut_follows_a_live_move_and_ha_picks_a_node_without_disks(clust
     stage.wait_for_ha()
     assert_running(judge, doomed, written)
     audit(user, MOVED, MANAGED, fails=False)
+
+
+def listed_status(cluster, vmid):
+    return next(row["status"] for row in cluster.get("/cluster/resources", type="vm") if row["vmid"] == vmid)
 
 
 def assert_running(judge, node, checksums):
