@@ -48,9 +48,10 @@ class GuestStart:
 
 def moved_live_at(row: Mapping[str, Any]) -> int:
     """Return :attr:`GuestStart.moved_live_at` for the result of a move. Only HA starts a VM again by itself."""
-    if row.get("mode") != "online" or not row.get("ha") or not row.get("task"):
+    task = row.get("task") or row.get("request_task")
+    if row.get("mode") != "online" or not row.get("ha") or not task:
         return 0
-    return int(str(row["task"]).split(":")[_START_IN_UPID], 16)
+    return int(str(task).split(":")[_START_IN_UPID], 16)
 
 
 class End(enum.Enum):

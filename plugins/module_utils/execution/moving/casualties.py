@@ -22,6 +22,7 @@ from ...planning.placement.progress import DrainMove
 from ..guest.closing import closing_look
 from ..guest.restarts import restarted
 from ..locate import LIST_LAG_S
+from ..move.in_progress import is_calm
 from .state import RunState
 from .view import ClusterView
 
@@ -57,6 +58,13 @@ class Casualties:
             return None
         return live_moves_kill(dead)
 
+    @property
+    def unseen(self) -> list[DrainMove]:
+        """Return the live moves that have ended while nobody answered. Their VMs may have died."""
+        lost = [entry for entry in self.state.waiting if entry.handle and entry.move.mode is Mode.ONLINE]
+        guests = ((entry, self.view.guest(entry.move.guest)) for entry in lost)
+        return [entry for entry, guest in guests if guest and guest.node == entry.target and is_calm(guest)]
+
     def look(self, *, now: bool = False) -> list[DrainMove]:
         """Note the guests that have failed after their arrival, and return their moves.
 
@@ -70,8 +78,12 @@ class Casualties:
         if arrived and (now or time >= self._restarts_due):
             self._restarts_due = time + RESTARTS_EVERY_S
             suspects += self._restarted([entry for entry in arrived if entry not in suspects])
+        return self.examine(suspects)
+
+    def examine(self, entries: list[DrainMove]) -> list[DrainMove]:
+        """Ask the nodes of these arrived guests. Note those that have failed, and return their moves."""
         harmed = []
-        for entry in suspects:
+        for entry in entries:
             end = closing_look(self.view.session, [entry.start]).end_of(entry.start)
             if end.end in (End.DOWN, End.RESTARTED):
                 self.state.change(entry, row=entry.row | {"harm": end.sentence}, target=end.guest.node)

@@ -246,7 +246,12 @@ class StepMoves:
             except TaskFailed as error:
                 entry.error = error
                 return self._give_up(entry, error.message)
-        self._arrived(entry, {**row, "warnings": notes})
+        unseen = entry.handle if entry.move.mode is Mode.ONLINE else None
+        tasks = {name: unseen[name] for name in ("task", "request_task") if unseen.get(name)} if unseen else {}
+        self._arrived(entry, {**row, **tasks, "warnings": notes})
+        if unseen and entry.arrived and entry.start.ran:
+            for harmed in self.casualties.examine([entry]):
+                self._limit_harm(harmed)
 
     def _handle_failure(self, entry: DrainMove, error: MobilityError, targets: tuple[str, ...] = ()) -> None:
         """Handle a move that failed. Another target may work."""
@@ -413,6 +418,8 @@ class StepMoves:
         elif targets[0] in closed:
             refusal = Blocked(f"{guest.label} is not sent to {targets[0]}: {closed[targets[0]]}.")
             self._handle_failure(entry, refusal, targets[:1])
+        elif entry.move.mode is Mode.ONLINE and (unseen := self.casualties.unseen):
+            self._postpone(entry, f"it is not known yet whether {unseen[0].move.label} has survived its move")
         elif first := self.trial.awaited(entry, targets[0]):
             self._queue_up(entry, f"{first.move.label} is the first to move to a new QEMU")
         else:
