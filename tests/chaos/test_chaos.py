@@ -103,7 +103,8 @@ def test_results_stay_true_while_others_act_too() -> None:
 
 def test_runs_stop_when_their_moves_do_harm():
     # 50001007: two VMs die while their source does not answer, and HA restarts them.
-    assert {seed: bad for seed in (*range(10), 50001007) if (bad := run(with_harm(draw(seed))).bad)} == {}
+    # 50001498: HA loses the request that ends maintenance mode.
+    assert {seed: bad for seed in (*range(10), 50001007, 50001498) if (bad := run(with_harm(draw(seed))).bad)} == {}
 
 
 def test_the_judge_notices_a_run_that_goes_on_after_two_deaths():

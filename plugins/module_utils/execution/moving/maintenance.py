@@ -13,7 +13,6 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from ...api.errors import (
-    ApiError,
     Conflict,
     MaybeSent,
     MobilityError,
@@ -42,6 +41,8 @@ UNHEARD = 60.0
 """Seconds until the manager, which works every 10 s, must have taken the request."""
 TAKING_BACK = 180.0
 """Seconds for which the end of the attempts is awaited after a switch was taken back."""
+ASK_AGAIN = 20.0
+"""Seconds, two rounds of the manager, after which it has lost a request to switch back."""
 CALM = 60.0
 """Seconds without any move after which services that have not come back are not going to."""
 
@@ -118,18 +119,32 @@ def _give_up(session: Session, request: MaintenanceRequest, shell: Shell | None,
         return f"It keeps trying, because maintenance mode could not be switched back: {error.message}"
     if moves.dead:
         moves.call_off("live moves kill VMs")
+    if not _await_taking_back(session, back, shell, moves):
+        state = "active" if back.active else "inactive"
+        return f"It may keep trying, because it has not switched maintenance mode back. Set state: {state} for {node}."
+    done = "put back into" if back.active else "taken out of"
+    return f"To end that, {node} was {done} maintenance mode. Fix the cause and run this again."
+
+
+def _await_taking_back(session: Session, back: MaintenanceRequest, shell: Shell | None, moves: HaMoves) -> bool:
+    """Wait until the attempts have ended. Return whether the manager was seen to switch back."""
+    clock = session.clock
     sids = {sid for sid, move in moves.moves.items() if not move.row}
+    asked_at, switched = clock.monotonic(), False
 
     def at_rest() -> bool:
-        seen = _look(session, node)
+        nonlocal asked_at, switched
+        seen = _look(session, back.node)
         moves.look([item for item in seen.moving if item.sid in sids], [*seen.services, *seen.elsewhere])
+        if seen.requested is not back.active and clock.monotonic() - asked_at > ASK_AGAIN:
+            _switch(session, back, shell, check=False)
+            asked_at = clock.monotonic()
         switched = (seen.node_state == "maintenance") is back.active
         return switched and sids.isdisjoint(item.sid for item in seen.moving)
 
-    with suppress(ApiError):
-        wait(at_rest, session.clock, session.clock.monotonic() + TAKING_BACK, POLL, "the HA manager to stop trying")
-    done = "put back into" if back.active else "taken out of"
-    return f"To end that, {node} was {done} maintenance mode. Fix the cause and run this again."
+    with suppress(MobilityError):
+        wait(at_rest, clock, clock.monotonic() + TAKING_BACK, POLL, "the HA manager to stop trying")
+    return switched
 
 
 def _judged(
