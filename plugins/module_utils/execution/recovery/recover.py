@@ -85,7 +85,8 @@ def recover(run: Recovery) -> None:
     else:
         _report_twins(run)
     if not result.guests:
-        result.headline += f" No {'selected ' * bool(run.request.guests)}guest is left to recover."
+        which = "selected guest" if run.request.guests else "guest"
+        result.headline += f" No {which} is left to recover."
     # Last, because a backup server that died with the node takes long not to answer.
     lost = [rescue.item for rescue in rescues if rescue.state in ("no_copy", "blocked") and not rescue.target]
     name_backups(run, [item for item in lost if not item.elsewhere or "moved-away" in run.request.accept])

@@ -14,7 +14,7 @@ from ...checks.receiving_pool import UNHEALTHY
 
 
 class TargetGrade(NamedTuple):
-    """What speaks against a target that a guest may use. Less is better, and an earlier field outweighs all later ones.
+    """The drawbacks of a target that a guest may use. Less is better, and an earlier field outweighs all later ones.
 
     :ivar missing_replicas: guests that have replicas, but none there. The move would displace one.
     :ivar breaches: preferred placement rules that would yield, and backups that would end.

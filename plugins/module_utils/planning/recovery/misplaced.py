@@ -27,7 +27,7 @@ class Misplaced:
 
     :ivar lacking: keys of the disks that the node does not have, or cannot open.
     :ivar ha_state: what the HA manager is to do with it; empty if it does not manage it.
-    :ivar obstacle: why it must stay there all the same.
+    :ivar obstacle: why it cannot leave that node.
     """
 
     item: Casualty
