@@ -1,51 +1,25 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tasks: status, log, and what a log says went wrong (docs/proxmox-ve.md §9)."""
+"""One task: its status, its log, and what a log says went wrong (docs/proxmox-ve.md §9)."""
 
 from __future__ import annotations
 
 import logging
 import re
-from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Any
 
 from .errors import ApiError, NotFound
 from .session import Session
+from .task_list import TaskStatus, newest_tasks
 from .upid import Upid
 
 LOG_PAGE = 1000
-NEWEST = 100
-"""Tasks of a node that are listed: those that run, and of the others the newest."""
 _STAMP = re.compile(r"^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d ")
 _FINAL = re.compile(r"^TASK (OK|WARNINGS: \d+|ERROR: .*)$")
-_WARNINGS = re.compile(r"^WARNINGS: \d+$")
 _NOTEWORTHY = re.compile("error|warn|fail|abort|cannot|can't|unable", re.IGNORECASE)
 
 log = logging.getLogger(__name__)
-
-
-@dataclass(frozen=True, slots=True)
-class TaskStatus:
-    """Whether a task is running, and how it has ended.
-
-    ``exitstatus`` is None while the task runs.
-    """
-
-    upid: str
-    running: bool
-    exitstatus: str | None
-
-    @property
-    def bad(self) -> bool:
-        """Whether the task has ended with an error."""
-        return not self.running and not self.good
-
-    @property
-    def good(self) -> bool:
-        """Whether the task has ended well; ``WARNINGS: n`` is a success."""
-        return not self.running and (self.exitstatus == "OK" or bool(_WARNINGS.match(self.exitstatus or "")))
 
 
 @dataclass(slots=True)
@@ -85,25 +59,14 @@ class TaskLog:
         return fresh
 
 
-def newest_tasks(session: Session, node: str) -> list[dict[str, Any]]:
-    """Return tasks of a node, all running ones first. Those that ask at the same time share the answer."""
-    rows: list[dict[str, Any]] = session.get(f"/nodes/{node}/tasks", {"source": "all", "limit": NEWEST}, fresh=0.4)
-    return rows
-
-
-def newest_tasks_of_guest(session: Session, node: str, vmid: int) -> list[dict[str, Any]]:
-    """Return those of the newest tasks that are about one guest."""
-    return [row for row in newest_tasks(session, node) if str(row.get("id")) == str(vmid)]
-
-
 def status(session: Session, upid: Upid) -> TaskStatus:
     """Return the status of a task, from its node's list of tasks if it is in it.
 
     :raises NotFound: the node has forgotten the task.
     """
-    row = next((row for row in newest_tasks(session, upid.node) if row.get("upid") == upid.text), None)
-    if row is not None:
-        return status_from_row(row)
+    for task in newest_tasks(session, upid.node):
+        if task.upid == upid.text:
+            return task
     try:
         row = session.get(f"/nodes/{upid.node}/tasks/{upid.text}/status")
     except ApiError as error:
@@ -113,22 +76,9 @@ def status(session: Session, upid: Upid) -> TaskStatus:
     return TaskStatus(upid.text, row.get("status") == "running", row.get("exitstatus"))
 
 
-def status_from_row(row: Mapping[str, Any]) -> TaskStatus:
-    """Return the status of a task from its row in the list of a node."""
-    ended = row.get("endtime") is not None
-    return TaskStatus(str(row["upid"]), not ended, str(row.get("status")) if ended else None)
-
-
 def cancel(session: Session, upid: Upid) -> None:
     """Ask the task to end. It may still end well."""
     session.delete(f"/nodes/{upid.node}/tasks/{upid.text}")
-
-
-def list_tasks(session: Session, node: str, *, vmid: int | None = None, limit: int = 50) -> list[dict[str, Any]]:
-    """Return tasks of a node, or of a guest there, running ones included, newest first."""
-    params: dict[str, Any] = {"source": "all", "vmid": vmid, "limit": limit}
-    rows: list[dict[str, Any]] = session.get(f"/nodes/{node}/tasks", params)
-    return rows
 
 
 def warnings_in_log(lines: list[str]) -> list[str]:
@@ -206,8 +156,11 @@ def failure_cause(lines: list[str], exitstatus: str | None) -> str:
                     return explain_exit_code(text.removeprefix("ERROR: "), texts[:number])
                 if pattern is _CAUSES[-1] and _EXIT_CODE.search(exitstatus or "") and _NO_CAUSE.search(text):
                     continue
-                reasons = [item for item in texts[number + 1 :] if item.startswith("- ")] if text.endswith(":") else []
-                return " ".join(f"{text.removeprefix('ERROR: ')} {'; '.join(r[2:] for r in reasons)}".split())
+                reasons = []
+                if text.endswith(":"):
+                    reasons = [item.removeprefix("- ") for item in texts[number + 1 :] if item.startswith("- ")]
+                cause = f"{text.removeprefix('ERROR: ')} {'; '.join(reasons)}"
+                return " ".join(cause.split())
     return explain_exit_code(" ".join((exitstatus or "no reason given").split()), texts)
 
 

@@ -8,9 +8,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from .codec import from_api_row
 from .names import NodeName, TaskId, TaskSubject, UserName
-from .propstring import parse_int
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,10 +54,3 @@ def parse_running_vm(node: str, row: Mapping[str, Any]) -> RunningVm | None:
         qemu=None if qemu == "unknown" else qemu,
         status=row.get("qmpstatus"),
     )
-
-
-def parse_running_task(row: Mapping[str, Any]) -> RunningTask | None:
-    """Read a row of ``GET /cluster/tasks``. None if the task has ended."""
-    if row.get("endtime"):
-        return None
-    return from_api_row(RunningTask, row, start=parse_int(row, "starttime"))

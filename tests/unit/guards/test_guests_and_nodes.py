@@ -16,6 +16,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
     PermissionDenied,
     TaskFailed,
 )
+from ansible_collections.pve.mobility.plugins.module_utils.api.task_list import parse_tasks
 from ansible_collections.pve.mobility.plugins.module_utils.execution.failover import drill_steps
 from ansible_collections.pve.mobility.plugins.module_utils.execution.imports import existing, importing
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node import restart
@@ -124,6 +125,6 @@ CREATED, STARTED = {"type": "qmcreate", "starttime": 20}, {"type": "qmstart", "s
     ],
 )
 def test_an_import_may_be_used_if_it_has_run_or_got_another_disk(keys, tasks, used, monkeypatch):
-    monkeypatch.setattr(existing.tasks, "list_tasks", lambda *_given, **_named: tasks)
+    monkeypatch.setattr(existing, "guest_history", lambda *_given: parse_tasks(row | {"upid": ""} for row in tasks))
     session = Mock(**{"get.return_value": dict.fromkeys(keys, "tank:vm-100-disk-0,size=1G")})
     assert existing.may_be_used(session, "pve1", 100, ["scsi0"]) == used

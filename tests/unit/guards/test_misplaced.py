@@ -8,6 +8,7 @@ from unittest.mock import Mock
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import TaskFailed
+from ansible_collections.pve.mobility.plugins.module_utils.api.task_list import parse_tasks
 from ansible_collections.pve.mobility.plugins.module_utils.execution.recovery import ha, misplaced
 from ansible_collections.pve.mobility.plugins.module_utils.execution.recovery.old_disks import require_current_disks
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
@@ -95,8 +96,12 @@ def test_it_is_only_taken_while_it_is_off_and_unlocked_where_it_was(now, status,
 
 
 def test_only_starts_are_cancelled(monkeypatch):
-    rows = [{"type": "qmigrate", "upid": "A"}, {"type": "qmstart", "upid": "B"}, {"type": "qmstart", "endtime": 5}]
-    monkeypatch.setattr(ha.tasks, "list_tasks", lambda *_given, **_named: rows)
+    rows = [
+        {"type": "qmigrate", "upid": "A"},
+        {"type": "qmstart", "upid": "B"},
+        {"type": "qmstart", "upid": "C", "endtime": 5},
+    ]
+    monkeypatch.setattr(ha, "guest_history", lambda *_given: parse_tasks(rows))
     run = Mock()
     assert "qmigrate" in ha._end_tasks(run, GUEST)
     assert [call.args[1][2] for call in run.shell.run.call_args_list] == ["/nodes/pve3/tasks/B"]

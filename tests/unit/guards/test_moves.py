@@ -78,14 +78,14 @@ def follower(phase=Phase.MEMORY, **moving):
     ],
 )
 def test_the_pause_is_only_limited_while_memory_is_sent(moving, seen, limited):
-    assert replace(follower(**{"max_pause_ms": 200} | moving), **seen)._limits_pause == limited
+    assert replace(follower(**{"max_pause_ms": 200} | moving), **seen)._enforces_max_pause == limited
 
 
 @pytest.mark.parametrize(("allowed_ms", "exceeds"), [(None, False), (200, False), (400, True)])
 def test_a_pause_has_to_exceed_the_limit(allowed_ms, exceeds):
     move = follower(max_pause_ms=200)
     move.progress.allowed_pause_ms = allowed_ms
-    assert move._exceeds_pause == exceeds
+    assert move._exceeds_max_pause == exceeds
 
 
 @pytest.mark.parametrize(

@@ -8,6 +8,7 @@ from unittest.mock import Mock
 
 import pytest
 
+from ansible_collections.pve.mobility.plugins.module_utils.api.task_list import parse_tasks
 from ansible_collections.pve.mobility.plugins.module_utils.execution.remote import attempt, deletion, settle
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
 
@@ -32,7 +33,11 @@ def scene(monkeypatch, change, module=deletion):
     it.tasks = {}
     it.configure_mock(**change)
     monkeypatch.setattr(module, "read_reception", lambda *_given: it.received)
-    monkeypatch.setattr(deletion.tasks, "list_tasks", lambda _session, node, **_filter: it.tasks.get(node, []))
+    for name in ("deletion", "recognize"):
+        monkeypatch.setattr(
+            f"{deletion.__package__}.{name}.guest_history",
+            lambda _session, _vmid, node: parse_tasks(it.tasks.get(node)),
+        )
     return it
 
 

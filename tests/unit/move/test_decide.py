@@ -53,7 +53,7 @@ class Answers:
 @pytest.fixture(autouse=True)
 def _one_session(monkeypatch: pytest.MonkeyPatch) -> None:
     """What is read by several threads is asked of the same session."""
-    monkeypatch.setattr(reader.Reader, "_open", lambda self, _probe: self._base)
+    monkeypatch.setattr(reader.Reader, "_open_session", lambda self, _probe: self._base)
 
 
 def guest(vmid: int = 100, node: str = "pve1", **more: Any) -> dict[str, Any]:

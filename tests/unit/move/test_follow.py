@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.api.tasks import TaskStatus
+from ansible_collections.pve.mobility.plugins.module_utils.api.task_list import TaskStatus
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.handle import MoveHandle
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.verdict import (
     HA_SILENCE,

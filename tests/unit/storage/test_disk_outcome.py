@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.progress import Phase, Progress
-from ansible_collections.pve.mobility.plugins.module_utils.api.tasks import TaskStatus
+from ansible_collections.pve.mobility.plugins.module_utils.api.task_list import TaskStatus
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import outcome as disk_outcome
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.in_progress import parse_copied_volume
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.request import DiskRequest

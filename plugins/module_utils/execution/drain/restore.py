@@ -10,9 +10,12 @@ from dataclasses import replace
 from functools import cache
 from typing import Any
 
-from ...api import tasks
 from ...api.errors import Blocked, Conflict, MobilityError, NotFound, TaskFailed
 from ...api.session import Session
+from ...api.task_list import (
+    MIGRATIONS,
+    newest_tasks,
+)
 from ...model.cluster import Guest, Resources
 from ...model.placement import HOME
 from ...model.quantity import format_short_list
@@ -28,7 +31,6 @@ from ..executor.view import ClusterView
 from ..guest.paused import resume_left_paused
 from ..guest.stopped import guest_row, read_status, restart_containers, start_stopped
 from ..locate import find_node, read_resources
-from ..move.in_progress import MOVE_TASKS
 from .drain import DrainRun
 from .earlier_moves import await_earlier_moves
 from .prepare import planning_snapshots, resolve_guests
@@ -49,7 +51,8 @@ def restore(session: Session, request: DrainRequest, report: Report = SILENT, *,
         result = _return_to_service(work, request, report, check, RESTORED)
         if homeward := _request_for_required_returns(work, request):
             result = _move_back(work, homeward, report, check, result)
-        result["warnings"] += [] if check else still_disabled_warnings(session, work.record)
+        if not check:
+            result["warnings"] += still_disabled_warnings(session, work.record)
         if work.record.settled and work.lease is None and not _would_see_earlier_drain(work):
             result["warnings"].append(_no_record_message(work, "were shut down"))
         return result
@@ -98,7 +101,8 @@ def bring_back(
             changed = result["changed"] or bool(error.details.get("changed"))
             error.details |= {"changed": changed, "started": result["started"]}
             raise
-        result["warnings"] += [] if check else still_disabled_warnings(session, work.record)
+        if not check:
+            result["warnings"] += still_disabled_warnings(session, work.record)
         return result
 
 
@@ -119,8 +123,11 @@ def abandon(session: Session, request: DrainRequest, report: Report = SILENT, *,
             if damaged and not check:
                 Journal(work.path, []).renew()
             report.say(f"No drain of {work.subject} is recorded")
-            lost = "journal" if damaged else "record" if work.records.were_overwritten() else ""
-            return result | {"changed": damaged, "warnings": [_unreadable_message(work, seen, lost)] if lost else []}
+            if damaged:
+                return result | {"changed": True, "warnings": [_unreadable_message(work, seen, "journal")]}
+            if work.records.were_overwritten():
+                return result | {"changed": False, "warnings": [_unreadable_message(work, seen, "record")]}
+            return result | {"changed": False, "warnings": []}
         warnings = work.warnings
         try:
             result["started"] = _start_stopped_guests(work, seen, report, check)
@@ -142,7 +149,8 @@ def abandon(session: Session, request: DrainRequest, report: Report = SILENT, *,
         if not check:
             work.own().close()
             Journal(work.path, []).renew()
-        report.say(f"The drain of {work.subject} {'will be' if check else 'was'} given up, and its record removed")
+        verb = "will be" if check else "was"
+        report.say(f"The drain of {work.subject} {verb} given up, and its record removed")
         return result | {"changed": True, "warnings": warnings}
 
 
@@ -161,9 +169,12 @@ def _return_to_service(
     modes = _maintenance_in_force(record, seen)
     flags = (*modes, *(flag for flag in work.record.flags if flag.kind == RULE_DISABLED))
     step = record.step if record.data else step
-    if not check and (work.found or started) and ((flags, step) != (record.flags, record.step) or record.settled):
+    is_outdated = (flags, step) != (record.flags, record.step) or record.settled
+    if not check and (work.found or started) and is_outdated:
         work.own().save(flags=flags, step=step)
-    warnings = [*work.warnings, *map(_maintenance_warning, () if check else modes)]
+    warnings = list(work.warnings)
+    if not check:
+        warnings += map(_maintenance_warning, modes)
     if record.cordoned:
         warnings.append(f"{work.subject} takes no guests until its interrupted drain is finished or abandoned.")
     result = {
@@ -173,9 +184,8 @@ def _return_to_service(
         "journal": str(work.path),
         "warnings": warnings,
     }
-    return resume_left_paused(
-        work.records, (guest for guest, _home in _guests_away(record, seen)), check=check
-    ).added_to(result)
+    away = [guest for guest, _home in _guests_away(record, seen)]
+    return resume_left_paused(work.records, away, check=check).added_to(result)
 
 
 def _start_stopped_guests(
@@ -186,10 +196,12 @@ def _start_stopped_guests(
         rows = [guest_row(guest, "stopped") for item in work.record.stopped if (guest := seen.guest(item.vmid))]
     else:
         rows = start_stopped(work.session, work.own(), but=but, proofs=work.proofs)
-        for row in work.journal.off if work.journal.journal.events else ():
-            work.journal.note("started", vmid=row["vmid"])
+        if work.journal.journal.events:
+            for row in work.journal.off:
+                work.journal.note("started", vmid=row["vmid"])
+    state = "will be started" if check else "is running again"
     for row in rows:
-        report.say(f"  {label_of(row)}  {'will be started' if check else 'is running again'}")
+        report.say(f"  {label_of(row)}  {state}")
     return rows
 
 
@@ -267,12 +279,15 @@ def wait_for_returning(work: DrainRecord, request: DrainRequest, report: Report)
 def _guests_away(record: WorkRecord, seen: Resources, moving_too: bool = False) -> list[tuple[Guest, str]]:
     """Return the guests to bring back, each with its node."""
     debts = {item.vmid: item for item in record.away}
-    return [
-        (guest, item.node)
-        for guest in seen.guests
-        if (item := debts.get(guest.vmid))
-        and (guest.node != item.node or (moving_too and "migrate" in (guest.lock, guest.hastate)))
-    ]
+    found = []
+    for guest in seen.guests:
+        debt = debts.get(guest.vmid)
+        if debt is None:
+            continue
+        is_leaving = moving_too and "migrate" in (guest.lock, guest.hastate)
+        if guest.node != debt.node or is_leaving:
+            found.append((guest, debt.node))
+    return found
 
 
 def _maintenance_in_force(record: WorkRecord, seen: Resources) -> tuple[RecordFlag, ...]:
@@ -342,13 +357,17 @@ def _departed_guests(work: DrainRecord, seen: Resources, since: int = 0) -> list
     """
 
     @cache
-    def departures(name: str) -> Counter[str]:
-        rows = tasks.newest_tasks(work.session, name) if (node := seen.node(name)) and node.online else ()
-        return Counter(str(row.get("id")) for row in rows if row["type"] in MOVE_TASKS and row["starttime"] >= since)
+    def departures(name: str) -> Counter[int | None]:
+        """Count for each guest how often it has left a node."""
+        node = seen.node(name)
+        if node is None or not node.online:
+            return Counter()
+        return Counter(task.vmid for task in newest_tasks(work.session, name).of_type(*MIGRATIONS).since(since))
 
-    # A guest that has left its present node just as often was only a visitor.
-    return [
-        guest.label
-        for guest in seen.guests
-        if (left := departures(work.subject)[str(guest.vmid)]) and left > departures(guest.node)[str(guest.vmid)]
-    ]
+    labels = []
+    for guest in seen.guests:
+        times_left = departures(work.subject)[guest.vmid]
+        # A guest that has left its present node just as often was only a visitor.
+        if times_left and times_left > departures(guest.node)[guest.vmid]:
+            labels.append(guest.label)
+    return labels

@@ -9,6 +9,11 @@ from dataclasses import dataclass, field
 
 from ...api import read
 from ...api.errors import NotFound, TimedOut, TransientError
+from ...api.task_list import (
+    HA_MOVE_REQUEST,
+    MIGRATIONS,
+    cluster_tasks,
+)
 from ...api.tasks import TaskLog
 from ...api.upid import Upid
 from ...model.condition import Condition
@@ -16,7 +21,7 @@ from ...model.ignoring import log_ignored
 from ...model.quantity import format_duration, format_short_list
 from ...work.engine import WaitNotice
 from ..locate import LIST_LAG_S
-from ..move.in_progress import MOVE_TASKS, SHUTDOWN, read_target
+from ..move.in_progress import SHUTDOWN, read_target
 from .view import ClusterView
 
 HA_QUEUE_S = 15
@@ -40,7 +45,9 @@ class Arrivals:
     def expected(self) -> list[str]:
         """Return the labels of the guests that are moving to the nodes, or to a target not yet known."""
         others = {node.name for node in self.view.seen().nodes if node.status != "offline"} - set(self.nodes)
-        vmids = {*self._arriving_by_tasks(others), *self._arriving_by_ha(others)} if self.nodes else ()
+        if not self.nodes:
+            return []
+        vmids = {*self._arriving_by_tasks(others), *self._arriving_by_ha(others)}
         guests = filter(None, map(self.view.guest, sorted(vmids)))
         return [guest.label for guest in guests if guest.condition is not Condition.STRANDED]
 
@@ -63,16 +70,18 @@ class Arrivals:
 
     def _arriving_by_tasks(self, others: set[str]) -> Iterator[int]:
         """Yield the VMIDs that tasks on other nodes are moving, or may be moving, to the nodes."""
-        for row in self.view.session.get("/cluster/tasks") or ():
-            moving = row.get("type") in MOVE_TASKS and not row.get("endtime")
-            if row.get("node") not in others or not (moving or row.get("type") == "hamigrate"):
+        for task in cluster_tasks(self.view.session.get).on_node(*others):
+            if task.vmid is None:
                 continue
-            upid = Upid.parse(str(row["upid"]))
-            target = self._target_of_task(upid) if moving else ""
-            age = (self.view.cluster_time(upid.node) or upid.start) - upid.start
-            undecided = not target and age < (SHUTDOWN if moving else HA_QUEUE_S)
-            if upid.id.isdigit() and (target in self.nodes or undecided):
-                yield int(upid.id)
+            if task.type in MIGRATIONS and task.running:
+                target, undecided_s = self._target_of_task(task.parsed_upid), SHUTDOWN
+            elif task.type == HA_MOVE_REQUEST:
+                target, undecided_s = "", HA_QUEUE_S
+            else:
+                continue
+            age = (self.view.cluster_time(task.node) or task.start) - task.start
+            if target in self.nodes or (not target and age < undecided_s):
+                yield task.vmid
 
     def _target_of_task(self, upid: Upid) -> str:
         """Return the target in the log of a move. A container's log names it only after the shutdown."""
@@ -91,6 +100,8 @@ class Arrivals:
     def _arriving_by_ha(self, others: set[str]) -> Iterator[int]:
         """Yield the VMIDs that the HA manager is moving from other nodes to the watched ones."""
         managed = {guest.sid: guest.vmid for guest in self.view.guests() if guest.managed}
-        for sid, service in read.ha_manager(self.view.session).services.items() if managed else ():
+        if not managed:
+            return
+        for sid, service in read.ha_manager(self.view.session).services.items():
             if service.destination in self.nodes and sid in managed and service.node in others:
                 yield managed[sid]

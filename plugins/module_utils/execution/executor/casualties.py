@@ -104,9 +104,8 @@ class Casualties:
     def _find_restarted(self, entries: list[DrainMove]) -> list[DrainMove]:
         """Return the moves whose VM was started again on its target after the live move."""
         found = []
-        for node, there in group_by_key(
-            (entry.target, entry) for entry in entries if entry.start.moved_live_at
-        ).items():
+        moved_live = [entry for entry in entries if entry.start.moved_live_at]
+        for node, there in group_by_key((entry.target, entry) for entry in moved_live).items():
             moved_at = {entry.move.guest: entry.start.moved_live_at for entry in there}
             # The closing look asks again.
             with ignoring(ApiError):

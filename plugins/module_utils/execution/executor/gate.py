@@ -43,7 +43,8 @@ class OverBudget(Exception):
 class MoveGate:
     """Admits the moves of one run.
 
-    :ivar exact: see :class:`StepMoves`.
+    :ivar exact: a guest moves with the requested options or not at all. Otherwise those that do not suit it are
+        left out.
     """
 
     state: RunState
@@ -63,7 +64,7 @@ class MoveGate:
 
         :param going: the moves of this run that are in progress.
         :raises MustWait: for moves of others.
-        :raises OverBudget: see there.
+        :raises OverBudget: too many guests of a group would be down.
         :raises MobilityError: it is refused.
         """
         with self._turn(guest) as others:
@@ -105,7 +106,7 @@ class MoveGate:
             if decision.facts is not None:
                 check_sync_and_storage_rights(self.view.session, request, decision.facts, storages=False)
             return decision
-        request = self.view.request(self.request, guest, targets)
+        request = self.request.for_one_of_many(guest, targets)
         try:
             return decide_move(self.view.session, request, around)
         except Conflict as conflict:
@@ -113,7 +114,7 @@ class MoveGate:
             target = conflict.details.get("target")
             if target is None or target == guest.node:
                 raise
-            return decide_move(self.view.session, self.view.request(self.request, guest, (str(target),)), around)
+            return decide_move(self.view.session, self.request.for_one_of_many(guest, (str(target),)), around)
 
     @contextmanager
     def _turn(self, guest: Guest) -> Iterator[MovesInFlight]:

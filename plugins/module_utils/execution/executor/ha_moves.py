@@ -16,6 +16,11 @@ from typing import Any
 from ...api import read, tasks
 from ...api.errors import MobilityError, NotFound, TransientError
 from ...api.session import Session
+from ...api.task_list import (
+    BACKUP,
+    MIGRATIONS,
+    newest_tasks,
+)
 from ...api.upid import Upid
 from ...checks.condition import MOST_DEATHS, live_moves_kill_finding
 from ...model.cluster import Guest
@@ -29,7 +34,7 @@ from ...work.report import Report
 from ..locate import read_resources
 from ..move import outcome
 from ..move.follow import MoveFollower
-from ..move.in_progress import MOVE_TASKS, adopted_move
+from ..move.in_progress import adopted_move
 from ..move.verdict import explain_missing_task
 
 
@@ -69,7 +74,7 @@ class HaMove:
             move_failed=row["state"] == "failed",
         )
 
-    def base(self) -> dict[str, Any]:
+    def common_row_fields(self) -> dict[str, Any]:
         """Return the fields that every row of this move has: guest, source and target."""
         guest = self.guest
         about = {"vmid": guest.vmid, "name": guest.name, "type": guest.type, "ha": True}
@@ -78,8 +83,8 @@ class HaMove:
     def as_row(self) -> dict[str, Any]:
         """Return its row in ``moves`` of the result."""
         if self.row:
-            return self.base() | self.row | {"attempts": self.causes.total() + 1}
-        row = self.base() | {"state": "running", "attempts": self.causes.total()}
+            return self.common_row_fields() | self.row | {"attempts": self.causes.total() + 1}
+        row = self.common_row_fields() | {"state": "running", "attempts": self.causes.total()}
         if self.causes:
             row |= {"state": "failed", "msg": self.causes.most_common(1)[0][0]}
         return row
@@ -115,7 +120,8 @@ class HaMoves:
     def why_to_give_up(self) -> str:
         """Return why the HA manager must not go on; empty while it may."""
         if len(self.dead) >= MOST_DEATHS and not self.accepts_deaths:
-            return f"{live_moves_kill_finding([move.guest.label for move in self.dead]).message.capitalize()}."
+            message = live_moves_kill_finding([move.guest.label for move in self.dead]).message
+            return f"{message[0].upper()}{message[1:]}."
         sentences = []
         for move in self.moves.values():
             if move.hopeless:
@@ -193,29 +199,27 @@ class HaMoves:
     def _note_failure(self, move: HaMove, why: str) -> None:
         """Count and show a failed attempt, unless a backup explains it."""
         # A backup holds its lock for a while, and the next attempt after it succeeds.
-        passes = self._is_backup_running(move)
+        is_temporary = self._is_backup_running(move)
         self._explained[move.service.sid] = move.service.uid
-        if not passes:
+        if not is_temporary:
             move.causes[why] += 1
-            self.report.show([move.base() | {"state": "missed", "msg": why}])
+            self.report.show([move.common_row_fields() | {"state": "missed", "msg": why}])
 
     def _is_backup_running(self, move: HaMove) -> bool:
         if not move.visible:
-            rows = tasks.newest_tasks(self.session, move.service.node)
-            return any(row["type"] == "vzdump" and tasks.status_from_row(row).running for row in rows)
+            return bool(newest_tasks(self.session, move.service.node).of_type(BACKUP).running())
         with ignoring(NotFound):
             return read.refreshed_guest(self.session, move.guest).lock == "backup"
         return False
 
     def _cause_in_tasks(self, move: HaMove) -> str:
         """Return why the newest migration of the guest has failed; empty if it is that of an earlier attempt."""
-        rows = tasks.newest_tasks_of_guest(self.session, move.service.node, move.guest.vmid)
-        newest = next((row for row in rows if row["type"] in MOVE_TASKS), None)
-        if newest is None or int(newest["starttime"]) <= move.last_task_at or not tasks.status_from_row(newest).bad:
+        newest = newest_tasks(self.session, move.service.node).of_guest(move.guest.vmid).of_type(*MIGRATIONS).first()
+        if newest is None or newest.start <= move.last_task_at or not newest.bad:
             return ""
-        log = tasks.TaskLog(Upid.parse(str(newest["upid"])))
+        log = tasks.TaskLog(newest.parsed_upid)
         why = tasks.failure_cause(log.read_on(self.session), log.exitstatus)
-        move.last_task_at = int(newest["starttime"])
+        move.last_task_at = newest.start
         symptom = find_symptom(log.lines)
         if symptom is None or not move.service.target:
             return why.rstrip(".")

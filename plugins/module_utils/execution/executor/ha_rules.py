@@ -69,7 +69,8 @@ def enable_rules(session: Session, record: WorkRecord, own: Callable[[], Lease] 
         if own is not None:
             own().check()
             switch_rule(session, rule, disabled=False)
-        report.say(f"  The HA rule {rule.id} {'is' if own else 'will be'} enabled again")
+        verb = "will be" if own is None else "is"
+        report.say(f"  The HA rule {rule.id} {verb} enabled again")
     settled = set(record.disabled_rules) - {rule.id for rule in owed if rule not in due}
     if own is not None and settled:
         forget_rules(own(), settled)
@@ -85,10 +86,14 @@ def forget_rules(lease: Lease, names: Collection[str]) -> None:
 def still_disabled_warnings(session: Session, record: WorkRecord, *, giving_up: bool = False) -> list[str]:
     """Return a sentence for each rule that stays disabled because its guests share a node."""
     rules = rules_to_reenable(session, record)
-    guests = session.retry(lambda: read_resources(session)).guests if rules else ()
-    return [
-        _why_disabled(rule, together, giving_up) for rule in rules if (together := members_sharing_a_node(rule, guests))
-    ]
+    if not rules:
+        return []
+    guests = session.retry(lambda: read_resources(session)).guests
+    warnings = []
+    for rule in rules:
+        if together := members_sharing_a_node(rule, guests):
+            warnings.append(_why_disabled(rule, together, giving_up))
+    return warnings
 
 
 def _why_disabled(rule: HaRule, together: list[Guest], giving_up: bool) -> str:
@@ -110,4 +115,5 @@ def switch_rule(session: Session, rule: HaRule, *, disabled: bool) -> None:
         session.put(f"/cluster/ha/rules/{rule.id}", {"type": rule.type, **change})
     rules = session.retry(lambda: read.ha_rules(session))
     if any(found.id == rule.id and found.disabled is not disabled for found in rules):
-        raise TaskFailed(f"The HA rule {rule.id} could not be {'disabled' if disabled else 'enabled'}. Run this again.")
+        wanted = "disabled" if disabled else "enabled"
+        raise TaskFailed(f"The HA rule {rule.id} could not be {wanted}. Run this again.")

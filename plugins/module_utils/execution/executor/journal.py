@@ -46,8 +46,8 @@ class Journal:
     @property
     def unfinished(self) -> bool:
         """Return whether it has a beginning and no end. Guests are started again after the end."""
-        events = [row.get("event") for row in self.events]
-        return next((event for event in reversed(events) if event != "started"), "end") != "end"
+        events = [row.get("event") for row in self.events if row.get("event") != "started"]
+        return bool(events) and events[-1] != "end"
 
     def renew(self) -> None:
         """Start an empty journal, and keep the old file beside it as ``….old``."""

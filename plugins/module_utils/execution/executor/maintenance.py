@@ -161,17 +161,19 @@ def _add_move_outcomes(
     rows = [move.as_row() for move in moves.moves.values()]
     result["moves"] = [ends[row["vmid"]].added_to(row) if row["vmid"] in ends else row for row in rows]
     result["casualties"] = [end.as_casualty() for end in casualties_of(ends.values())]
-    result["warnings"] += [*(text for row in result["moves"] for text in row.get("warnings", ())), *warnings]
+    for row in result["moves"]:
+        result["warnings"] += row.get("warnings", ())
+    result["warnings"] += warnings
     deaths = [move.row["msg"] for move in moves.dead]
     late = describe_failed_guests(ends.values())
     if late and request.accepts_failed_guests and not failure and not deaths:
         result["warnings"].append(late)
         return result
-    said = [failure, *deaths, late]
-    if any(said):
+    problems = [failure, *deaths, late]
+    if any(problems):
         # A caller that takes a failed switch back has to know when the node is as it was asked to be.
         details = {key: result[key] for key in ("changed", "node", "moves", "casualties")}
-        raise TaskFailed(" ".join(filter(None, said)), switched=not failure, **details)
+        raise TaskFailed(" ".join(filter(None, problems)), switched=not failure, **details)
     return result
 
 
@@ -270,7 +272,8 @@ def _await_switch(session: Session, request: MaintenanceRequest, until: float | 
         if moves.why_to_give_up:
             return True
         entered = seen.entered and (seen.node_state == "maintenance" or not request.restart_follows)
-        if entered if request.active else seen.left:
+        has_switched = entered if request.active else seen.left
+        if has_switched:
             return not moves.busy
         now = session.clock.monotonic()
         if request.active and not seen.switched_on and now - asked > UNHEARD:
@@ -279,10 +282,14 @@ def _await_switch(session: Session, request: MaintenanceRequest, until: float | 
                 " pve-ha-crm on the HA master.",
                 node=seen.node,
             )
-        calm_since = None if request.active or not seen.calm else calm_since or now
-        return calm_since is not None and now - calm_since >= CALM
+        if request.active or not seen.calm:
+            calm_since = None
+            return False
+        calm_since = calm_since or now
+        return now - calm_since >= CALM
 
-    what = f"the HA manager to move its guests {'off' if request.active else 'back to'} {request.node}"
+    direction = "off" if request.active else "back to"
+    what = f"the HA manager to move its guests {direction} {request.node}"
     if wait(is_finished, session.clock, until, POLL, what) and seen is not None:
         return seen
     raise _timeout_error(seen, request)
@@ -319,7 +326,9 @@ def _result(
     before: Maintenance, now: Maintenance, request: MaintenanceRequest, needed: bool, seconds: float
 ) -> dict[str, Any]:
     state = "active" if before.switched_on else "inactive"
-    wanted = "active" if needed and request.active else "inactive" if needed else state
+    wanted = state
+    if needed:
+        wanted = "active" if request.active else "inactive"
     to_return, warning = list(now.to_return), ""
     if not request.active:
         # The HA manager forgets a service that failed to return.

@@ -14,6 +14,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from typing import NamedTuple
 
 from ...api import read
 from ...api.errors import ApiError
@@ -49,8 +50,14 @@ With fewer its workers would look after guests that stay instead, one by one, be
 
 Chosen = tuple[DrainMove, tuple[str, ...]]
 """A move, and the targets that have a place for it, best first."""
-Way = tuple[str, str, bool]
-"""Source and target of a move, and whether the HA manager carries it out."""
+
+
+class MoveRoute(NamedTuple):
+    """The two nodes of a move, and whether the HA manager carries it out."""
+
+    source: str
+    target: str
+    ha: bool
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,23 +74,25 @@ class MoveSlots:
 
     limits: ParallelLimits
     workers: int
-    moves: Sequence[Way]
+    moves: Sequence[MoveRoute]
     queue: int = QUEUE
 
     def has(self, source: str, target: str, ha: bool) -> bool:
         """Return whether one more move from ``source`` to ``target`` would keep the limits."""
-        if ha and sum(way[0] == source and way[2] for way in self.moves) >= self.queue * self.workers:
-            return False
-        moves = [*self.moves, (source, target, ha)]
+        if ha:
+            requested = [move for move in self.moves if move.ha and move.source == source]
+            if len(requested) >= self.queue * self.workers:
+                return False
+        moves = [*self.moves, MoveRoute(source, target, ha)]
         return (
-            self._within_limit(self.limits.source, [way for way in moves if way[0] == source])
-            and self._within_limit(self.limits.target, [way for way in moves if way[1] == target])
+            self._within_limit(self.limits.source, [move for move in moves if move.source == source])
+            and self._within_limit(self.limits.target, [move for move in moves if move.target == target])
             and self._within_limit(self.limits.cluster, moves)
         )
 
-    def _within_limit(self, limit: int, moves: Sequence[Way]) -> bool:
+    def _within_limit(self, limit: int, moves: Sequence[MoveRoute]) -> bool:
         """Whether no more of these moves go at once than the limit says."""
-        asked = Counter(source for source, _target, ha in moves if ha)
+        asked = Counter(move.source for move in moves if move.ha)
         at_once = len(moves) - asked.total() + sum(min(self.workers, count) for count in asked.values())
         return not limit or at_once <= limit
 
@@ -200,12 +209,12 @@ class MoveQueue:
             if item.moving.task is None and self.begins.get(number, now) > now
         }
         meanwhile = min(pending.values(), default=now) - EARLY - now
-        plain = self._slots_used_by(going.values())
-        short = self._slots_used_by(item for number, item in going.items() if number not in pending)
+        all_slots = self._slots_used_by(going.values())
+        slots_until_ha_begins = self._slots_used_by(item for number, item in going.items() if number not in pending)
         managed = self._slots_at_next_ha_round(going, waiting, now)
         for entry in waiting:
             if not entry.move.ha:
-                yield entry, short if entry.move.seconds <= meanwhile else plain
+                yield entry, slots_until_ha_begins if entry.move.seconds <= meanwhile else all_slots
             elif entry.move.source in managed:
                 yield entry, managed[entry.move.source]
 
@@ -222,7 +231,7 @@ class MoveQueue:
         self._read_rounds(now)
         others = [entry.move for entry in waiting if not entry.move.ha]
         # They come first, so they will have taken places by then.
-        first = [(move.source, move.target, False) for move in others if move.replica]
+        first = [MoveRoute(move.source, move.target, ha=False) for move in others if move.replica]
         found = {}
         for source in sources:
             if any(move.source == source for move in others) and self.rounds.seconds_to_next_round(now) > SHORTLY:
@@ -232,10 +241,10 @@ class MoveQueue:
             found[source] = self._slots_used_by(left, first)
         return found
 
-    def _slots_used_by(self, going: Iterable[MoveFollower], more: Iterable[Way] = ()) -> MoveSlots:
+    def _slots_used_by(self, going: Iterable[MoveFollower], more: Iterable[MoveRoute] = ()) -> MoveSlots:
         options = self.view.cached_state().options
         workers = options.max_workers if options is not None else HA_WORKERS
-        moves = ((item.moving.source, item.moving.target, item.moving.ha) for item in going)
+        moves = (MoveRoute(item.moving.source, item.moving.target, item.moving.ha) for item in going)
         return MoveSlots(self.limits, max(1, workers), [*moves, *more], queue=QUEUE if self._live_moves_work else 1)
 
     @property

@@ -124,7 +124,8 @@ class StepMoves:
                 moving = MoveHandle.from_dict(entry.handle)
                 if moving.asked_at > self.session.clock.monotonic():
                     # This machine was restarted, and its clock with it.
-                    moving.asked_at, moving.calm_since, moving.still_since, moving.master_seen = 0.0, None, None, None
+                    moving.asked_at = 0.0
+                    moving.calm_since = moving.still_since = moving.master_seen = None
                 self.group.items[entry.move.id] = self._make_follower(moving)
 
     def _make_follower(self, moving: MoveHandle) -> MoveFollower:
@@ -242,6 +243,7 @@ class StepMoves:
         """Handle a guest that has left its node, but not by a move that was seen to succeed."""
         if guest is not None and guest.condition is Condition.STRANDED:
             return self._give_up(entry, stranded_finding(guest).with_remedy)
+        # The last failure becomes a warning.
         notes = list(entry.failed.values())[-1:]
         if guest is not None and entry.move.mode is Mode.ONLINE:
             # The list of guests lags.
@@ -251,8 +253,11 @@ class StepMoves:
             except TaskFailed as error:
                 entry.error = error
                 return self._give_up(entry, error.message)
+        # The handle of a live move whose end nobody has seen.
         unseen = entry.handle if entry.move.mode is Mode.ONLINE else None
-        tasks = {name: unseen[name] for name in ("task", "request_task") if unseen.get(name)} if unseen else {}
+        tasks = {}
+        if unseen:
+            tasks = {name: unseen[name] for name in ("task", "request_task") if unseen.get(name)}
         self._record_arrival(entry, {**row, **tasks, "warnings": notes})
         if unseen and entry.arrived and entry.start.ran:
             for harmed in self.casualties.examine([entry]):
@@ -263,7 +268,7 @@ class StepMoves:
         self.view.forget()
         # Read before anything is noted: when nobody answers, this is done once more.
         self.view.seen()
-        wrong = targets or (entry.target or entry.move.target,)
+        failed_targets = targets or (entry.target or entry.move.target,)
         # The HA manager starts its guests itself.
         ran = entry.handle is not None and entry.handle["was_running"] and not entry.handle["ha"]
         status, node = error.details.get("status"), error.details.get("node")
@@ -275,13 +280,13 @@ class StepMoves:
             handle=None,
             asked=False,
             why=error.message,
-            failed=entry.failed | dict.fromkeys(wrong, error.message),
+            failed=entry.failed | dict.fromkeys(failed_targets, error.message),
             leftovers=[*entry.leftovers, *error.details.get("leftovers", ())],
         )
         if error.details.get("died"):
             self.state.change(entry, row={"harm": f"{entry.move.label} died of its live move to {entry.target}"})
             self._limit_harm(entry)
-        self._news.append({**entry.base(), "state": "missed", "target": wrong[0], "msg": cause(error.message)})
+        self._news.append({**entry.base(), "state": "missed", "target": failed_targets[0], "msg": cause(error.message)})
         # Nobody has started it again, or it has left its node and the one that it is on does not answer.
         lost = (ran and status == "stopped") or (status == "unknown" and node != entry.move.source)
         lost |= status == "paused" and node != entry.move.source
@@ -320,7 +325,9 @@ class StepMoves:
             row |= {"harm": entry.harm, "task": entry.error.details.get("task")}
         self.state.change(entry, stage=FAILED, row=row, handle=None)
         # The cause of the last attempt has its own line.
-        self._news.append(row | ({"msg": "no further target is tried"} if why in entry.failed.values() else {}))
+        if why in entry.failed.values():
+            row = row | {"msg": "no further target is tried"}
+        self._news.append(dict(row))
 
     def _postpone_without_limit(self, entry: DrainMove, why: str) -> None:
         """Postpone a move behind others. It waits for its turn, however long they take."""
@@ -373,8 +380,8 @@ class StepMoves:
         guest = self.view.guest(entry.move.guest)
         if guest is None:
             return self._record_arrival(entry, {"state": "gone", "node": None})
-        will_do = not self.exact or guest.node in self.request.targets
-        if guest.node != entry.move.source and shows_no_move(guest) and will_do:
+        is_acceptable_node = not self.exact or guest.node in self.request.targets
+        if guest.node != entry.move.source and shows_no_move(guest) and is_acceptable_node:
             # Perhaps a move that seemed to have failed has succeeded after all.
             state = "moved" if entry.asked or guest.node in entry.failed else "there"
             restarts = state == "moved" and entry.move.mode is Mode.RESTART
@@ -452,7 +459,7 @@ class StepMoves:
             new = (item for item in decision.findings if item.id not in {*shown, *self.request.accept})
             self.report.findings(item.as_dict() for item in new)
             self._require_lease(FRESH_S)
-            if version := self.trial.untried(entry, moving.target):
+            if version := self.trial.untried_version(entry, moving.target):
                 self.report.say(f"  {moving.label}  is the first to move to QEMU {version}; other VMs wait for it")
             self.state.change(entry, target=moving.target, asked=True)
             try:

@@ -9,27 +9,29 @@ when others begin meanwhile, whoever came second gives way.
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Collection, Container, Mapping
+from collections.abc import Callable, Collection, Container
 from dataclasses import dataclass, field
-from typing import Any
 
-from ...api import tasks
 from ...api.errors import ApiError, Conflict
 from ...api.read import cluster_time
 from ...api.session import Session
+from ...api.task_list import (
+    HA_MOVE_REQUEST,
+    MIGRATIONS,
+    ListedTask,
+    newest_tasks,
+)
 from ...api.upid import Upid
 from ...model.cluster import Guest
 from ...model.condition import Condition
 from ...model.ha import MOVING as HA_MOVING
 from ...model.ignoring import log_ignored
-from ..move.in_progress import MOVE_TASKS
 
 LOOK_EVERY = 10.0
 RECENT = 60
 """Seconds since which a move of somebody else has ended, who may be about to begin the next one."""
 QUIET = 15.0
 """Someone who moves guests one by one usually starts the next move within this many seconds."""
-REQUESTS = "hamigrate"
 
 
 @dataclass(slots=True)
@@ -73,17 +75,18 @@ class OtherRuns:
         managed = {guest.vmid: guest.hastate for guest in seen if guest.hastate is not None}
         # Their moves hang for ever; the plan says so.
         ours |= {guest.vmid for guest in seen if guest.condition is Condition.STRANDED}
-        rows = self._read_move_tasks(managed.keys())
-        if rows is None:
+        moves = self._read_move_tasks(managed.keys())
+        if moves is None:
             return
-        others = {upid.text: upid for upid, _end in rows if upid.text not in own and int(upid.id) not in ours}
+        others = [task for task in moves if task.upid not in own and task.vmid not in ours]
         # A request has ended at once; what was asked for goes on.
-        asked = {upid.text for upid in others.values() if _is_active_ha_request(upid, managed.get(int(upid.id)))}
-        running = asked | {upid.text for upid, end in rows if end is None and upid.text in others}
-        fresh = [upid for upid in others.values() if upid.text not in self.known]
+        requests = [task for task in others if task.type == HA_MOVE_REQUEST]
+        asked = {task.upid for task in requests if managed.get(int(task.id)) in HA_MOVING}
+        running = asked | {task.upid for task in others if task.running}
+        fresh = [task for task in others if task.upid not in self.known]
         if beginning and not first:
             self.holding = running
-            ago = self._ended_ago(rows, set(others) - running)
+            ago = self._ended_ago([task for task in others if task.upid not in running])
             self.second = bool(running) or ago <= RECENT
             self.quiet_at = now + QUIET - ago
         elif not beginning and fresh and (self.second or not first or self._came_before(fresh, first)):
@@ -91,59 +94,53 @@ class OtherRuns:
         if self.second:
             self.holding |= asked & self.known
         held = bool(self.holding)
-        self.known |= {upid.text for upid, _end in rows}
+        self.known |= {task.upid for task in moves}
         self.holding &= running
         if held and not self.holding:
             self.quiet_at = now + QUIET
 
     @staticmethod
-    def _came_before(fresh: list[Upid], first: str) -> bool:
+    def _came_before(fresh: list[ListedTask], first: str) -> bool:
         """Return whether one of the new tasks started before this run's first one.
 
         Two runs that start together see each other, and decide alike.
         """
         mine = Upid.parse(first)
-        return any((upid.start, upid.text) < (mine.start, mine.text) for upid in fresh)
+        return any((task.start, task.upid) < (mine.start, mine.text) for task in fresh)
 
-    def _read_move_tasks(self, managed: Container[int]) -> list[tuple[Upid, int | None]] | None:
-        """Return the newest tasks that moved guests away, with their end. None if they cannot be read now."""
-        found: list[tuple[Upid, int | None]] = []
+    def _read_move_tasks(self, managed: Container[int]) -> list[ListedTask] | None:
+        """Return the newest tasks by which users have moved guests away. None if they cannot be read now."""
+        found: list[ListedTask] = []
         for node in self.sources:
             try:
-                rows = tasks.newest_tasks(self.session, node)
+                newest = newest_tasks(self.session, node)
             except ApiError as error:
                 log_ignored(error)
                 # Nodes that do not answer begin no moves either.
                 return None
-            for row in rows or ():
-                if _is_move_by_user(row, managed):
-                    found.append((Upid.parse(row["upid"]), int(row["endtime"]) if row.get("endtime") else None))
+            found += [task for task in newest if _is_move_by_user(task, managed)]
         return found
 
-    def _ended_ago(self, rows: list[tuple[Upid, int | None]], ended: set[str]) -> float:
+    def _ended_ago(self, ended: list[ListedTask]) -> float:
         """Return the seconds since the last of these moves ended; infinity if there is none, or if that is unknown."""
-        ends = [end for upid, end in rows if end is not None and upid.text in ended]
-        now = cluster_time(self.session, self.sources[0]) if ends else None
-        return math.inf if now is None else max(0, now - max(ends))
+        now = cluster_time(self.session, self.sources[0]) if ended else None
+        if now is None:
+            return math.inf
+        return max(0, now - max(task.end for task in ended))
 
-    def _conflict_error(self, fresh: list[Upid]) -> Conflict:
-        guests = ", ".join(sorted({upid.id for upid in fresh}, key=int))
+    def _conflict_error(self, fresh: list[ListedTask]) -> Conflict:
+        guests = ", ".join(sorted({task.id for task in fresh}, key=int))
         nodes = " and ".join(self.sources)
         return Conflict(
-            f"Another run or user is also moving guests away from {nodes} (most recently {guests}, {fresh[0].text})."
+            f"Another run or user is also moving guests away from {nodes} (most recently {guests}, {fresh[0].upid})."
             " This run does not start any more moves. Moves in progress continue. Wait until the other run has"
             " finished, then run this again.",
-            tasks=[upid.text for upid in fresh],
+            tasks=[task.upid for task in fresh],
         )
 
 
-def _is_active_ha_request(upid: Upid, hastate: str | None) -> bool:
-    """Whether it is a request to the HA manager, which moves the guest now."""
-    return upid.type == REQUESTS and hastate in HA_MOVING
-
-
-def _is_move_by_user(row: Mapping[str, Any], managed: Container[int]) -> bool:
-    """Whether a user moves a guest with this task."""
-    if not str(row.get("id")).isdigit():
+def _is_move_by_user(task: ListedTask, managed: Container[int]) -> bool:
+    """Return whether a user, and not the HA manager, moves a guest with this task."""
+    if task.vmid is None:
         return False
-    return row.get("type") == REQUESTS or (row.get("type") in MOVE_TASKS and int(row["id"]) not in managed)
+    return task.type == HA_MOVE_REQUEST or (task.type in MIGRATIONS and task.vmid not in managed)

@@ -261,11 +261,17 @@ def _failure_fields(error: MobilityError) -> Result:
 
 
 def _combined_result(rows: list[Result]) -> Result:
-    nodes = {row["name"]: row["diff"] for row in rows if not row.get("failed")}
-    findings = {(item["id"], item["message"]): item for row in rows for item in row.get("findings", ())}
+    diff: dict[str, dict[str, str]] = {"before": {}, "after": {}}
+    findings = {}
+    for row in rows:
+        if not row.get("failed"):
+            diff["before"][row["name"]] = row["diff"]["before"]["node"]
+            diff["after"][row["name"]] = row["diff"]["after"]["node"]
+        for finding in row.get("findings", ()):
+            findings[finding["id"], finding["message"]] = finding
     result = {
         "changed": any(row["changed"] for row in rows),
-        "diff": {side: {name: row[side]["node"] for name, row in nodes.items()} for side in ("before", "after")},
+        "diff": diff,
         "guests": rows,
         "findings": list(findings.values()),
         "lost": [loss for row in rows for loss in row.get("lost", ())],
@@ -274,6 +280,6 @@ def _combined_result(rows: list[Result]) -> Result:
     if failed := [row for row in rows if row.get("failed")]:
         what = "have failed" if any(row["moved"] or row["failure"].get("died") for row in failed) else "did not move"
         dead = [row["msg"] for row in failed if row["failure"].get("died")]
-        said = " ".join(dead) or failed[0]["msg"]
-        result |= _failure_fields(TaskFailed(f"{len(failed)} of {len(rows)} guests {what}: {said}"))
+        causes = " ".join(dead) or failed[0]["msg"]
+        result |= _failure_fields(TaskFailed(f"{len(failed)} of {len(rows)} guests {what}: {causes}"))
     return result

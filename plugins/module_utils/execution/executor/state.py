@@ -128,7 +128,7 @@ class RunState:
         """Update the state from one event of the journal."""
         match row["event"]:
             case "begin":
-                self._begin(row)
+                self._apply_begin(row)
             case "add":
                 self._apply_add(row)
             case "resume":
@@ -144,9 +144,11 @@ class RunState:
             case "recorded":
                 self.id = str(row["id"])
 
-    def _begin(self, row: Mapping[str, Any]) -> None:
+    def _apply_begin(self, row: Mapping[str, Any]) -> None:
         self.plan = parse_plan(row["plan"])
-        self.step, self.id, self.options = int(row["step"]), str(row.get("id", "")), dict(row["options"])
+        self.step = int(row["step"])
+        self.id = str(row.get("id", ""))
+        self.options = dict(row["options"])
         self.nodes = tuple(str(row["node"]).replace(",", " ").split())
         if (step := self.current_step) is not None:
             self._add_entries(self.plan.moves_of(step))

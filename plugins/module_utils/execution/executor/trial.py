@@ -44,7 +44,7 @@ class QemuTrial:
         facts = self.view.cached_state().facts(node)
         return facts.packages.get(QEMU_PACKAGE, "") if facts is not None else ""
 
-    def untried(self, entry: DrainMove, target: str) -> str:
+    def untried_version(self, entry: DrainMove, target: str) -> str:
         """Return the version of QEMU that this move would be the first to try; empty if there is none."""
         version = self.version_of(target)
         if entry.move.mode is not Mode.ONLINE or version in self.passed or version in self.earlier.versions:
@@ -55,7 +55,7 @@ class QemuTrial:
 
     def awaited(self, entry: DrainMove, target: str) -> DrainMove | None:
         """Return the first live move to a new QEMU whose outcome this move has to wait for, or None."""
-        version = self.untried(entry, target)
+        version = self.untried_version(entry, target)
         if not version:
             return None
         for other in self._trials(version):
@@ -65,7 +65,9 @@ class QemuTrial:
 
     def due(self) -> list[DrainMove]:
         """Return the trial moves whose VM has run for long enough, unless a new check shows otherwise."""
-        arrived = [entry for entry in self.state.arrived if not entry.harm and self.untried(entry, entry.target)]
+        arrived = [
+            entry for entry in self.state.arrived if not entry.harm and self.untried_version(entry, entry.target)
+        ]
         return [entry for entry in arrived if self._has_survived(entry)]
 
     def note_passed(self, entry: DrainMove) -> None:
@@ -75,7 +77,7 @@ class QemuTrial:
     def _trials(self, version: str) -> list[DrainMove]:
         """Return the running and arrived moves that try this version and have done no harm."""
         started = [entry for entry in self.state.entries.values() if entry.stage == MOVING or entry.arrived]
-        return [entry for entry in started if not entry.harm and self.untried(entry, entry.target) == version]
+        return [entry for entry in started if not entry.harm and self.untried_version(entry, entry.target) == version]
 
     def _has_survived(self, entry: DrainMove) -> bool:
         """Return whether the survival time has passed since the move was first seen as arrived."""

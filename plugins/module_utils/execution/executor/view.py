@@ -19,7 +19,6 @@ from ...planning.placement.policy import Policy
 from ...work.record import Records
 from ..locate import read_resources
 from ..move.prepare import MoveContext
-from ..move.request import MoveRequest
 from ..node.cordon import FRESH_S
 from ..selector import Selector
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
@@ -100,11 +99,12 @@ class ClusterView:
     def current_nodes(self) -> tuple[Node, ...]:
         """Return the nodes with their cordons as they are now."""
         records = self.records.all(FRESH_S)
-        emptied = [
-            work for work in summarize_unfinished_work(records) if work.emptied and work.updated > self.planned_at > 0
-        ]
-        emptied = [work for work in emptied if work.subject not in self.planned_nodes]
-        return with_cordons(self.seen().nodes, {work.subject: work.kind for work in emptied} | cordoned_nodes(records))
+        emptied_since_plan = {}
+        for work in summarize_unfinished_work(records):
+            is_newer_than_plan = work.updated > self.planned_at > 0
+            if work.emptied and is_newer_than_plan and work.subject not in self.planned_nodes:
+                emptied_since_plan[work.subject] = work.kind
+        return with_cordons(self.seen().nodes, emptied_since_plan | cordoned_nodes(records))
 
     def around(self, arriving: Mapping[int, str], following: Mapping[int, str], others: MovesInFlight) -> MoveContext:
         """Return the context in which :func:`decide_move` judges a move.
@@ -116,17 +116,6 @@ class ClusterView:
         return MoveContext(
             state, seen=seen, arriving=arriving, judge=self.policy.judge, following=following, others=others
         )
-
-    def request(self, base: MoveRequest, guest: Guest, targets: tuple[str, ...]) -> MoveRequest:
-        """Return the request for a guest. Options that the HA manager ignores are left out."""
-        plain = replace(base, guest=str(guest.vmid), targets=targets)
-        if base.with_conntrack_state:
-            plain = replace(plain, with_conntrack_state=None, conntrack_if_supported=True)
-        if guest.type == "qemu":
-            plain = replace(plain, restart_timeout=None)
-        if not guest.managed:
-            return plain
-        return replace(plain, storage_map={}, bwlimit=None, restart_timeout=None, with_local_disks=True)
 
     def targets_by_free_memory(self, source: str) -> list[str]:
         """Return the other nodes that may take guests, those with the most free memory first."""

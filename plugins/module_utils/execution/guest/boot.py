@@ -112,8 +112,12 @@ class Boot:
         if not empty and self.inside is None:
             seen += ", with disk reads" if reads is not None else ", with unknown disk activity"
         if provable and not empty:
-            missing = "its services have not started" if self.inside else "the guest agent does not answer"
-            problem = f"{f'{self.proof} did not succeed' if self.proof else missing}, {seen}"
+            if self.proof:
+                problem = f"{self.proof} did not succeed, {seen}"
+            elif self.inside:
+                problem = f"its services have not started, {seen}"
+            else:
+                problem = f"the guest agent does not answer, {seen}"
         return BootResult(state="started", proof=seen, problem=problem, read=reads)
 
     def _has_other_init(self) -> bool:
@@ -137,16 +141,18 @@ class Boot:
             return None
         what = f"port {self.proof} is open" if self.proof.isdigit() else f"{self.proof} succeeded"
         if self.inside is not None:
-            for command in [_proof_command(self.proof)] if self.proof else SERVICES:
+            commands = [_proof_command(self.proof)] if self.proof else SERVICES
+            for command in commands:
                 with ignoring(MobilityError):
                     self.inside(command)
                     return what if self.proof else "its services have started"
             return None
         try:
             if not self.proof:
-                if self.agent:
-                    session.post(f"{self.path}/agent/ping")
-                return "the guest agent answers" if self.agent else None
+                if not self.agent:
+                    return None
+                session.post(f"{self.path}/agent/ping")
+                return "the guest agent answers"
             words = ["sh", "-c", _proof_command(self.proof)]
             if self.windows:
                 words = ["powershell", "-Command", _proof_command(self.proof, windows=True)]

@@ -64,11 +64,11 @@ def take_closing_look(session: Session, starts: Collection[GuestStart], emptied:
         time = read.cluster_time(session, None)
         seen_at = None if time is None else time - round(clock.monotonic() - listed_at)
         asked = {node.name for node in seen.nodes if node.status != "offline" and silent[node.name] < _ATTEMPTS}
-        own = _read_statuses_from_nodes(
+        current = _read_statuses_from_nodes(
             session, seen, lambda guest: guest.vmid in vmids or guest.node in emptied, asked
         )
-        unread = asked & {guest.node for guest in own.values() if guest.condition is Condition.UNKNOWN}
-        starting = any(_will_be_started(start, own.get(start.guest.vmid)) for start in starts)
+        unread = asked & {guest.node for guest in current.values() if guest.condition is Condition.UNKNOWN}
+        starting = any(_will_be_started(start, current.get(start.guest.vmid)) for start in starts)
         is_final = not starting and clock.monotonic() - listed_at < _SLOW_S
         if not unread and (is_final or clock.monotonic() - began > _PATIENCE_S):
             break
@@ -76,19 +76,19 @@ def take_closing_look(session: Session, starts: Collection[GuestStart], emptied:
         clock.sleep(_AGAIN_S)
     users = {}
     for start in starts:
-        if start.ran and (guest := own.get(start.guest.vmid)):
+        if start.ran and (guest := current.get(start.guest.vmid)):
             with ignoring(ApiError):
                 users[guest.vmid] = halted_by(session, guest, asked & {guest.node, start.guest.node})
-    halted = (guest for guest in own.values() if guest.status in HALTED_IN_BACKUP)
+    halted = (guest for guest in current.values() if guest.status in HALTED_IN_BACKUP)
     in_backup, maybe_in_backup = halted_by_backups(session, halted, seen_at or 0)
-    guests = {guest.vmid: guest for guest in seen.guests} | own
+    guests = {guest.vmid: guest for guest in seen.guests} | current
     return ClosingLook(
         guests,
         users,
         seen_at,
         in_backup=in_backup,
         maybe_in_backup=maybe_in_backup,
-        restarted=_find_restarted(session, starts, own),
+        restarted=_find_restarted(session, starts, current),
     )
 
 

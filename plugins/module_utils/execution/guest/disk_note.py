@@ -4,27 +4,29 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
-from typing import Any
+from collections.abc import Iterable, Iterator
 
-from ...api import read, tasks
+from ...api import read
 from ...api.errors import ApiError, MobilityError
 from ...api.session import Session
+from ...api.task_list import (
+    STARTS,
+    ListedTask,
+    TaskList,
+    guest_history,
+)
 from ...model.cluster import Guest, Resources
 from ...model.ignoring import ignoring
 from ...model.notes import NoteKind
 from ...model.record import REMINDER, RecordedGuest, WorkRecord
 from ...work.record import Lease, Records
 
-STOP_TASKS = frozenset({"vzshutdown", "qmshutdown", "hashutdown", "hastop"})
+SHUTDOWNS = ("vzshutdown", "qmshutdown", "hashutdown", "hastop")
 """Tasks of a shutdown. This collection never stops a guest the hard way."""
-KEPT = 2000
-"""Tasks that a node remembers, at most."""
 LATELY = 900
 """Seconds after a stop in which a move shows what the stop was for."""
 _SKEW_S = 60
 """The note has the time of the API host, and a task that of its node."""
-_STARTS = ("vzstart", "qmstart")
 
 
 def note_shutdown(session: Session, guest: Guest) -> list[str]:
@@ -98,23 +100,19 @@ def _is_off_since(session: Session, guest: Guest, node: str, noted_at: int) -> b
     """Return whether a guest is off because of the noted shutdown, and was not started since."""
     if read.is_running(session, guest):
         return False
-    rows = tasks.list_tasks(session, guest.node, vmid=guest.vmid, limit=KEPT)
+    history = guest_history(session, guest.vmid, guest.node)
     if guest.node != node:
         with ignoring(ApiError):
-            rows += tasks.list_tasks(session, node, vmid=guest.vmid, limit=KEPT)
-    since = [row for row in rows if int(row["starttime"]) >= noted_at - _SKEW_S and _has_effect(row)]
-    if any(row["type"] in _STARTS and int(row["starttime"]) >= noted_at for row in since):
+            history = TaskList(history + guest_history(session, guest.vmid, node))
+    if history.of_type(*STARTS).since(noted_at).not_failed():
         return False
     if guest.node != node:
         # HA, drains and returns move stopped guests too. The node with the task of the shutdown may be off.
         return True
-    return any(row["type"] in STOP_TASKS and int(row["starttime"]) <= noted_at + LATELY for row in since)
+    shutdowns = history.of_type(*SHUTDOWNS).since(noted_at - _SKEW_S)
+    return any(_has_turned_off(task) and task.start <= noted_at + LATELY for task in shutdowns)
 
 
-def _has_effect(row: Mapping[str, Any]) -> bool:
-    """Return whether a task has not failed, or is a shutdown that was killed.
-
-    A shutdown that has died with its node leaves the guest off too.
-    """
-    task = tasks.status_from_row(row)
-    return not task.bad or (row["type"] in STOP_TASKS and task.exitstatus == "unexpected status")
+def _has_turned_off(shutdown: ListedTask) -> bool:
+    """Return whether a shutdown has not failed, or has died with its node, which leaves the guest off too."""
+    return not shutdown.bad or shutdown.exitstatus == "unexpected status"

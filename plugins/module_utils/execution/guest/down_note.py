@@ -6,9 +6,14 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from ...api import read, tasks
+from ...api import read
 from ...api.errors import ApiError, MobilityError
 from ...api.session import Session
+from ...api.task_list import (
+    STARTS,
+    STOPS,
+    guest_history,
+)
 from ...model.cluster import Guest, Resources
 from ...model.condition import Condition
 from ...model.final_state import PAUSED_ON_REQUEST, GuestEnd
@@ -17,9 +22,8 @@ from ...model.notes import NoteKind
 from ...model.record import REMINDER, RecordedGuest, WorkRecord, merge_recorded_guests
 from ...work.record import Records
 from ..locate import read_resources
-from .halted import STARTS, STOPS
 
-_BY_HAND = STARTS | STOPS | {"qmresume"}
+_BY_HAND = (*STARTS, *STOPS, "qmresume")
 
 
 def note_failed_guests(records: Records, ends: Iterable[GuestEnd]) -> list[str]:
@@ -51,7 +55,6 @@ def _was_started(session: Session, guest: Guest, since: int) -> bool:
     """Return whether a guest runs, or was started, stopped or resumed since a Unix time."""
     if guest.condition is not Condition.UNKNOWN:
         with ignoring(ApiError):
-            rows = tasks.list_tasks(session, guest.node, vmid=guest.vmid)
-            starts = [row for row in rows if row["type"] in _BY_HAND and int(row["starttime"]) > since]
-            return any(tasks.status_from_row(row).good for row in starts) or read.is_running(session, guest)
+            by_hand = guest_history(session, guest.vmid, guest.node).of_type(*_BY_HAND).after(since).succeeded()
+            return bool(by_hand) or read.is_running(session, guest)
     return False

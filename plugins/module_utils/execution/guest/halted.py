@@ -9,20 +9,25 @@ from collections.abc import Iterable
 from ...api import tasks
 from ...api.errors import ApiError
 from ...api.session import Session
-from ...api.upid import Upid
+from ...api.task_list import (
+    BACKUP,
+    DELETIONS,
+    STARTS,
+    STOPS,
+    guest_history,
+    search_tasks,
+)
 from ...model.cluster import Guest
 from ...model.ignoring import log_ignored
 
-STARTS = frozenset({"qmstart", "vzstart"})
-STOPS = frozenset({"qmstop", "qmshutdown", "vzstop", "vzshutdown"})
 _HALTS_OF_VZDUMP = ("INFO: stopping virtual guest", "INFO: suspending guest")
-_TURN_OFF = STOPS | {"qmsuspend", "vzsuspend", "qmdestroy", "vzdestroy"}
-_BY_STATUS = {
+_TURN_OFF = (*STOPS, *DELETIONS, "qmsuspend", "vzsuspend")
+_BY_STATUS: dict[str, tuple[tuple[str, ...], tuple[str, ...]]] = {
     "stopped": (_TURN_OFF, STARTS),
     # A backup gives such a process to a VM that is off.
     "prelaunch": (_TURN_OFF, STARTS),
     # The target of a migration starts a paused VM too.
-    "paused": (frozenset({"qmpause", "qmsuspend"}), STOPS | {"qmresume", "qmreboot"}),
+    "paused": (("qmpause", "qmsuspend"), (*STOPS, "qmresume", "qmreboot")),
 }
 """The tasks that lead to a status, and those that end it."""
 
@@ -36,12 +41,11 @@ def halted_by(session: Session, guest: Guest, nodes: Iterable[str]) -> str:
     if guest.status not in _BY_STATUS:
         return ""
     causes, ends = _BY_STATUS[guest.status]
-    rows = [row for node in sorted(nodes) for row in tasks.list_tasks(session, node, vmid=guest.vmid)]
-    for row in sorted(rows, key=lambda row: -int(row["starttime"])):
-        if row["type"] in ends:
+    for task in guest_history(session, guest.vmid, *sorted(nodes)).newest_first():
+        if task.type in ends:
             break
-        if row["type"] in causes and not tasks.status_from_row(row).bad:
-            return str(row.get("user") or "somebody")
+        if task.type in causes and not task.bad:
+            return task.user or "somebody"
     return ""
 
 
@@ -66,9 +70,9 @@ def halted_by_backups(session: Session, guests: Iterable[Guest], since: int) -> 
 
 def _backup_log_shows_halt(session: Session, guest: Guest, since: int) -> bool:
     """Return whether the log of a current backup says that it has stopped or suspended the guest."""
-    for row in tasks.list_tasks(session, guest.node):
-        if row["type"] == "vzdump" and int(row.get("endtime") or since) >= since:
-            log = "\n".join(tasks.TaskLog(Upid.parse(row["upid"])).read_on(session))
+    for backup in search_tasks(session.get, guest.node, task_type=BACKUP):
+        if backup.running or backup.end >= since:
+            log = "\n".join(tasks.TaskLog(backup.parsed_upid).read_on(session))
             from_its_turn = log.partition(f"Starting Backup of VM {guest.vmid} ")[2]
             its_turn = from_its_turn.partition("Starting Backup of VM ")[0]
             if any(line in its_turn for line in _HALTS_OF_VZDUMP):

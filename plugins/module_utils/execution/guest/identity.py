@@ -4,13 +4,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable
 from functools import partial
 from typing import Any
 
-from ...api import tasks
 from ...api.errors import ApiError
 from ...api.session import Session
+from ...api.task_list import (
+    CREATIONS,
+    DELETIONS,
+    RESTORES,
+    ListedTask,
+    TaskList,
+    cluster_tasks,
+    guest_history,
+    search_tasks,
+)
 from ...inputs.placement import identities_in, renamed_guests_in, with_verdicts
 from ...model.cluster import Node, Resources
 from ...model.guest_config import parse_guest_config
@@ -21,45 +30,37 @@ from ..rights import read_rights
 from ..snapshot.collect import FEW_GUESTS
 from ..snapshot.reader import Reader
 
-_DELETIONS = ("qmdestroy", "vzdestroy")
-_CREATIONS = ("qmcreate", "qmrestore", "vzcreate", "vzrestore")
-_RESTORES = frozenset({"qmrestore", "vzrestore"})
-_MOST = 5000
 _PART = "guest_configs"
 
 
 def read_deletions(session: Session, nodes: Iterable[Node]) -> dict[int, int]:
     """Return when each ID last lost its guest. Two requests a node. Of one that is off, only recent tasks are known."""
-    return _read_last_tasks(session, nodes, _DELETIONS)
+    return _read_last_tasks(session, nodes, DELETIONS)
 
 
 def read_restores(session: Session, nodes: Iterable[Node]) -> dict[int, int]:
     """Return when a backup was last restored to each ID."""
-    return _read_last_tasks(session, nodes, _RESTORES)
+    return _read_last_tasks(session, nodes, RESTORES)
 
 
 def _read_last_tasks(session: Session, nodes: Iterable[Node], kinds: Collection[str]) -> dict[int, int]:
     """Return the start of the last successful task of these types, by guest."""
-    rows: list[dict[str, Any]] = []
+    found: list[ListedTask] = []
 
-    def read(path: str, params: Mapping[str, Any]) -> None:
-        rows.extend(reader.get("tasks", path, params, probe=True) or ())
+    def read(node: str, kind: str) -> None:
+        get = partial(reader.get, "tasks", probe=True)
+        found.extend(search_tasks(get, node, task_type=kind, only_ended=True))
 
-    steps = []
-    for node in nodes:
-        if node.online:
-            path = f"/nodes/{node.name}/tasks"
-            steps += [partial(read, path, {"typefilter": kind, "limit": _MOST}) for kind in kinds]
+    online = [node.name for node in nodes if node.online]
     with Reader(session) as reader:
-        reader.each(steps)
+        reader.each([partial(read, node, kind) for node in online for kind in kinds])
     with ignoring(ApiError):
-        rows += session.get("/cluster/tasks") or ()
-    found: dict[int, int] = {}
-    for row in rows:
-        if row.get("type") in kinds and str(row.get("id")).isdecimal() and tasks.status_from_row(row).good:
-            vmid = int(row["id"])
-            found[vmid] = max(found.get(vmid, 0), int(row["starttime"]))
-    return found
+        found += cluster_tasks(session.get)
+    last_start: dict[int, int] = {}
+    for task in TaskList(found).of_type(*kinds).succeeded().newest_first():
+        if task.vmid is not None:
+            last_start.setdefault(task.vmid, task.start)
+    return last_start
 
 
 def read_occupants(
@@ -106,8 +107,7 @@ def _was_not_recreated(session: Session, seen: Resources, vmid: int, since: int)
         for node in seen.nodes:
             if not node.online or not rights.may(f"/nodes/{node.name}", "Sys.Audit"):
                 return False
-            rows = tasks.list_tasks(session, node.name, vmid=vmid, limit=_MOST)
-            if any(row["type"] in _CREATIONS and int(row["starttime"]) > since for row in rows):
+            if guest_history(session, vmid, node.name).of_type(*CREATIONS).after(since):
                 return False
     except ApiError as error:
         log_ignored(error)

@@ -7,22 +7,25 @@ That is enough to name a guest. It is only resumed or started by a note from bef
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
-from typing import Any
+from collections.abc import Iterable, Sequence
 
 from ...api import read, tasks
 from ...api.errors import ApiError
 from ...api.session import Session
+from ...api.task_list import (
+    STARTS,
+    ListedTask,
+    TaskList,
+    guest_history,
+    search_tasks,
+)
 from ...api.upid import Upid
 from ...model.cluster import Guest, Resources
 from ...model.condition import guest_status
 from ...model.ignoring import ignoring
-from .halted import STARTS
 
 _FAILED_MOST = 200
-_ON_PURPOSE = frozenset(
-    {"qmpause", "qmsuspend", "qmresume", "vzstart", "vzshutdown", "vzstop", "vzcreate", "vzrestore"}
-)
+_ON_PURPOSE = ("qmpause", "qmsuspend", "qmresume", "vzstart", "vzshutdown", "vzstop", "vzcreate", "vzrestore")
 
 
 def paused_by_moves(session: Session, seen: Resources, guests: Iterable[Guest]) -> list[Guest]:
@@ -46,33 +49,36 @@ def stopped_by_moves(session: Session, seen: Resources, guests: Iterable[Guest])
 
 def killed_by_moves(session: Session, seen: Resources, guests: Iterable[Guest]) -> list[Guest]:
     """Return the VMs that have died at the switch of a live move, and that nobody has started since."""
-    off = {guest.vmid: guest for guest in guests if guest.type == "qemu" and guest.status == "stopped"}
-    off = {vmid: guest for vmid, guest in off.items() if not guest.managed and not guest.template}
-    oldest_first = sorted(_failed_moves(session, seen, list(off.values())), key=lambda row: int(row["starttime"]))
-    last = {str(row.get("id")): row for row in oldest_first}
+    stopped_vms = [guest for guest in guests if guest.type == "qemu" and guest.status == "stopped"]
+    off = {guest.vmid: guest for guest in stopped_vms if not guest.managed and not guest.template}
+    oldest_first = sorted(_failed_moves(session, seen, list(off.values())), key=lambda move: move.start)
+    last_failed = {move.vmid: move for move in oldest_first}
     found = []
     for guest in off.values():
-        move = last.get(str(guest.vmid))
-        if move is None or move["node"] == guest.node:
+        move = last_failed.get(guest.vmid)
+        if move is None or move.node == guest.node:
             continue
         with ignoring(ApiError):
-            rows = tasks.list_tasks(session, guest.node, vmid=guest.vmid)
-            if any(row["type"] in STARTS and int(row["starttime"]) >= int(move["endtime"]) for row in rows):
+            if guest_history(session, guest.vmid, guest.node).of_type(*STARTS).since(move.end):
                 continue
-            if died_at_switch(tasks.TaskLog(Upid.parse(str(move["upid"]))).read_on(session), guest.vmid):
+            if died_at_switch(tasks.TaskLog(move.parsed_upid).read_on(session), guest.vmid):
                 found.append(guest)
     return found
 
 
-def _failed_moves(session: Session, seen: Resources, guests: Sequence[Guest]) -> list[Mapping[str, Any]]:
+def _failed_moves(session: Session, seen: Resources, guests: Sequence[Guest]) -> TaskList:
     """Return the failed tasks that have moved guests of this type. No request without guests."""
-    failed: list[Mapping[str, Any]] = []
+    if not guests:
+        return TaskList()
+    task_type = guests[0].task_type
+    failed: list[ListedTask] = []
     for node in seen.nodes:
-        if guests and node.online:
-            params = {"typefilter": guests[0].task_type, "errors": True, "limit": _FAILED_MOST}
+        if node.online:
             with ignoring(ApiError):
-                failed += session.get(f"/nodes/{node.name}/tasks", params) or ()
-    return failed
+                failed += search_tasks(
+                    session.get, node.name, task_type=task_type, only_failed=True, limit=_FAILED_MOST
+                )
+    return TaskList(failed)
 
 
 def _left_down_by_move(session: Session, seen: Resources, guests: Sequence[Guest]) -> list[Guest]:
@@ -85,26 +91,27 @@ def _left_down_by_move(session: Session, seen: Resources, guests: Sequence[Guest
     failed = _failed_moves(session, seen, guests)
     found = []
     for guest in guests:
-        moves = [Upid.parse(str(row["upid"])) for row in failed if str(row.get("id")) == str(guest.vmid)]
-        moves.sort(key=lambda move: move.start, reverse=True)
+        moves = failed.of_guest(guest.vmid).newest_first()
+        if not moves:
+            continue
         with ignoring(ApiError):
-            since = _last_user_action_time(session, seen, guest) if moves else 0
-            if any(_is_to_blame(session, guest, move) for move in moves if move.start >= since):
+            since = _last_user_action_time(session, seen, guest)
+            if any(_is_to_blame(session, guest, move.parsed_upid) for move in moves.since(since)):
                 found.append(guest)
     return found
 
 
 def _last_user_action_time(session: Session, seen: Resources, guest: Guest) -> int:
     """Return when a user has last paused, resumed, started or stopped the guest, on whichever node; 0 if never."""
-    rows = tasks.list_tasks(session, guest.node, vmid=guest.vmid)
-    for node in seen.nodes:
-        if node.online and node.name != guest.node:
-            with ignoring(ApiError):
-                rows = [*rows, *tasks.list_tasks(session, node.name, vmid=guest.vmid)]
-    # The start of a container on another node is part of a move.
-    acts = [row for row in rows if row["type"] in _ON_PURPOSE and tasks.status_from_row(row).good]
-    acts = [row for row in acts if guest.type == "qemu" or row["node"] == guest.node]
-    return max((int(row["starttime"]) for row in acts), default=0)
+    history = list(guest_history(session, guest.vmid, guest.node))
+    # The start of a container on another node is part of a move, so only VMs are looked for there.
+    if guest.type == "qemu":
+        for node in seen.nodes:
+            if node.online and node.name != guest.node:
+                with ignoring(ApiError):
+                    history += guest_history(session, guest.vmid, node.name)
+    actions = TaskList(history).of_type(*_ON_PURPOSE).succeeded()
+    return max((task.start for task in actions), default=0)
 
 
 def _is_to_blame(session: Session, guest: Guest, move: Upid) -> bool:

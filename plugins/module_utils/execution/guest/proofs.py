@@ -50,8 +50,11 @@ class Proofs:
     @classmethod
     def from_options(cls, options: Mapping[str, Any]) -> Proofs:
         timeout = options.get("boot_timeout")
-        usual, by_tag = options.get("proof") or "", options.get("proof_by_tag") or {}
-        return cls(usual, by_tag, timeout=NO_PROOFS.timeout if timeout is None else timeout)
+        return cls(
+            usual=options.get("proof") or "",
+            by_tag=options.get("proof_by_tag") or {},
+            timeout=NO_PROOFS.timeout if timeout is None else timeout,
+        )
 
     def for_tags(self, tags: Collection[str]) -> str:
         """Return the first proof of ``by_tag`` whose tag is among these, otherwise the usual one."""
@@ -171,7 +174,9 @@ NO_PROOFS = Proofs()
 
 def failed_before_warning(guests: Sequence[Guest]) -> str:
     """Return the warning about guests whose proof already failed before the work."""
+    labels = format_short_list([guest.label for guest in guests], 20)
+    they_count = singular_or_plural(guests, "it counts", "they count")
     return (
-        f"The proof already failed before the work for {format_short_list([guest.label for guest in guests], 20)}. That"
-        f" stops nothing, but {singular_or_plural(guests, 'it counts', 'they count')} as down for max_down."
+        f"The proof already failed before the work for {labels}. That stops nothing, but {they_count} as down for"
+        " max_down."
     )

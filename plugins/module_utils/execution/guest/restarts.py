@@ -12,13 +12,16 @@ from collections import Counter
 from collections.abc import Mapping
 from itertools import pairwise
 
-from ...api import tasks
 from ...api.session import Session
-from .halted import STOPS
+from ...api.task_list import (
+    BACKUP,
+    STOPS,
+    guest_history,
+    search_tasks,
+)
 
 _START = "qmstart"
-_ENDS_PROCESS = STOPS | {"qmreboot", "qmsuspend", "qmigrate", "qmrollback", "vzdump"}
-_MOST_STARTS = 5000
+_ENDS_PROCESS = (*STOPS, BACKUP, "qmreboot", "qmsuspend", "qmigrate", "qmrollback")
 
 
 def find_restarted_vms(session: Session, node: str, moved_at: Mapping[int, int]) -> set[int]:
@@ -27,16 +30,15 @@ def find_restarted_vms(session: Session, node: str, moved_at: Mapping[int, int])
     :param moved_at: for each VM, the Unix time at which its live move to the node began.
     :raises ApiError: the tasks of the node cannot be read.
     """
-    params = {"source": "all", "typefilter": _START, "since": min(moved_at.values()), "limit": _MOST_STARTS}
-    starts = Counter(str(row.get("id")) for row in session.get(f"/nodes/{node}/tasks", params) or ())
-    suspects = [vmid for vmid in moved_at if starts[str(vmid)] > 1]
+    starts = search_tasks(session.get, node, task_type=_START, since=min(moved_at.values()))
+    number_of_starts = Counter(task.vmid for task in starts)
+    suspects = [vmid for vmid in moved_at if number_of_starts[vmid] > 1]
     return {vmid for vmid in suspects if _was_started_twice(session, node, vmid, moved_at[vmid])}
 
 
 def _was_started_twice(session: Session, node: str, vmid: int, since: int) -> bool:
     """Return whether a VM has two starts since a Unix time, with no task in between that ends it."""
-    rows = [row for row in tasks.list_tasks(session, node, vmid=vmid) if int(row["starttime"]) >= since]
+    history = guest_history(session, vmid, node).of_type(_START, *_ENDS_PROCESS).since(since)
     # Within one second, a stop comes before the start that follows it.
-    rows.sort(key=lambda row: (int(row["starttime"]), row["type"] == _START))
-    events = [row["type"] for row in rows if row["type"] == _START or row["type"] in _ENDS_PROCESS]
-    return (_START, _START) in pairwise(events)
+    oldest_first = sorted(history, key=lambda task: (task.start, task.type == _START))
+    return (_START, _START) in pairwise(task.type for task in oldest_first)

@@ -23,7 +23,8 @@ QUEUED_S = 240.0
 def start_guest(cluster: ClusterSteps, path: str, *, ask: Callable[[], Any] | None = None, ha: bool = False) -> Steps:
     """Start a guest unless it runs, and wait until it does, on any node. Return whether it was asked to start.
 
-    :param ask: sends the request, and returns its task if there is one. :raises MobilityError: it does not run.
+    :param ask: sends the request, and returns its task if there is one.
+    :raises MobilityError: it does not run.
     """
     session = cluster.session
 

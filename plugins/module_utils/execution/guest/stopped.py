@@ -8,9 +8,12 @@ from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 from typing import Any
 
-from ...api import tasks
 from ...api.errors import ApiError, MaybeSent, PermissionDenied, TaskFailed
 from ...api.session import Session
+from ...api.task_list import (
+    STOPS,
+    newest_tasks,
+)
 from ...model.cluster import Guest
 from ...model.condition import guest_status
 from ...model.ignoring import ignoring, log_ignored
@@ -24,7 +27,7 @@ from ..locate import LIST_LAG_S, read_resources
 from ..rights import read_rights, require_privileges
 from .disk_note import remove_notes
 from .find import locate_with_status
-from .halted import STOPS, halted_by
+from .halted import halted_by
 from .proofs import NO_PROOFS, Proofs
 from .start import POLL, QUEUED_S, start_guest
 
@@ -116,13 +119,11 @@ def start_all(
                 failed[guest.vmid] = error.message
         return not group.items
 
-    wait(
-        poll_starts,
-        session.clock,
-        None,
-        1.0,
-        lambda: f"{format_short_list([guest.label for guest in group.items])} to start",
-    )
+    def describe_wait() -> str:
+        labels = [guest.label for guest in group.items]
+        return f"{format_short_list(labels)} to start"
+
+    wait(poll_starts, session.clock, None, 1.0, describe_wait)
     return failed
 
 
@@ -138,8 +139,7 @@ def _restart(cluster: ClusterSteps, guest: Guest, lease: Lease | None, proofs: P
         return session.post(f"{guest.path}/status/start")
 
     def is_stopping() -> bool:
-        rows = tasks.newest_tasks_of_guest(session, guest.node, guest.vmid)
-        return any(row["type"] in STOPS and tasks.status_from_row(row).running for row in rows)
+        return bool(newest_tasks(session, guest.node).of_guest(guest.vmid).of_type(*STOPS).running())
 
     # It may still run, but not for long.
     until = session.clock.monotonic() + QUEUED_S
@@ -147,7 +147,8 @@ def _restart(cluster: ClusterSteps, guest: Guest, lease: Lease | None, proofs: P
         if session.clock.monotonic() > until:
             raise TaskFailed("It is still being shut down.")
         yield POLL
-    if not (yield from start_guest(cluster, guest.path, ask=ask, ha=guest.managed)) and guest.managed:
+    was_asked = yield from start_guest(cluster, guest.path, ask=ask, ha=guest.managed)
+    if guest.managed and not was_asked:
         # The HA manager may have yet to act on the request to stop it.
         with ignoring(MaybeSent):
             yield from cluster.ask(ask)

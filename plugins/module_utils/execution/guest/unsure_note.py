@@ -40,7 +40,8 @@ def still_unsure(records: Iterable[WorkRecord], seen: Resources, now: int) -> It
     """Yield a finding for each noted guest that is still off, or not back on its node."""
     for note in NoteKind.GUESTS_UNSURE.among(records):
         away, stopped = _unsettled_debts(note, seen, now)
-        homes, off = {debt.vmid: debt.node for debt in away}, {debt.vmid for debt in stopped}
+        homes = {debt.vmid: debt.node for debt in away}
+        off = {debt.vmid for debt in stopped}
         for guest in filter(None, map(seen.guest, sorted(off | homes.keys()))):
             yield unsure_guest_finding(guest, off=guest.vmid in off, home=homes.get(guest.vmid, ""))
 

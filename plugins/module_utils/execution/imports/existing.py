@@ -9,10 +9,12 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
-from ...api import tasks
 from ...api.errors import NotFound
 from ...api.read import cluster_time
 from ...api.session import Session
+from ...api.task_list import (
+    guest_history,
+)
 from ...model.cluster import Guest
 from ...model.disk import VM_KEYS, DiskKind, parse_vm_disk
 from ...model.foreign_vm import ForeignVm, ImportNote, parse_import_note
@@ -101,7 +103,8 @@ class ImportedVms:
                     log_ignored(error)
                     row = None
                 if row is None:
-                    self.unread += [] if guest in self.unread else [guest]
+                    if guest not in self.unread:
+                        self.unread.append(guest)
                 elif row.get("lock") == "create":
                     self._creating[guest.vmid] = before.get(guest.vmid, self.session.clock.monotonic())
                 else:
@@ -127,17 +130,17 @@ def why_disks_may_be_outdated(
     session: Session, node: str, note: ImportNote, config: Mapping[str, Any], source: ForeignVm
 ) -> str | None:
     """Return why the disks of an incomplete VM may be of another time than its source; None if they are not."""
-    if note.live:
+    if note.live or note.vmid is None:
         return None
     if note.version not in ("", source.version):
         return "its source has changed since"
     if not 0 < len(copied_disks(config)) < len(source.disks) or (note.version and not source.on_esxi):
         return None
     # An ESXi host does not report when a disk was written. Only copies without a pause are known to match.
-    rows = [row for row in tasks.list_tasks(session, node, vmid=note.vmid) if row["type"] == "qmconfig"]
-    ended = max((int(row.get("endtime") or 0) for row in rows if tasks.status_from_row(row).good), default=0)
+    copies = guest_history(session, note.vmid, node).of_type("qmconfig")
+    ended = max((task.end for task in copies.succeeded()), default=0)
     now = cluster_time(session, None)
-    if any(tasks.status_from_row(row).running for row in rows) or (now is not None and now - ended <= _PAUSE_S):
+    if copies.running() or (now is not None and now - ended <= _PAUSE_S):
         return None
     return "its source may have changed since, and its disks would then be of different times"
 
@@ -153,6 +156,6 @@ def may_be_used(session: Session, node: str, vmid: int, own: Collection[str]) ->
         return True
     if not disks:
         return False
-    rows = tasks.list_tasks(session, node, vmid=vmid)
-    created = max((row["starttime"] for row in rows if row["type"] == "qmcreate"), default=0)
-    return not created or any(row["type"] == "qmstart" and row["starttime"] >= created for row in rows)
+    history = guest_history(session, vmid, node)
+    created = max((task.start for task in history.of_type("qmcreate")), default=0)
+    return not created or bool(history.of_type("qmstart").since(created))

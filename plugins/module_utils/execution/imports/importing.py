@@ -17,9 +17,12 @@ from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from ...api import tasks
 from ...api.errors import ApiError, Conflict, Locked, MaybeSent, MobilityError, NotFound, TaskFailed
 from ...api.progress import Progress
+from ...api.task_list import (
+    guest_history,
+    newest_tasks,
+)
 from ...checks.imports import RESTART, SPLIT
 from ...model.foreign_vm import ForeignVm, ImportNote, NewDisk, NewVm, parse_import_note
 from ...model.ignoring import ignoring, log_ignored
@@ -150,12 +153,13 @@ class VmImport:
             if not trusted:
                 trusted = True
                 # An older version did not note its own, and chose other keys.
-                own = _disk_keys(vm) | set(() if note.version or note.live else copied_disks(config))
-                if why := (
-                    yield from self.cluster.ask(
-                        why_disks_may_be_outdated, self.cluster.session, self.plan.node, note, config, source
-                    )
-                ):
+                own = _disk_keys(vm)
+                if not (note.version or note.live):
+                    own |= set(copied_disks(config))
+                why = yield from self.cluster.ask(
+                    why_disks_may_be_outdated, self.cluster.session, self.plan.node, note, config, source
+                )
+                if why:
                     yield from self._discard(why, own)
                     continue
                 if own - _disk_keys(vm):
@@ -180,7 +184,8 @@ class VmImport:
                 if not _OVERTAKEN.search(failure.message):
                     raise
                 # Tasks of other users may be invisible, so they cannot be waited for.
-                if (overtaken := overtaken + 1) > _OVERTAKEN_TRIES:
+                overtaken += 1
+                if overtaken > _OVERTAKEN_TRIES:
                     raise Conflict(f"Another run is importing it as {self.row['vmid']}. Wait for that run.") from None
                 yield POLL
 
@@ -219,7 +224,8 @@ class VmImport:
         """Return the VM that another run of this import has created, if there is one."""
         request = self.plan.request
         # A live import extracts its archive before the notes are written.
-        while not (yield from self.cluster.ask(self.imported.refresh, 3600 if request.live and source.archive else 60)):
+        patience_s = 3600 if request.live and source.archive else 60
+        while not (yield from self.cluster.ask(self.imported.refresh, patience_s)):
             if lock is not None:
                 yield from self.cluster.ask(lock.keep_alive)
             yield POLL
@@ -354,12 +360,12 @@ class VmImport:
     def _await_earlier_tasks(self) -> Steps:
         """Wait for what an earlier run has left running. Return whether there was something."""
         session, vmid = self.cluster.session, self.row["vmid"]
-        rows = yield from self.cluster.ask(tasks.newest_tasks_of_guest, session, self.plan.node, vmid)
-        running = [row for row in rows if row["type"] in _TASKS and tasks.status_from_row(row).running]
-        for row in running:
+        newest = yield from self.cluster.ask(newest_tasks, session, self.plan.node)
+        running = newest.of_guest(vmid).of_type(*_TASKS).running()
+        for task in running:
             # What is missing after a failure shows at the next look.
             with ignoring(TaskFailed):
-                yield from self._follow(str(row["upid"]))
+                yield from self._follow(task.upid)
         return bool(running)
 
     def _live_is_complete(self, vm: NewVm, config: Mapping[str, Any]) -> Steps:
@@ -367,8 +373,8 @@ class VmImport:
 
         :raises MobilityError: its lock prevents that, or it is unknown.
         """
-        rows = yield from self.cluster.ask(self._tasks)
-        ended = next((tasks.status_from_row(row) for row in rows if row["type"] == "qmcreate"), None)
+        history = yield from self.cluster.ask(guest_history, self.cluster.session, self.row["vmid"], self.plan.node)
+        ended = history.of_type("qmcreate").first()
         if ended is None:
             vmid = self.row["vmid"]
             raise Conflict(
@@ -385,9 +391,6 @@ class VmImport:
                 " if nothing on it is needed, and run this again."
             )
         return False
-
-    def _tasks(self) -> list[dict[str, Any]]:
-        return tasks.list_tasks(self.cluster.session, self.plan.node, vmid=self.row["vmid"])
 
     def _locked_error(self, why: str) -> Locked:
         """Return the error for a VM that a failed live import has left locked."""
@@ -421,7 +424,10 @@ class VmImport:
         )
         self.changed |= not running
         try:
-            result = yield from (boot.watch(session.clock.monotonic()) if running else boot.start())
+            if running:
+                result = yield from boot.watch(session.clock.monotonic())
+            else:
+                result = yield from boot.start()
         except (ApiError, TaskFailed) as failure:
             if not _OVERTAKEN.search(failure.message):
                 raise

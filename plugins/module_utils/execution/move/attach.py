@@ -12,6 +12,7 @@ from ...api import tasks
 from ...api.errors import MobilityError, TaskFailed, TransientError
 from ...api.progress import Progress
 from ...api.session import Session
+from ...api.task_list import TaskStatus
 from ...api.upid import Upid
 from ...inputs.guests import select_guests, single_guests
 from ...model.cluster import Guest
@@ -33,7 +34,7 @@ class TaskFollower:
     session: Session
     log: tasks.TaskLog
     progress: Progress = field(default_factory=Progress)
-    status: tasks.TaskStatus | None = None
+    status: TaskStatus | None = None
 
     @property
     def over(self) -> bool:

@@ -44,7 +44,9 @@ def find_exceeded_budget(
         return None
     containers = {item.vmid for item in guests if item.type == "lxc"}
     partners = {item.move.guest for item in entries if item.stage == ALONG and item.move.along == guest.vmid}
-    stopping = containers & (partners | ({guest.vmid} if guest.running else set()))
+    stopping = containers & partners
+    if guest.running and guest.vmid in containers:
+        stopping.add(guest.vmid)
     ours = {item.move.guest for item in entries if item.open and item.asked} - {guest.vmid}
     ours |= {item.move.guest for item in entries if item.stage == ALONG and item.move.along in ours}
     moving = containers & (ours | {item.vmid for item in guests if not shows_no_move(item)})
@@ -53,6 +55,7 @@ def find_exceeded_budget(
     for budget in budgets_of(guests, policy.max_down, policy.failing):
         # A VM with a proof may lose its service by a live move, so it counts from the start of that until it passes.
         at_risk = guest.running and proofs.of(guest) and budget.members.keys() & (moving - {guest.vmid})
-        if why := budget.excess(stopping | ({guest.vmid} if at_risk else set()), moving):
+        going_down = stopping | {guest.vmid} if at_risk else stopping
+        if why := budget.excess(going_down, moving):
             return BudgetExcess(why, budget.members.keys())
     return None

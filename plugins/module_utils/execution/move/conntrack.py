@@ -4,11 +4,12 @@
 
 from __future__ import annotations
 
-from ...api.errors import ApiError
+from ...api.errors import ApiError, Unsupported
 from ...api.session import Session
 from ...model.cluster import Guest
 from ...model.ignoring import log_ignored
 from ...model.move import MoveFacts
+from ...model.precondition import Precondition
 from ...model.release import parse_version
 from .request import MoveRequest
 
@@ -28,6 +29,34 @@ def should_move_conntrack(session: Session, request: MoveRequest, facts: MoveFac
     if not request.conntrack_if_supported and _firewall_is_off(session, facts.guest):
         return False
     return _target_supports_conntrack(session, facts)
+
+
+def require_support(session: Session, request: MoveRequest, guest: Guest, before: Precondition) -> None:
+    """Refuse to take the state of connections along from a node that is too old for it.
+
+    :raises Unsupported: the request asks for that.
+    """
+    if request.with_conntrack_state and not before.conntrack:
+        release = session.get(f"/nodes/{guest.node}/version").get("release")
+        raise Unsupported(
+            f"with_conntrack_state requires Proxmox VE 9.0, but {guest.node} runs {release}. Omit it, or upgrade"
+            f" {guest.node} first."
+        )
+
+
+def options_that_ha_passes_on(session: Session, request: MoveRequest, guest: Guest) -> list[str]:
+    """Return this option's name if it is set, and if the HA manager passes it on, as it does since 9.3."""
+    if not request.with_conntrack_state or guest.type != "qemu":
+        return []
+    for path in ("/version", f"/nodes/{guest.node}/version"):
+        if parse_version(session.get(path).get("version")) < (9, 3):
+            return []
+    return ["with_conntrack_state"]
+
+
+def needs_direct_ha_request(request: MoveRequest, facts: MoveFacts) -> bool:
+    """Return whether the move has to be requested from the HA manager itself, which alone passes the option on."""
+    return facts.managed and facts.live and bool(request.with_conntrack_state)
 
 
 def _firewall_is_off(session: Session, guest: Guest) -> bool:

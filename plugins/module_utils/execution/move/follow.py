@@ -55,7 +55,7 @@ class MoveFollower(MoveObserver):
             raise outcome.ha_refusal_error(self, self.refusal.upid.text, self.refusal.lines, self.exitstatus)
         if verdict.state is MoveState.FAILED:
             raise outcome.failed_move_error(self, verdict)
-        if self._limits_pause and self._exceeds_pause:
+        if self._enforces_max_pause and self._exceeds_max_pause:
             self._cancel_for_pause()
         if self._danger and verdict.state is MoveState.GOING:
             self._cancel_for_danger()
@@ -87,7 +87,7 @@ class MoveFollower(MoveObserver):
         self._danger = ""
 
     @property
-    def _limits_pause(self) -> bool:
+    def _enforces_max_pause(self) -> bool:
         """Whether memory is being sent, and the move would be cancelled for ``max_pause``."""
         moving = self.moving
         sending = self.progress.phase is Phase.MEMORY and not self.landed
@@ -95,7 +95,7 @@ class MoveFollower(MoveObserver):
         return self.cancels and bool(moving.max_pause_ms) and sending and not tried
 
     @property
-    def _exceeds_pause(self) -> bool:
+    def _exceeds_max_pause(self) -> bool:
         return (self.progress.allowed_pause_ms or 0) > self.moving.max_pause_ms
 
     def _cancel_for_pause(self) -> None:
@@ -120,7 +120,7 @@ class MoveFollower(MoveObserver):
         if self._proving is not None:
             return self._proving.pause()
         struggles = self.progress.allowed_pause_ms or self.progress.dirty_rate
-        if self._danger or (self._limits_pause and struggles):
+        if self._danger or (self._enforces_max_pause and struggles):
             # The allowed pause can double twice in two seconds.
             return CLOSELY
         if self.expected is None or self.moving.ha or self.moving.max_pause_ms:

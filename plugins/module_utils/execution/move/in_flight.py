@@ -10,11 +10,18 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
-from typing import Any
+from functools import partial
 
 from ...api import read
 from ...api.errors import ApiError, PermissionDenied
 from ...api.session import Session
+from ...api.task_list import (
+    DISK_MOVES,
+    HA_MOVE_REQUEST,
+    MIGRATIONS,
+    TaskList,
+    cluster_tasks,
+)
 from ...api.tasks import TaskLog
 from ...api.upid import Upid
 from ...model.cluster import Guest, Resources
@@ -24,7 +31,7 @@ from ...model.ha import MAY_START, MOVING
 from ...model.ignoring import ignoring
 from ...model.in_flight import UNKNOWN_PLACE, MoveInFlight, MovesInFlight
 from ...work.claims import Claim
-from .in_progress import DISK_TASKS, MOVE_TASKS, parse_copied_volume, read_target, was_running_before_move
+from .in_progress import parse_copied_volume, read_target, was_running_before_move
 
 JUST_NOW_S = 40
 """So long after a task, the list of guests may not show its effect yet, and HA may not have started the guest."""
@@ -52,27 +59,29 @@ class InFlightReader:
         guests = {guest.vmid: guest for guest in seen.guests if guest.condition is not Condition.STRANDED}
         offline = {node.name for node in seen.nodes if node.status == "offline"}
         guests = {vmid: guest for vmid, guest in guests.items() if vmid not in own and guest.node not in offline}
-        rows = self.session.get("/cluster/tasks", fresh=fresh) or ()
-        newest = max((_end_or_start_time(row) for row in rows), default=0)
-        rows = [row for row in rows if _task_vmid(row) in guests and row.get("node") not in offline]
-        moves = [row for row in rows if row.get("type") in MOVE_TASKS | DISK_TASKS]
-        recent = [row for row in rows if not row.get("endtime") or newest - _end_or_start_time(row) <= JUST_NOW_S]
-        self.ended |= {str(row["upid"]) for row in moves if row.get("endtime")}
+        listed = cluster_tasks(partial(self.session.get, fresh=fresh))
+        newest = max((task.end or task.start for task in listed), default=0)
+        relevant = TaskList(task for task in listed if task.vmid in guests and task.node not in offline)
+        moves = relevant.of_type(*MIGRATIONS, *DISK_MOVES)
+        recent = TaskList(task for task in relevant if task.running or newest - task.end <= JUST_NOW_S)
+        self.ended |= {task.upid for task in moves if not task.running}
 
         # Each source knows more than the one before it.
         found = {claim.vmid: claim for claim in self._claims_from_ha(guests, recent)}
-        for row in moves:
-            if not row.get("endtime"):
-                claim = self._claim_from_task(guests[_task_vmid(row)], Upid.parse(str(row["upid"])))
-                if claim.target or claim.vmid not in found:
-                    found[claim.vmid] = claim
+        for task in moves.running():
+            claim = self._claim_from_task(guests[int(task.id)], task.parsed_upid)
+            if claim.target or claim.vmid not in found:
+                found[claim.vmid] = claim
         for claim in claims:
             if claim.vmid in guests and guests[claim.vmid].name == claim.name:
                 found[claim.vmid] = claim
 
-        just_moved = {_task_vmid(row) for row in recent if row.get("type") in MOVE_TASKS | DISK_TASKS} - found.keys()
+        just_moved = {int(task.id) for task in recent.of_type(*MIGRATIONS, *DISK_MOVES)} - found.keys()
         landed = set()
-        for guest in (guests[vmid] for vmid in sorted(just_moved) if not guests[vmid].running):
+        for vmid in sorted(just_moved):
+            guest = guests[vmid]
+            if guest.running:
+                continue
             if self._is_known_to_run(guest):
                 landed.add(guest.vmid)
             elif guest.hastate in MAY_START:
@@ -81,9 +90,9 @@ class InFlightReader:
             tuple(self._with_disk_sizes(guests[vmid], found[vmid]) for vmid in found), frozenset(landed)
         )
 
-    def _claims_from_ha(self, guests: Mapping[int, Guest], recent: Iterable[Mapping[str, Any]]) -> Iterator[Claim]:
+    def _claims_from_ha(self, guests: Mapping[int, Guest], recent: TaskList) -> Iterator[Claim]:
         """Yield what the HA manager moves, and what it has been asked for since its last round."""
-        asked = {_task_vmid(row): row for row in reversed(list(recent)) if row.get("type") == "hamigrate"}
+        asked = {task.vmid: task for task in reversed(recent.of_type(HA_MOVE_REQUEST))}
         suspects = [guest for guest in guests.values() if guest.hastate in MOVING or guest.vmid in asked]
         if not suspects:
             return
@@ -91,7 +100,7 @@ class InFlightReader:
             status = read.ha_manager(self.session)
             for guest in suspects:
                 service, request = status.services.get(guest.sid), asked.get(guest.vmid)
-                unread = request is not None and _end_or_start_time(request) + HA_READS_S >= status.timestamp
+                unread = request is not None and (request.end or request.start) + HA_READS_S >= status.timestamp
                 if service is not None and (service.destination or unread):
                     ran = guest.running or was_running_before_move(self.session, guest, ())
                     yield _make_claim(guest, service.node, service.destination or UNKNOWN_PLACE, ran=ran)
@@ -105,7 +114,7 @@ class InFlightReader:
         # What cannot be read counts at its worst.
         with ignoring(ApiError):
             target = read_target(self.session, log)
-        if upid.type in DISK_TASKS:
+        if upid.type in DISK_MOVES:
             storages = {"": parse_copied_volume(log.lines[:20])[1]}
             claim = Claim(
                 guest.vmid, guest.name, upid.node, target=upid.node, ran=False, stops=False, storages=storages
@@ -140,11 +149,3 @@ class InFlightReader:
 
 def _make_claim(guest: Guest, source: str, target: str, *, ran: bool) -> Claim:
     return Claim(guest.vmid, guest.name, source, target=target, ran=ran, stops=ran and guest.type == "lxc")
-
-
-def _task_vmid(row: Mapping[str, Any]) -> int:
-    return int(row["id"]) if str(row.get("id")).isdigit() else 0
-
-
-def _end_or_start_time(row: Mapping[str, Any]) -> int:
-    return int(row.get("endtime") or row.get("starttime") or 0)

@@ -13,6 +13,13 @@ from ...api import read, tasks
 from ...api.errors import ApiError, Blocked, Locked, MobilityError
 from ...api.progress import Progress
 from ...api.session import Session
+from ...api.task_list import (
+    BACKUP,
+    MIGRATIONS,
+    cluster_tasks,
+    guest_history,
+    newest_tasks,
+)
 from ...api.upid import Upid
 from ...checks.ha import stuck_manager_finding
 from ...checks.locks import lock_remedy, stale_lock_remedy
@@ -21,13 +28,10 @@ from ...model.cluster import Guest
 from ...model.ha import MOVING, RECOVERING, HaStatus
 from ...model.ignoring import ignoring, log_ignored
 from ...model.move import default_move_mode
-from ...model.running import parse_running_task
 from ...work.engine import wait
 from ..locate import is_node_offline
 from .handle import MoveHandle
 
-MOVE_TASKS = {"qmigrate", "vzmigrate"}
-DISK_TASKS = frozenset({"qmmove", "move_volume"})
 _COPYING = re.compile(r"^copying volume '([^']+)' from current storage '[^']+' to target storage '([^']+)'")
 SHUTDOWN = 200.0
 """Seconds for which a container's log may say nothing but that it is being shut down: 180 s by default, and some."""
@@ -74,10 +78,9 @@ def move_tasks_on_other_nodes(session: Session, guest: Guest) -> Iterator[Upid]:
 
     After the switchover the configuration is on the target, while the task still runs on the source.
     """
-    for row in session.get("/cluster/tasks") or ():
-        ours = row.get("type") in MOVE_TASKS and str(row.get("id")) == str(guest.vmid) and not row.get("endtime")
-        if ours and row["node"] != guest.node and not is_node_offline(session, str(row["node"])):
-            yield Upid.parse(row["upid"])
+    for task in cluster_tasks(session.get).of_guest(guest.vmid).of_type(*MIGRATIONS).running():
+        if task.node != guest.node and not is_node_offline(session, task.node):
+            yield task.parsed_upid
 
 
 def may_be_moving(session: Session, guest: Guest) -> bool:
@@ -86,19 +89,18 @@ def may_be_moving(session: Session, guest: Guest) -> bool:
     The source that a move to another cluster keeps is locked for ever, so only a task tells it from a move.
     """
     try:
-        rows = tasks.list_tasks(session, guest.node, vmid=guest.vmid)
+        history = guest_history(session, guest.vmid, guest.node)
     except ApiError as error:
         log_ignored(error)
         return True
-    return any(row["type"] == guest.task_type and tasks.status_from_row(row).running for row in rows)
+    return bool(history.of_type(guest.task_type).running())
 
 
 def locked_error(session: Session, guest: Guest, lock: str) -> Locked:
     """Return the error for a guest with a lock. Its ``task`` is the one that holds the lock, if that is known."""
-    rows = []
+    holder = None
     with ignoring(ApiError):
-        rows = tasks.newest_tasks(session, guest.node) or []
-    holder = lock_holder(filter(None, map(parse_running_task, rows)), guest)
+        holder = lock_holder(newest_tasks(session, guest.node).as_running_tasks(), guest)
     return Locked(
         f"{guest.label} on {guest.node} is locked ({lock}): {lock_remedy(guest, lock, holder)}.",
         task=holder.upid if holder is not None else None,
@@ -113,11 +115,12 @@ def overtaken_by_backup(session: Session, moving: MoveHandle, error: MobilityErr
     refused = moving.task is None or "is locked (" in error.message
     if not refused or error.details.get("node") != moving.source:
         return False
-    rows = []
     with ignoring(ApiError):
-        rows = tasks.newest_tasks(session, moving.source) or []
-    backups = (row for row in rows if row["type"] == "vzdump" and str(row.get("id") or "") in ("", str(moving.vmid)))
-    return any(int(row.get("endtime") or moving.since) >= moving.since for row in backups)
+        for backup in newest_tasks(session, moving.source).of_type(BACKUP):
+            may_include_guest = not backup.id or backup.vmid == moving.vmid
+            if may_include_guest and (backup.running or backup.end >= moving.since):
+                return True
+    return False
 
 
 def find_move_in_tasks(
@@ -127,16 +130,14 @@ def find_move_in_tasks(
 
     A container that is shut down in order to move holds no lock yet, and any lock is shown late.
     """
-    rows = tasks.newest_tasks_of_guest(session, node or guest.node, guest.vmid)
-    known = frozenset(str(row["upid"]) for row in rows)
+    newest = newest_tasks(session, node or guest.node).of_guest(guest.vmid)
     moving = None
-    for row in rows:
-        if row.get("type") in MOVE_TASKS and row.get("status", "RUNNING") == "RUNNING":
-            moving = _move_from_task(session, guest, Upid.parse(str(row["upid"])))
-            if moving.target:
-                # Of two at once, one only waits for the other's lock and does not say where it would go (07a).
-                break
-    return known, moving
+    for task in newest.of_type(*MIGRATIONS).running():
+        moving = _move_from_task(session, guest, task.parsed_upid)
+        if moving.target:
+            # Of two at once, one only waits for the other's lock and does not say where it would go.
+            break
+    return frozenset(task.upid for task in newest), moving
 
 
 def _move_from_task(session: Session, guest: Guest, upid: Upid) -> MoveHandle:

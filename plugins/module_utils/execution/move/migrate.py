@@ -39,9 +39,9 @@ from .request import MoveRequest
 from .start import start_move
 from .sync import await_replication_idle, job_to_sync, not_synced_finding, sync_replica
 
-LONG = 86400.0
+LONGEST_SYNC_S = 86400.0
 """Seconds to wait for replication when there is no time limit."""
-SECOND = "can't lock file '/var/lock/pve-manager/pve-migrate-"
+LOCK_IS_TAKEN = "can't lock file '/var/lock/pve-manager/pve-migrate-"
 """Why a move fails that was asked for at the same time as another one, or as replication."""
 
 
@@ -70,7 +70,8 @@ def run(
         return _carry_out(session, request, decision, report=report, check=check, wait=wait, policy=policy)
     seen = read_resources(session)
     policy = resolve_placement(policy or Policy(), seen.guests, seen.nodes)
-    guest, warnings = find_guest(seen, request.guest), list[str]()
+    guest = find_guest(seen, request.guest)
+    warnings: list[str] = []
     with closing(Claims(session.clock, (node.name for node in seen.nodes))) as claims:
         if guest.node not in request.targets:
             request, policy, warnings = read_proofs(
@@ -174,7 +175,7 @@ def _start_and_follow(
     try:
         return result | follow_to_end(MoveFollower(session, moving), request.timeout, request.on_timeout, report)
     except TaskFailed as failure:
-        if SECOND not in failure.message:
+        if LOCK_IS_TAKEN not in failure.message:
             raise
         return run(session, request, report, policy=policy)
 
@@ -184,10 +185,9 @@ def follow_to_end(follower: MoveFollower, timeout: float, on_timeout: str, repor
 
     :raises MobilityError: it has failed, or its end was not seen.
     """
+    deadline = follower.moving.asked_at + timeout if timeout else None
     try:
-        if not poll_until_over(
-            follower, follower.session.clock, follower.moving.asked_at + timeout if timeout else None, report
-        ):
+        if not poll_until_over(follower, follower.session.clock, deadline, report):
             outcome.handle_timeout(follower, timeout, on_timeout == "cancel")
     except TransientError as silence:
         raise outcome.lost_contact_error(follower, silence) from None
@@ -200,7 +200,8 @@ def require_budgets(seen: Resources, policy: Policy, guest: Guest, mode: Mode) -
     :raises Blocked: a container may not be down for its move, or ``max_down`` names a tag that no guest has.
     """
     restarting = [guest.vmid] if mode is Mode.RESTART else []
-    for problem in budget_refusals(seen.guests, policy, [restarting]):
+    problem = next(iter(budget_refusals(seen.guests, policy, [restarting])), None)
+    if problem is not None:
         raise Blocked(f"{guest.label} was not moved. {problem}")
 
 
@@ -227,7 +228,7 @@ def _sync_replica(session: Session, request: MoveRequest, decision: MoveDecision
         return
     if facts.ha is None and facts.replication and request.sync_first is not False:
         moving.since = cluster_time(session, moving.source) or 0
-    deadline = session.clock.monotonic() + (request.timeout or LONG)
+    deadline = session.clock.monotonic() + (request.timeout or LONGEST_SYNC_S)
     job = job_to_sync(request, facts.guest, moving.target, facts.replication, moving.since)
     if job is not None:
         try:

@@ -11,6 +11,10 @@ from ...api import read, tasks
 from ...api.errors import ApiError, NodeUnreachable, NotFound, TaskFailed
 from ...api.progress import Phase, Progress
 from ...api.session import Session
+from ...api.task_list import (
+    TaskStatus,
+    newest_tasks,
+)
 from ...api.upid import Upid
 from ...model.final_state import PAUSED_ON_REQUEST
 from ...model.ha import MOVING, RECOVERING, HaStatus
@@ -188,7 +192,7 @@ class MoveObserver:
             seen.task = self._read_task(Upid.parse(moving.task))
             seen.hangs = seen.task.running and any(HANGS in line for line in self.lines[-3:])
 
-    def _read_guest_on_target(self, task: tasks.TaskStatus | None) -> GuestOnNode | None:
+    def _read_guest_on_target(self, task: TaskStatus | None) -> GuestOnNode | None:
         """Return the guest as its target reports it. A target that may be dead is only asked if the guest has left."""
         moving = self.moving
         if task is not None and task.bad and self.current(moving.source) is not None:
@@ -218,7 +222,7 @@ class MoveObserver:
                 return bool(find_restarted_vms(self.session, moving.target, {moving.vmid: began}))
         return False
 
-    def _was_halted_by_user(self, current: GuestOnNode, task: tasks.TaskStatus) -> bool:
+    def _was_halted_by_user(self, current: GuestOnNode, task: TaskStatus) -> bool:
         """Return whether a user, and not the move, has stopped or paused the guest."""
         moving = self.moving
         if task.good and current.status in PAUSED_ON_REQUEST:
@@ -266,16 +270,14 @@ class MoveObserver:
         :param cluster_time: Unix time in the cluster, about.
         """
         moving = self.moving
-        for row in tasks.newest_tasks_of_guest(self.session, moving.source, moving.vmid):
-            upid = Upid.parse(str(row["upid"]))
-            if upid.type != moving.guest.task_type or upid.start < moving.since:
-                continue
+        newest = newest_tasks(self.session, moving.source).of_guest(moving.vmid)
+        for task in newest.of_type(moving.guest.task_type).since(moving.since):
             # It is unknown when an adopted move started, so tasks of earlier moves must be left out.
-            if moving.since or int(row.get("endtime") or cluster_time) >= cluster_time - RECENT:
-                moving.task, moving.seen_moving = upid.text, True
+            if moving.since or task.running or task.end >= cluster_time - RECENT:
+                moving.task, moving.seen_moving = task.upid, True
                 return
 
-    def _read_task(self, upid: Upid) -> tasks.TaskStatus:
+    def _read_task(self, upid: Upid) -> TaskStatus:
         """Return the status of the task, and update the progress from its log.
 
         The status is read first, so that the log of an ended task is complete.
@@ -285,7 +287,7 @@ class MoveObserver:
         except NotFound as error:
             log_ignored(error)
             # The node was reinstalled or its logs were removed: what counts is where the guest is.
-            return tasks.TaskStatus(upid.text, False, "the node no longer has the task")
+            return TaskStatus(upid.text, False, "the node no longer has the task")
         if self._log is None or self._log.upid.text != upid.text:
             self._log = tasks.TaskLog(upid)
         now = self.session.clock.monotonic()

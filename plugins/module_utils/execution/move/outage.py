@@ -4,9 +4,11 @@
 
 from __future__ import annotations
 
-from ...api import tasks
 from ...api.errors import ApiError
 from ...api.session import Session
+from ...api.task_list import (
+    newest_tasks,
+)
 from ...api.upid import Upid
 from ...model.ignoring import ignoring
 from .handle import MoveHandle
@@ -23,10 +25,10 @@ def ha_outage_s(session: Session, moving: MoveHandle) -> float:
         return 0.0
     moved = Upid.parse(moving.task).start
     with ignoring(ApiError):
-        before = tasks.newest_tasks_of_guest(session, moving.source, moving.vmid)
-        after = tasks.newest_tasks_of_guest(session, moving.target, moving.vmid)
-        stops = [int(row["starttime"]) for row in before if row["type"] == "vzshutdown" and row["starttime"] <= moved]
-        starts = [row for row in after if row["type"] == "vzstart" and row["starttime"] >= moved]
-        if stops and starts:
-            return float(min(int(row.get("endtime") or row["starttime"]) for row in starts) - max(stops))
+        on_source = newest_tasks(session, moving.source).of_guest(moving.vmid)
+        on_target = newest_tasks(session, moving.target).of_guest(moving.vmid)
+        down_at = [task.start for task in on_source.of_type("vzshutdown") if task.start <= moved]
+        up_at = [task.end or task.start for task in on_target.of_type("vzstart").since(moved)]
+        if down_at and up_at:
+            return float(min(up_at) - max(down_at))
     return 0.0

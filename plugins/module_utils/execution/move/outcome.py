@@ -36,8 +36,11 @@ _WHY_OVERRULED = "perhaps for ha-auto-rebalance; the journal of pve-ha-crm on th
 def initial_result(decision: MoveDecision) -> dict[str, Any]:
     """Return the result before anything is done: also what check mode returns."""
     guest, moving, facts = decision.guest, decision.moving, decision.facts
+    lost = []
+    if facts is not None:
+        lost = serialize(lost_by_move(facts.state, guest, guest.node, decision.target))
     return {
-        "lost": serialize(lost_by_move(facts.state, guest, guest.node, decision.target)) if facts is not None else [],
+        "lost": lost,
         "changed": moving is not None,
         "guest": {"vmid": guest.vmid, "type": guest.type, "name": guest.name},
         "source": moving.source if moving is not None else guest.node,
@@ -49,7 +52,7 @@ def initial_result(decision: MoveDecision) -> dict[str, Any]:
         "mode": decision.mode,
         "moved": False,
         "adopted": moving is not None and moving.adopted,
-        "ha": moving.ha if moving is not None else False,
+        "ha": moving is not None and moving.ha,
         "task": moving.task if moving is not None else None,
         "duration_s": None,
         "downtime_ms": None,
@@ -229,9 +232,10 @@ def _explain_ha_override(follower: MoveObserver, node: str) -> str:
         rules = []
     # A rule about nodes says why; one about other resources may be the reason.
     found = [rule for rule in rules if rule.prefers(node, moving.target)] or rules
-    names = " and ".join(f"HA {'group' if rule.group else 'rule'} {rule.id}" for rule in found)
-    by = f"because of {names}" if names else f"({_WHY_OVERRULED})"
-    return f"the HA manager moved it {'back' if node == moving.source else 'on'} to {node} {by}"
+    names = [f"HA group {rule.id}" if rule.group else f"HA rule {rule.id}" for rule in found]
+    cause = f"because of {' and '.join(names)}" if names else f"({_WHY_OVERRULED})"
+    direction = "back" if node == moving.source else "on"
+    return f"the HA manager moved it {direction} to {node} {cause}"
 
 
 def _cancel_and_wait(follower: MoveObserver) -> str:
@@ -308,8 +312,8 @@ def _describe_leftovers(lock: str | None, left: MoveLeftovers) -> str:
         return "no lock and no leftover disk remain"
     held = f"a lock remains ({lock})" if lock else "no lock remains"
     if left.volumes:
-        said = f" (according to the log of the move, because {left.unseen})" if left.unseen else ""
-        return f"{held}; left behind: {', '.join(left.volumes)}{said}"
+        source = f" (according to the log of the move, because {left.unseen})" if left.unseen else ""
+        return f"{held}; left behind: {', '.join(left.volumes)}{source}"
     if not left.unseen:
         return f"{held}; no leftover disk"
     return f"{held}; could not check {left.node} for leftover disks ({left.unseen})"

@@ -23,7 +23,6 @@ from ...api.errors import (
     MobilityError,
     NodeUnreachable,
     NotImplementedByRelease,
-    Unsupported,
 )
 from ...api.session import Session
 from ...checks.condition import stranded_finding
@@ -38,7 +37,6 @@ from ...model.move import Mode, MoveFacts
 from ...model.precondition import Precondition, parse_precondition
 from ...model.quantity import and_more
 from ...model.recovery import dead_node_remedy
-from ...model.release import parse_version
 from ...model.replication import ReplicationJob
 from ...model.state import ClusterState
 from ...planning.placement.grade import TargetGrade, grade_by_findings
@@ -47,7 +45,7 @@ from ...planning.placement.options import Options
 from ..locate import find_guest, find_node, read_resources
 from ..selector import Selector
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
-from .conntrack import should_move_conntrack
+from . import conntrack
 from .handle import MoveHandle
 from .in_progress import (
     await_target,
@@ -210,7 +208,9 @@ def _decide(session: Session, request: MoveRequest, around: MoveContext, guest: 
     if guest.lock is not None:
         raise locked_error(session, guest, guest.lock)
     # The HA manager's own status shows what it has started, and its time distinguishes new tasks from old ones.
-    known, moving = (frozenset[str](), None) if guest.managed else find_move_in_tasks(session, guest)
+    known: frozenset[str] = frozenset()
+    if not guest.managed:
+        known, moving = find_move_in_tasks(session, guest)
     if moving is not None:
         return _adopt(session, request, guest, moving)
     decision = _choose_target(session, request, around, guest)
@@ -258,20 +258,20 @@ def _choose_target(session: Session, request: MoveRequest, around: MoveContext, 
         ha = None
     mode = _choose_mode(guest, request.mode, before.running)
     if ha is not None:
-        _refuse_options_ha_ignores(session, guest, request)
+        request.require_nothing_ignored_by_ha(guest, conntrack.options_that_ha_passes_on(session, request, guest))
         queued = find_ha_move(session, guest, ha)
         if queued is not None:
             return _adopt(session, request, guest, queued)
     else:
-        _refuse_unsupported_options(session, guest, request, before)
+        request.require_fitting_type(guest)
+        conntrack.require_support(session, request, guest, before)
     jobs = _read_replication_jobs(session, guest, before)
     rules = read.ha_rules(session) if ha is not None else ()
     state = around.state
-    if state is None:
-        skips = request.preflight == "skip"
-        state = (
-            ClusterState() if skips else _snapshot_with_dependents(session, around.seen, guest, request.targets, before)
-        )
+    if state is None and request.preflight == "skip":
+        state = ClusterState()
+    elif state is None:
+        state = _snapshot_with_dependents(session, around.seen, guest, request.targets, before)
     check_storages(state, request.storage_map)
     state = around.others.counted_in(state)
     judged: list[tuple[MoveFacts, list[Finding]]] = []
@@ -309,8 +309,8 @@ def _choose_target(session: Session, request: MoveRequest, around: MoveContext, 
     moving = MoveHandle.of(guest, facts.target.name, mode=mode, was_running=before.running, ha=facts.managed)
     moving.since = ha.timestamp if ha is not None else 0
     moving.storage_map = dict(request.storage_map)
-    moving.conntrack = should_move_conntrack(session, request, facts)
-    moving.ha_direct = facts.managed and facts.live and bool(request.with_conntrack_state)
+    moving.conntrack = conntrack.should_move_conntrack(session, request, facts)
+    moving.ha_direct = conntrack.needs_direct_ha_request(request, facts)
     return MoveDecision(
         guest=guest, target=moving.target, mode=mode.value, moving=moving, facts=facts, findings=findings
     )
@@ -359,48 +359,14 @@ def _choose_mode(guest: Guest, wanted: str, running: bool) -> Mode:
     """
     mode = find_mode(guest, wanted, running)
     if mode is Mode.OFFLINE and running:
-        paused = guest.condition is Condition.PAUSED
+        state, remedy = "is running", "shut it down first"
+        if guest.condition is Condition.PAUSED:
+            state, remedy = "is paused", "resume it and shut it down first"
+        other_mode = "online" if guest.type == "qemu" else "restart"
         raise Invalid(
-            f"{guest.label} {'is paused' if paused else 'is running'} on {guest.node}, and mode is offline:"
-            f" {'resume it and ' if paused else ''}shut it down first, or use mode"
-            f" {'online' if guest.type == 'qemu' else 'restart'}."
+            f"{guest.label} {state} on {guest.node}, and mode is offline: {remedy}, or use mode {other_mode}."
         )
     return mode
-
-
-def _refuse_options_ha_ignores(session: Session, guest: Guest, request: MoveRequest) -> None:
-    if request.with_conntrack_state and guest.type == "qemu":
-        paths = ("/version", f"/nodes/{guest.node}/version")
-        if all(parse_version(session.get(path).get("version")) >= (9, 3) for path in paths):
-            request = replace(request, with_conntrack_state=None)
-    dropped = request.dropped_by_ha
-    if dropped:
-        raise Unsupported(
-            f"{guest.label} is under HA, and the HA manager ignores {', '.join(dropped)}: omit"
-            f" {'it' if len(dropped) == 1 else 'them'}, or let HA ignore the guest during the move"
-            f" (ha-manager set {guest.sid} --state ignored).",
-            options=dropped,
-        )
-
-
-def _refuse_unsupported_options(session: Session, guest: Guest, request: MoveRequest, before: Precondition) -> None:
-    """Refuse options that this kind of guest, or the release of its node, does not have."""
-    if guest.type == "lxc":
-        for name, given in (
-            ("migration_type", request.migration_type),
-            ("migration_network", request.migration_network),
-            ("with_conntrack_state", request.with_conntrack_state),
-        ):
-            if given:
-                raise Unsupported(f"{guest.label} is a container, but {name} is only for VMs.")
-    elif request.restart_timeout is not None:
-        raise Unsupported(f"{guest.label} is a VM, but restart_timeout is only for containers.")
-    elif request.with_conntrack_state and not before.conntrack:
-        release = session.get(f"/nodes/{guest.node}/version").get("release")
-        raise Unsupported(
-            f"with_conntrack_state requires Proxmox VE 9.0, but {guest.node} runs {release}. Omit it, or upgrade"
-            f" {guest.node} first."
-        )
 
 
 def _read_replication_jobs(session: Session, guest: Guest, before: Precondition) -> tuple[ReplicationJob, ...]:

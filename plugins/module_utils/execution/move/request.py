@@ -5,24 +5,68 @@
 from __future__ import annotations
 
 import ipaddress
-from collections.abc import Mapping
-from dataclasses import dataclass, field
+from collections.abc import Container, Mapping
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from ...api.connection import Connection
 from ...api.errors import Invalid, Unsupported
 from ...checks.judge import move_kinds
+from ...model.cluster import Guest
 from ...planning.placement.options import storage_map
 from ..common_options import build_request, check_minimum, parse_accept, unique_names
 from ..guest.proofs import Proofs
 
 
 @dataclass(frozen=True, slots=True)
-class MoveRequest:
-    """The options of ``migrate``; units as in the module's documentation.
+class Restriction:
+    """Says that an option does not work for every guest.
 
-    ``storage_map``: source → target storage, key ``""`` for the default. ``timeout`` and ``max_pause`` in
-    seconds, 0 for none. ``conntrack_if_supported``: what ``with_conntrack_state: true`` means for many guests.
+    A move of one guest refuses an option that does not work for it. A move of many leaves it out for that guest.
+
+    :ivar option: as users write it.
+    :ivar request_field: the field of :class:`MoveRequest`, if it has another name.
+    :ivar only_for: ``qemu`` or ``lxc``, if only one type of guest has the option.
+    :ivar ignored_by_ha: the HA manager does not pass it on to the move.
+    :ivar essential: a move of many refuses it too, because it is not safe to do without it.
+    """
+
+    option: str
+    request_field: str = ""
+    only_for: str = ""
+    ignored_by_ha: bool = True
+    essential: bool = False
+
+    @property
+    def field_name(self) -> str:
+        return self.request_field or self.option
+
+    def fits_type(self, guest: Guest) -> bool:
+        return self.only_for in ("", guest.type)
+
+    def works_for(self, guest: Guest) -> bool:
+        return self.fits_type(guest) and not (self.ignored_by_ha and guest.managed)
+
+
+RESTRICTIONS = (
+    Restriction("target_storage", request_field="storage_map"),
+    Restriction("bwlimit"),
+    Restriction("migration_type", only_for="qemu", essential=True),
+    Restriction("migration_network", only_for="qemu", essential=True),
+    Restriction("with_conntrack_state", only_for="qemu"),
+    Restriction("restart_timeout", only_for="lxc"),
+    Restriction("with_local_disks"),
+)
+
+
+@dataclass(frozen=True, slots=True)
+class MoveRequest:
+    """The options of ``migrate``, with the units of the module's documentation.
+
+    :ivar storage_map: the target storage for each source storage; the key ``""`` has the default.
+    :ivar conntrack_if_supported: what ``with_conntrack_state: true`` means for many guests.
+    :ivar timeout: seconds, or 0 for none.
+    :ivar max_pause: seconds, or 0 for none.
     """
 
     guest: str
@@ -46,18 +90,59 @@ class MoveRequest:
     proofs: Proofs = field(default_factory=Proofs)
 
     @property
-    def dropped_by_ha(self) -> list[str]:
-        """Options given that the HA manager would silently ignore."""
-        given = {
-            "target_storage": bool(self.storage_map),
-            "bwlimit": self.bwlimit is not None,
-            "migration_type": self.migration_type is not None,
-            "migration_network": self.migration_network is not None,
-            "with_conntrack_state": bool(self.with_conntrack_state),
-            "restart_timeout": self.restart_timeout is not None,
-            "with_local_disks": not self.with_local_disks,
+    def restricted_options(self) -> list[Restriction]:
+        """The restrictions of those options that ask for something else than the default."""
+        found = []
+        for restriction in RESTRICTIONS:
+            value = getattr(self, restriction.field_name)
+            default = getattr(_DEFAULTS, restriction.field_name)
+            switched_off = default is None and value is False
+            if value != default and not switched_off:
+                found.append(restriction)
+        return found
+
+    def for_one_of_many(self, guest: Guest, targets: tuple[str, ...]) -> MoveRequest:
+        """Return the request for one guest of a batch, without the options that do not work for it."""
+        request = replace(self, guest=str(guest.vmid), targets=targets)
+        if self.with_conntrack_state:
+            request = replace(request, with_conntrack_state=None, conntrack_if_supported=True)
+        left_out = {
+            restriction.field_name: getattr(_DEFAULTS, restriction.field_name)
+            for restriction in request.restricted_options
+            if not restriction.works_for(guest) and not restriction.essential
         }
-        return [name for name, used in given.items() if used]
+        return replace(request, **left_out)
+
+    def require_fitting_type(self, guest: Guest) -> None:
+        """Refuse an option that only the other type of guest has.
+
+        :raises Unsupported: there is one.
+        """
+        for restriction in self.restricted_options:
+            if restriction.fits_type(guest):
+                continue
+            if guest.type == "lxc":
+                raise Unsupported(f"{guest.label} is a container, but {restriction.option} is only for VMs.")
+            raise Unsupported(f"{guest.label} is a VM, but {restriction.option} is only for containers.")
+
+    def require_nothing_ignored_by_ha(self, guest: Guest, passed_on: Container[str] = ()) -> None:
+        """Refuse options that the HA manager would ignore without a word.
+
+        :param passed_on: options that the HA manager of this cluster is new enough to pass on.
+        :raises Unsupported: there are some.
+        """
+        given = [restriction.option for restriction in self.restricted_options if restriction.ignored_by_ha]
+        ignored = [option for option in given if option not in passed_on]
+        if ignored:
+            them = "it" if len(ignored) == 1 else "them"
+            raise Unsupported(
+                f"{guest.label} is under HA, and the HA manager ignores {', '.join(ignored)}: omit {them}, or let HA"
+                f" ignore the guest during the move (ha-manager set {guest.sid} --state ignored).",
+                options=ignored,
+            )
+
+
+_DEFAULTS = MoveRequest(guest="", targets=())
 
 
 def from_options(options: Mapping[str, Any], connection: Connection) -> MoveRequest:

@@ -7,9 +7,13 @@ from __future__ import annotations
 from collections.abc import Container
 from typing import Any
 
-from ...api import read, tasks
+from ...api import read
 from ...api.errors import ApiError, Lost, MaybeSent
 from ...api.session import Session
+from ...api.task_list import (
+    HA_MOVE_REQUEST,
+    newest_tasks,
+)
 from ...api.upid import Upid
 from ...checks.nodes import CORDONED, STOPPING
 from ...model.cluster import Guest
@@ -46,10 +50,10 @@ def start_move(session: Session, request: MoveRequest, moving: MoveHandle, known
     try:
         upid = Upid.parse(str(session.post(path, params)))
     except MaybeSent as doubt:
-        types = {"hamigrate", moving.guest.task_type}
+        types = {HA_MOVE_REQUEST, moving.guest.task_type}
         upid = find_started_task(session, moving.guest, doubt, types=types, known=known, since=moving.since)
     moving.since = upid.start
-    if upid.type == "hamigrate":
+    if upid.type == HA_MOVE_REQUEST:
         moving.ha, moving.request_task = True, upid.text
     else:
         moving.task = upid.text
@@ -101,8 +105,8 @@ def find_started_task(
     """
 
     def find_new_task() -> Upid | None:
-        for row in tasks.newest_tasks_of_guest(session, guest.node, guest.vmid):
-            upid = Upid.parse(str(row["upid"]))
+        for task in newest_tasks(session, guest.node).of_guest(guest.vmid):
+            upid = task.parsed_upid
             new = upid.text not in known and upid.start >= since
             if upid.type in types and new and is_own_task(session, upid):
                 return upid

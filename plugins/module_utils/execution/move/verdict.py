@@ -11,7 +11,7 @@ from __future__ import annotations
 import enum
 from dataclasses import dataclass
 
-from ...api import tasks
+from ...api.task_list import TaskStatus
 from ...checks.ha import ERROR, stuck_remedy
 from ...model.condition import Condition, guest_condition
 from ...model.final_state import STOPPED_IN_HA
@@ -40,10 +40,9 @@ HA_RECOVERY = 600.0
 class GuestOnNode:
     """The status of the guest as one node reports it.
 
-    ``status/current`` of the guest on one node; None in :class:`Observation` when the node does not have it.
-
-    ``status`` as :func:`guest_status` gives it. ``by_user``: it had arrived, and was stopped or paused since.
-    ``restarted``: its QEMU has died since the live move began, and HA has started another one.
+    :ivar status: as :func:`guest_status` gives it.
+    :ivar by_user: the guest had arrived, and a user has stopped or paused it since.
+    :ivar restarted: its QEMU has died since the live move began, and HA has started another one.
     """
 
     node: str
@@ -68,7 +67,7 @@ class Observation:
     """
 
     now: float
-    task: tasks.TaskStatus | None = None
+    task: TaskStatus | None = None
     target: GuestOnNode | None = None
     ha: HaStatus | None = None
     hangs: bool = False

@@ -4,8 +4,13 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 from ...api.errors import ApiError, Blocked
 from ...api.session import Session
+from ...api.task_list import (
+    cluster_tasks,
+)
 from ...checks.nodes import STOP_ALL, cordoned_finding, shutting_down_finding
 from ...model.ignoring import log_ignored
 from ...model.record import cordoned_nodes
@@ -42,10 +47,10 @@ def require_not_stopping(session: Session, node: str) -> None:
     :raises Blocked: the node is being shut down. Nothing is raised if that cannot be read.
     """
     try:
-        rows = session.get("/cluster/tasks", fresh=TASKS_FRESH_S) or ()
+        listed = cluster_tasks(partial(session.get, fresh=TASKS_FRESH_S))
     except ApiError as error:
         log_ignored(error)
         return
-    if any(row.get("type") == STOP_ALL and row.get("node") == node and not row.get("endtime") for row in rows):
+    if listed.on_node(node).of_type(STOP_ALL).running():
         finding = shutting_down_finding(node)
         raise Blocked(f"{finding.message} ({finding.id}); {finding.remedy}.", findings=[finding.as_dict()])

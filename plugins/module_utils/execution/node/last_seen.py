@@ -10,9 +10,11 @@ from typing import Any
 
 from ...api.errors import ApiError
 from ...api.session import Session
+from ...api.task_list import (
+    cluster_tasks,
+)
 from ...model.cluster import Guest
 from ...model.ignoring import log_ignored
-from ...model.propstring import parse_int
 from ...model.state import ClusterState
 from ...planning.recovery.shutdown import LastSeen, PastTask, ran_before
 
@@ -34,10 +36,8 @@ def were_running(session: Session, guests: Sequence[Guest], died: int | None) ->
     seen = {guest.vmid: _last_seen(session, guest) for guest in guests}
     tasks = []
     if not all(last.running for last in seen.values()):
-        for row in session.retry(partial(session.get, "/cluster/tasks")) or ():
-            if row.get("node") == guests[0].node:
-                end = parse_int(row, "endtime") or None
-                tasks.append(PastTask(str(row.get("type")), str(row.get("id")), parse_int(row, "starttime"), end=end))
+        for task in session.retry(partial(cluster_tasks, session.get)).on_node(guests[0].node):
+            tasks.append(PastTask(task.type, task.id, task.start, end=task.end or None))
     # It may have stopped because it has moved to another cluster.
     locked = {guest.vmid: seen[guest.vmid].running for guest in guests if guest.lock == "migrate"}
     return ran_before(seen, tasks, died) | locked

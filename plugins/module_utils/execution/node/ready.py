@@ -17,6 +17,10 @@ from ...api.errors import ApiError, Blocked, Invalid, MobilityError, TimedOut, T
 from ...api.read import cluster_time, replication_on
 from ...api.replication_log import read_failure
 from ...api.session import Session
+from ...api.task_list import (
+    BACKUP,
+    cluster_tasks,
+)
 from ...model.grouped import group_by_key
 from ...model.ignoring import log_ignored
 from ...model.maintenance import parse_maintenance
@@ -139,15 +143,19 @@ def from_options(options: Mapping[str, Any]) -> ReadyRequest:
     if checks and "quorum" in checks:
         # Accepting the loss of the quorum does not accept that HA resets the other nodes.
         checks = [*checks, "fencing"]
+    if checks is None:
+        checks = CHECKS
+    accepted_node_checks = frozenset(accept).intersection(NODE_CHECKS)
+    spare = [name.removeprefix(SPARE) for name in accept if name.startswith(SPARE)]
     return build_request(
         ReadyRequest,
         options,
         node=options.get("node") or None,
         accept_ceph=accept_ceph,
-        ignored=frozenset(accept).intersection(NODE_CHECKS).union(options.get("ignored") or ()),
-        spare=frozenset(name.removeprefix(SPARE) for name in accept if name.startswith(SPARE)),
+        ignored=accepted_node_checks.union(options.get("ignored") or ()),
+        spare=frozenset(spare),
         without=frozenset(options.get("without") or ()),
-        checks=tuple(name for name in (CHECKS if checks is None else checks) if name not in accept),
+        checks=tuple(name for name in checks if name not in accept),
     )
 
 
@@ -170,7 +178,7 @@ def run(session: Session, wanted: ReadyRequest, host: Host | None = None) -> dic
     def describe_wait() -> str:
         # What a silent node causes elsewhere is no news either. The failure at the end of the time has the details.
         if wanted.node and any(problem.restarting for problem in seen.problems):
-            return f"{wanted.node} to {'restart' if wanted.booted_after else 'be back'}"
+            return f"{wanted.node} to restart" if wanted.booted_after else f"{wanted.node} to be back"
         return f"{wanted.node or 'the cluster'}: {seen.problems[0].message}"
 
     ready = wait(is_ready, session.clock, began + wanted.timeout, POLL, describe_wait)
@@ -214,7 +222,9 @@ def _require_privileges(session: Session, wanted: ReadyRequest) -> None:
 
     :raises PermissionDenied: names what is missing.
     """
-    uses = ["cluster_ready", *(["cluster_ready.node"] if wanted.node is not None else [])]
+    uses = ["cluster_ready"]
+    if wanted.node is not None:
+        uses.append("cluster_ready.node")
     uses += [f"cluster_ready.{name}" for name in ("backups", "replication") if name in wanted.checks]
     try:
         rights = read_rights(session)
@@ -264,8 +274,9 @@ def _check_cluster(session: Session, wanted: ReadyRequest, host: Host | None) ->
         seen.problems.append(Problem("quorum", silence.message.rstrip("."), remedy, restarting=True))
         return seen
     nodes = {str(row["name"]): bool(row.get("online")) for row in rows if row.get("type") == "node"}
-    for name in {wanted.node, *wanted.without, *wanted.spare} - {None, *nodes}:
-        raise Invalid(unknown_node_message(str(name), sorted(nodes, key=natural_sort_key)))
+    unknown = {wanted.node, *wanted.without, *wanted.spare} - {None, *nodes}
+    if unknown:
+        raise Invalid(unknown_node_message(min(map(str, unknown)), sorted(nodes, key=natural_sort_key)))
     online = [name for name, up in nodes.items() if up]
     if "quorum" in wanted.checks or "fencing" in wanted.checks:
         seen.problems += _quorum_problems(session, wanted, nodes, host)
@@ -305,29 +316,32 @@ def _quorum_problems(
         yield Problem("quorum", "the cluster has no quorum", "bring back a majority of the votes")
     elif wanted.node is None:
         losses = [loss for loss in quorum_losses(session, nodes, wanted.without, host) if loss.check in wanted.checks]
-        yield from (Problem(loss.check, loss.message, loss.remedy) for loss in losses[:1])
+        if losses:
+            first = losses[0]
+            yield Problem(first.check, first.message, first.remedy)
 
 
 def _node_problems(session: Session, wanted: ReadyRequest, nodes: Iterable[str], online: set[str]) -> Iterator[Problem]:
     """Yield a problem for each node that is off, or that the HA manager does not have in service."""
-    must = set(nodes) if "nodes" in wanted.checks else set()
-    must -= set() if wanted.node in wanted.without else wanted.without
+    required = set(nodes) if "nodes" in wanted.checks else set()
+    if wanted.node not in wanted.without:
+        required -= wanted.without
     if wanted.node is not None:
-        must.add(wanted.node)
-    for name in sorted(must - online, key=natural_sort_key):
+        required.add(wanted.node)
+    for name in sorted(required - online, key=natural_sort_key):
         if name == wanted.node:
             yield Problem("nodes", f"{name} is offline", f"bring {name} back", node=name, restarting=True)
         elif name not in wanted.spare:
-            off = ",".join(SPARE + other for other in sorted(must - online - {wanted.node}, key=natural_sort_key))
+            off = ",".join(SPARE + other for other in sorted(required - online - {wanted.node}, key=natural_sort_key))
             remedy = f"bring {name} back, or add {wanted.accept_option}={off} if it is off on purpose"
             yield Problem("nodes", f"{name} is offline", remedy, node=name)
     try:
         answer = session.get("/cluster/ha/status/manager_status")
     except ApiError as error:
-        if must:
+        if required:
             yield _unknown_problem("nodes", "the state of the HA manager", error)
         return
-    for name in sorted(must & online, key=natural_sort_key):
+    for name in sorted(required & online, key=natural_sort_key):
         state = parse_maintenance(answer, name)
         if not state.managed:
             return
@@ -391,7 +405,7 @@ def _job_problem(session: Session, job: ReplicationJob, node: str, ahead: str | 
         failure = read_failure(session, job)
         return Problem("replication", f"{name} fails ({failure.cause})", failure.cure, node=node)
     if not job.last_sync:
-        text = f"{name} {'has not finished its first run' if job.running else 'has never run'}"
+        text = f"{name} has not finished its first run" if job.running else f"{name} has never run"
         return Problem("replication", text, f"{WAIT_FOR_JOB} {ahead}" if ahead else see_log, node=node, passes=True)
     if now and job.next_sync > 1 and not ahead and now - job.next_sync > LATE:
         text = f"{name} is {round((now - job.next_sync) / 60)} min late"
@@ -401,14 +415,13 @@ def _job_problem(session: Session, job: ReplicationJob, node: str, ahead: str | 
 
 def _running_backup_problems(session: Session) -> Iterator[Problem]:
     try:
-        rows = session.get("/cluster/tasks") or ()
+        listed = cluster_tasks(session.get)
     except ApiError as error:
         yield _unknown_problem("backups", "whether a backup is running", error)
         return
-    for row in rows:
-        if row.get("type") == "vzdump" and not row.get("endtime"):
-            text = f"a backup is running on {row['node']} ({row['upid']})"
-            yield Problem("backups", text, "wait until it has finished", node=str(row["node"]))
+    for backup in listed.of_type(BACKUP).running():
+        text = f"a backup is running on {backup.node} ({backup.upid})"
+        yield Problem("backups", text, "wait until it has finished", node=backup.node)
 
 
 def _ceph_objections(
@@ -420,10 +433,10 @@ def _ceph_objections(
     """
     subject = frozenset([wanted.node]) if wanted.node else wanted.without
     away = wanted.without | subject
+    online = [name for name in nodes if nodes[name]]
+    staying_first = sorted(online, key=lambda name: name in away)
     try:
-        ceph = read_ceph(
-            session, sorted((name for name in nodes if nodes[name]), key=lambda name: name in away), nodes, away
-        )
+        ceph = read_ceph(session, staying_first, nodes, away)
         if ceph is None:
             return
         seen.ceph, seen.noout = ceph.state.health, ceph.state.noout

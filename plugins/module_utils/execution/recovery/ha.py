@@ -8,7 +8,11 @@ from collections.abc import Collection, Sequence
 from dataclasses import replace
 from functools import partial
 
-from ...api import read, tasks
+from ...api import read
+from ...api.task_list import (
+    STARTS,
+    guest_history,
+)
 from ...model.cluster import Guest
 from ...model.ha import RECOVERING
 from ...model.quantity import format_duration, format_short_list
@@ -23,7 +27,6 @@ RECOVERY_S = 600.0
 LET_GO_S = 420.0
 """A start waits 300 s for a missing disk, if it cannot be cancelled."""
 POLL = 3.0
-_STARTS = ("qmstart", "vzstart")
 
 
 def services_not_started(run: Recovery) -> set[str]:
@@ -102,12 +105,11 @@ def take_from_ha(run: Recovery, misplaced: Sequence[Misplaced]) -> list[Misplace
 
 def _end_tasks(run: Recovery, guest: Guest) -> str:
     """Cancel the starts that wait for a missing disk, and return what still works on the guest."""
-    active = [row for row in tasks.list_tasks(run.session, guest.node, vmid=guest.vmid) if not row.get("endtime")]
-    for row in active:
-        if row.get("type") in _STARTS:
-            # The token may not cancel the tasks of HA.
-            run.shell.run(guest.node, ("pvesh", "delete", f"/nodes/{guest.node}/tasks/{row['upid']}"))
-    return f"its task {active[0].get('type')} does not end" if active else ""
+    active = guest_history(run.session, guest.vmid, guest.node).running()
+    for start in active.of_type(*STARTS):
+        # The token may not cancel the tasks of HA.
+        run.shell.run(guest.node, ("pvesh", "delete", f"/nodes/{guest.node}/tasks/{start.upid}"))
+    return f"its task {active[0].type} does not end" if active else ""
 
 
 def _why_in_use(run: Recovery, planned: Guest, now: Guest | None) -> str:

@@ -8,11 +8,13 @@ from collections.abc import Iterable
 from dataclasses import replace
 from functools import partial
 
-from ...api import read, tasks
+from ...api import read
 from ...api.errors import ApiError
+from ...api.task_list import (
+    guest_history,
+)
 from ...model.datasets import Dataset, NodeDatasets
 from ...model.guest_config import GuestConfig
-from ...model.propstring import parse_int
 from ...model.recovery import held_jobs
 from ...planning.recovery.live_move import are_of_one_time, end_of_move
 from ...planning.recovery.plan import dataset_name
@@ -45,13 +47,9 @@ def with_live_moves(
 
 
 def finished_tasks(run: Recovery, node: str, vmid: int) -> list[PastTask]:
-    """Return the latest tasks of a guest on a node that have succeeded."""
-    rows = run.session.retry(partial(tasks.list_tasks, run.session, node, vmid=vmid, limit=500))
-    return [
-        PastTask(str(row.get("type")), str(vmid), parse_int(row, "starttime"), end=parse_int(row, "endtime"))
-        for row in rows
-        if str(row.get("status")).startswith(("OK", "WARNINGS"))
-    ]
+    """Return the tasks of a guest on a node that have succeeded."""
+    history = run.session.retry(partial(guest_history, run.session, vmid, node))
+    return [PastTask(task.type, str(vmid), task.start, end=task.end) for task in history.succeeded()]
 
 
 def _first_run(run: Recovery, node: str, vmid: int, *, after: int) -> int | None:

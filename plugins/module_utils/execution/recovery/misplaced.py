@@ -9,8 +9,12 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 from functools import partial
 
-from ...api import read, tasks
+from ...api import read
 from ...api.errors import Lost
+from ...api.task_list import (
+    STARTS,
+    guest_history,
+)
 from ...model.cluster import Guest
 from ...model.guest_config import config_path
 from ...model.ha_config import allowed_nodes
@@ -26,8 +30,6 @@ from .finder import DiskFinder
 from .ha import services_not_started, take_from_ha
 from .live_moves import finished_tasks
 
-_STARTS = ("qmstart", "vzstart")
-
 
 def find_misplaced(run: Recovery, finder: DiskFinder, *, skip: Collection[int] = ()) -> list[Misplaced]:
     """Return the selected guests that are on a node without their disks or their keys.
@@ -42,10 +44,13 @@ def find_misplaced(run: Recovery, finder: DiskFinder, *, skip: Collection[int] =
             misplaced = _check_misplaced(run, finder, item)
         except Lost as error:
             unknown = f"It is unknown whether {item.guest.node} has the disks of {item.guest.label}. {error.message}"
-            wanted = _ha_state(run, item.guest) == "started"
-            (run.result.failures if wanted else run.result.warnings).append(unknown)
+            if _ha_state(run, item.guest) == "started":
+                run.result.failures.append(unknown)
+            else:
+                run.result.warnings.append(unknown)
         else:
-            found += [misplaced] if misplaced else []
+            if misplaced:
+                found.append(misplaced)
     _refresh_jobs(run, {one.guest.node for one in found if run.state.jobs_of(one.guest.vmid)})
     return found
 
@@ -61,7 +66,9 @@ def _refresh_jobs(run: Recovery, nodes: Collection[str]) -> None:
 
 def _suspects(run: Recovery) -> list[Guest]:
     """Return the guests that are off, and that HA or replication knows. Others are only read if they are named."""
-    state, chosen, waiting = run.state, run.chosen(), services_not_started(run)
+    state = run.state
+    chosen = run.chosen()
+    waiting = services_not_started(run)
     online = {node.name for node in state.nodes if node.online}
     found = []
     for guest in state.guests:
@@ -90,7 +97,8 @@ def _ha_state(run: Recovery, guest: Guest) -> str:
 
 def _check_misplaced(run: Recovery, finder: DiskFinder, item: Casualty) -> Misplaced | None:
     """Return the details if the guest is off and its node lacks its disks or keys; otherwise None."""
-    guest, config, ha_state = item.guest, item.config, _ha_state(run, item.guest)
+    guest, config = item.guest, item.config
+    ha_state = _ha_state(run, guest)
     lacking = finder.lacking(config, guest.node)
     # A node that has just booted may get its keys in a moment, so that only counts while another one is dead.
     locked = finder.locked(config, guest.node) if ha_state == "started" and run.node in run.state.offline else []
@@ -121,8 +129,9 @@ def _should_start(run: Recovery, item: Casualty, ha_state: str) -> bool:
     if item.config.onboot or any(debt.vmid == guest.vmid for debt in run.record.stopped):
         return True
     # Somebody has tried, such as HA before the operator took the guest out of it.
-    rows = run.session.retry(partial(tasks.list_tasks, run.session, guest.node, vmid=guest.vmid))
-    return next((row.get("status") != "OK" for row in rows if row.get("type") in _STARTS), False)
+    history = run.session.retry(partial(guest_history, run.session, guest.vmid, guest.node))
+    last_start = history.of_type(*STARTS).first()
+    return last_start is not None and not last_start.good
 
 
 def _reason_not_to_move(run: Recovery, finder: DiskFinder, item: Casualty) -> str:
@@ -130,7 +139,7 @@ def _reason_not_to_move(run: Recovery, finder: DiskFinder, item: Casualty) -> st
     config, node = item.config, item.guest.node
     lacking, present = finder.lacking(config, node), finder.present(config, node)
     inactive = finder.inactive(lacking, node)
-    if inactive and any(task.type in _STARTS for task in finished_tasks(run, node, config.vmid)):
+    if inactive and any(task.type in STARTS for task in finished_tasks(run, node, config.vmid)):
         return f"it has run there, and {join_with_and(inactive)} is not active (bring that storage back)"
     on_other_storages = len(local_disks(config, run.state.storages)) - len(lacking) - len(present)
     if not (on_other_storages or has_own_data(present)):
@@ -167,7 +176,9 @@ def move_back_to_dead_node(run: Recovery, misplaced: Sequence[Misplaced], before
     """
     free = take_from_ha(run, misplaced)
     failed = {one.guest.vmid for one in misplaced} - {one.guest.vmid for one in free}
-    for one in () if run.check else free:
+    if run.check:
+        return failed
+    for one in free:
         guest = one.guest
         paths = [config_path(node, guest.type, guest.vmid) for node in (guest.node, run.node)]
         steps = [["mv", *paths]]

@@ -13,6 +13,11 @@ from dataclasses import dataclass
 from ...api import tasks
 from ...api.errors import ApiError
 from ...api.session import Session
+from ...api.task_list import (
+    TaskStatus,
+    guest_history,
+    search_tasks,
+)
 from ...api.upid import Upid
 from ...model.cluster import Guest
 
@@ -57,7 +62,7 @@ class Attempt:
     @property
     def good(self) -> bool:
         """Whether the task has ended successfully."""
-        return tasks.TaskStatus(self.log.upid.text, self.exitstatus is None, self.exitstatus).good
+        return TaskStatus(self.log.upid.text, self.exitstatus is None, self.exitstatus).good
 
     @property
     def tunnel(self) -> Upid | None:
@@ -92,8 +97,11 @@ class Attempt:
     @property
     def snapshot(self) -> str | None:
         """The ZFS snapshot of an unfinished copy, on which the next offline copy would fail."""
-        last = self._matches(re.compile(f"{_SENT.pattern}|{_COPIED.pattern}"))[-1:]
-        return last[0][1] if last else None
+        matches = self._matches(re.compile(f"{_SENT.pattern}|{_COPIED.pattern}"))
+        if not matches:
+            return None
+        # The first group is None if the last line says that a copy has ended.
+        return matches[-1][1]
 
     @property
     def cause(self) -> str:
@@ -108,10 +116,10 @@ class Attempt:
 
 def newest_attempt(session: Session, guest: Guest) -> Attempt | None:
     """Return the guest's newest migration from its node, without reading the log."""
-    wanted = {"source": "all", "vmid": guest.vmid, "typefilter": guest.task_type, "limit": 1}
-    for row in session.get(f"/nodes/{guest.node}/tasks", wanted):
-        return Attempt(tasks.TaskLog(Upid.parse(row["upid"])), tasks.status_from_row(row).exitstatus)
-    return None
+    task = search_tasks(session.get, guest.node, vmid=guest.vmid, task_type=guest.task_type, limit=1).first()
+    if task is None:
+        return None
+    return Attempt(tasks.TaskLog(task.parsed_upid), task.exitstatus)
 
 
 @dataclass(frozen=True, slots=True)
@@ -139,15 +147,14 @@ def read_reception(session: Session, tunnel: Upid | None) -> Reception | None:
     """Return the state of the target's tunnel task and the guest's later tasks; None if it is not there."""
     if tunnel is None or all(row["node"] != tunnel.node for row in session.get("/nodes", fresh=60.0)):
         return None
-    rows = {row["upid"]: row for row in tasks.list_tasks(session, tunnel.node, vmid=int(tunnel.id), limit=1000)}
-    own = rows.pop(tunnel.text, None)
-    later = tuple(
-        row["type"]
-        for row in rows.values()
-        if int(row["starttime"]) > tunnel.start
-        and _REPLACING.search(row["type"])
-        and not ("destroy" in row["type"] and tasks.status_from_row(row).bad)
-    )
-    starts = (row for row in rows.values() if int(row["starttime"]) >= tunnel.start and row["type"].endswith(_RUNNING))
-    started = not all(tasks.status_from_row(row).bad for row in starts)
-    return Reception(tunnel, tasks.status_from_row(own).running, later, started=started) if own is not None else None
+    history = guest_history(session, int(tunnel.id), tunnel.node)
+    own = next((task for task in history if task.upid == tunnel.text), None)
+    if own is None:
+        return None
+    later = []
+    for task in history.after(tunnel.start):
+        is_failed_deletion = "destroy" in task.type and task.bad
+        if _REPLACING.search(task.type) and not is_failed_deletion:
+            later.append(task.type)
+    started = any(task.type.endswith(_RUNNING) for task in history.since(tunnel.start).not_failed())
+    return Reception(tunnel, own.running, tuple(later), started=started)

@@ -4,7 +4,9 @@
 
 from __future__ import annotations
 
-from ...api import tasks
+from ...api.task_list import (
+    guest_history,
+)
 from ...model.quantity import format_short_list
 from ...model.remote import GuestCopy, Transfer
 from .attempt import Attempt, read_reception
@@ -29,11 +31,10 @@ def reason_to_keep_source(source: Side, target: Side, transfer: Transfer, attemp
         return "no task log proves that its disks were copied"
     if added := [disk.volid for disk in old.volumes if disk.volid not in attempt.originals]:
         return f"the move has not copied {format_short_list(added)}"
-    rows = tasks.list_tasks(source.session, old.guest.node, vmid=old.guest.vmid)
-    for row in rows:
-        is_later = int(row["starttime"]) > attempt.log.upid.start
-        if is_later and row["type"].endswith(_USING) and not tasks.status_from_row(row).bad:
-            return f"it was used after the move (task {row['type']})"
+    history = guest_history(source.session, old.guest.vmid, old.guest.node)
+    for task in history.after(attempt.log.upid.start).not_failed():
+        if task.type.endswith(_USING):
+            return f"it was used after the move (task {task.type})"
     return why_target_may_be_replaced(target, old, new, attempt)
 
 
@@ -52,8 +53,8 @@ def why_target_may_be_replaced(target: Side, old: GuestCopy, new: GuestCopy, att
                 continue
             if node.get("status") != "online":
                 return f"it has moved within cluster {target.name}, and the tasks of {node['node']} cannot be read"
-            rows = tasks.list_tasks(target.session, node["node"], vmid=new.guest.vmid, limit=1000)
-            later += [row["type"] for row in rows if int(row["starttime"]) > received.upid.start]
+            history = guest_history(target.session, new.guest.vmid, node["node"])
+            later += [task.type for task in history.after(received.upid.start)]
     for kind in later:
         if kind.endswith(("create", "destroy", "restore", "tunnel")):
             return f"the guest in the target was replaced after the move (task {kind})"

@@ -10,6 +10,12 @@ from functools import cache
 
 from ...api import tasks
 from ...api.errors import Conflict, Invalid
+from ...api.task_list import (
+    MIGRATIONS,
+    ListedTask,
+    guest_history,
+    search_tasks,
+)
 from ...api.upid import Upid
 from ...inputs.guests import parse_guests, select_guests
 from ...model.cluster import Guest
@@ -73,12 +79,15 @@ def _select_including_target(
 
     They get negative IDs, so that only names, tags and pools select them. Nothing is ever done to them.
     """
-    here, there, names = survey.here, survey.there, {guest.name for guest in known}
+    here, there = survey.here, survey.there
+    names = {guest.name for guest in known}
     if here.state.offline or not here.may("/vms", "VM.Audit"):
         # The guest that is meant may be in the source, unseen.
         return chosen(known)
-    typed, numbers = parse_guests(survey.request.guests), {guest.vmid for guest in known}
-    for vmid in (int(word) for key in ("listed", "vmids") for word in typed.get(key, ()) if word.isdecimal()):
+    typed = parse_guests(survey.request.guests)
+    words = [*typed.get("listed", ()), *typed.get("vmids", ())]
+    numbers = {guest.vmid for guest in known}
+    for vmid in [int(word) for word in words if word.isdecimal()]:
         if vmid not in numbers and (new := there.state.guest(survey.request.vmid_for(vmid))) is not None:
             raise Conflict(
                 f"Guest {vmid} is not in cluster {here.name}, and no task proves that {new.label} in cluster"
@@ -91,13 +100,13 @@ def _select_including_target(
 def _last_moves(survey: Survey) -> dict[int, Upid]:
     """Return the newest migration of each guest that the source no longer has."""
     state = survey.here.state
-    found = [
-        Upid.parse(row["upid"])
-        for node in state.nodes
-        for kind in (("qmigrate", "vzmigrate") if node.online else ())
-        for row in survey.source.get(f"/nodes/{node.name}/tasks", {"typefilter": kind, "source": "all", "limit": 5000})
-    ]
-    return {int(upid.id): upid for upid in sorted(found, key=lambda upid: upid.start) if not state.guest(int(upid.id))}
+    moves: list[ListedTask] = []
+    for node in state.nodes:
+        if node.online:
+            for task_type in MIGRATIONS:
+                moves += search_tasks(survey.source.get, node.name, task_type=task_type)
+    oldest_first = sorted(moves, key=lambda move: move.start)
+    return {int(move.id): move.parsed_upid for move in oldest_first if not state.guest(int(move.id))}
 
 
 def _was_created_by(survey: Survey, attempt: Attempt, new: Guest) -> bool:
@@ -108,8 +117,8 @@ def _was_created_by(survey: Survey, attempt: Attempt, new: Guest) -> bool:
         return False
     later = list(received.later)
     if new.node != received.upid.node:
-        rows = tasks.list_tasks(survey.target.session, new.node, vmid=new.vmid, limit=1000)
-        later += [row["type"] for row in rows if int(row["starttime"]) > received.upid.start]
+        history = guest_history(survey.target.session, new.vmid, new.node)
+        later += [task.type for task in history.after(received.upid.start)]
     return not any(kind.endswith(("create", "destroy", "tunnel")) for kind in later)
 
 
@@ -129,11 +138,14 @@ def earlier_move(survey: Survey, guest: Guest) -> Transfer | None:
             received = read_reception(survey.target.session, tunnel)
             if received is None or received.later or attempt.switched:
                 return None
-        node, vmid, running = tunnel.node, int(tunnel.id), attempt.exitstatus is None
+        node, vmid = tunnel.node, int(tunnel.id)
+        running = attempt.exitstatus is None
         ran = attempt.shut_down or (copy.guest.running and copy.guest.status != "paused")
         status = "running" if ran and (running or (locked and not handed_over)) else ""
     elif locked and (twin := next(survey.twins(copy), None)) is not None:
-        node, vmid, status, running = twin.guest.node, twin.guest.vmid, "", False
+        node, vmid = twin.guest.node, twin.guest.vmid
+        status = ""
+        running = False
     else:
         return None
     had = survey.belongings(guest)

@@ -7,7 +7,6 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import replace
 
-from ...api import tasks
 from ...api.errors import (
     ApiError,
     Blocked,
@@ -20,6 +19,9 @@ from ...api.errors import (
 )
 from ...api.read import replication_jobs
 from ...api.session import Session
+from ...api.task_list import (
+    guest_history,
+)
 from ...checks.finding import Severity
 from ...checks.replication_jobs import new_job_obstacles
 from ...model.cluster import Guest, Resources
@@ -58,7 +60,9 @@ def decide_jobs(session: Session, request: ReplicationRequest) -> GuestPlan:
     if not guest.node:
         # No node would finish a removal that was marked before.
         jobs = {id: replace(job, removing=None) for id, job in jobs.items()}
-    replicas = request.nodes or () if request.present else ()
+    replicas: tuple[str, ...] = ()
+    if request.present and request.nodes:
+        replicas = request.nodes
     for name in replicas:
         find_node(resources, name)
     _validate_discard(guest, request)
@@ -160,8 +164,7 @@ def _resolve_target(session: Session, guest: Guest, target: str, jobs: Mapping[s
     existing = [job for job in jobs.values() if job.removing is None]
     for job in existing:
         with ignoring(ApiError):
-            rows = tasks.list_tasks(session, job.target, vmid=guest.vmid)
-            if any(row.get("type") == guest.task_type and row.get("status") == "OK" for row in rows):
+            if guest_history(session, guest.vmid, job.target).of_type(guest.task_type).succeeded():
                 return job.target
     if guest.managed and len(existing) == 1:
         # The HA manager may have recovered it here, which leaves no task.
@@ -184,9 +187,11 @@ def _refuse_impossible(session: Session, state: ClusterState, todo: GuestPlan, r
     if not found and not request.repair:
         found = [item for item in todo.old_volumes() if item.severity is Severity.BLOCK]
     if found:
-        raise (Blocked if found[0].node else Unsupported)(
-            f"{todo.guest.label} cannot be replicated: {'; '.join(item.message for item in found)} ({found[0].id}):"
-            f" {found[0].remedy}.",
+        first = found[0]
+        refusal = Blocked if first.node else Unsupported
+        causes = "; ".join(item.message for item in found)
+        raise refusal(
+            f"{todo.guest.label} cannot be replicated: {causes} ({first.id}): {first.remedy}.",
             guest=todo.guest.vmid,
             node=todo.guest.node,
             findings=[item.as_dict() for item in found],

@@ -10,6 +10,10 @@ from statistics import median_low
 from typing import Any
 
 from ...api.read import cluster_time
+from ...api.task_list import (
+    TaskList,
+    cluster_tasks,
+)
 from ...model.backup import parse_backup_job
 from ...model.cluster import Guest
 from ...model.ha import HaStatus, parse_ha_status, sees_quorum
@@ -22,7 +26,6 @@ from ...model.offsite import noted_offsite_jobs
 from ...model.options import parse_cluster_options
 from ...model.record import WorkRecord, current_records, summarize_unfinished_work
 from ...model.replication import ReplicationJob, parse_replication_job
-from ...model.running import parse_running_task
 from ...model.storage import Storage, parse_storage
 from ...model.votes import parse_votes
 from ..locate import validated_name
@@ -55,7 +58,7 @@ class ClusterReading:
         self._rights: Rights | None = None
         self._quorate: bool | None = None
         self._fields: dict[str, Any] = {}
-        self._task_rows: Iterable[Mapping[str, Any]] = ()
+        self._tasks = TaskList()
 
     def steps(self) -> list[Callable[[], None]]:
         """Return the functions that read the wanted parts."""
@@ -69,7 +72,7 @@ class ClusterReading:
             ),
             "storages": (partial(self._read_list, "storages", "storages", "/storage", parse_storage),),
             "options": (self._read_options,),
-            "replication": (self._replication,),
+            "replication": (self._read_replication_jobs,),
             "ha": (self._read_ha_status, self._read_ha_config),
             "backup": (partial(self._read_list, "backup", "backup_jobs", "/cluster/backup", parse_backup_job),),
             "network": (
@@ -89,10 +92,11 @@ class ClusterReading:
         if "ha" not in self.parts:
             part = "cluster" if "cluster" in self.parts else "node_facts"
             steps[part] += (self._read_ha_status,)
-        return [
-            self._read_permissions,
-            *(step for part, found in steps.items() if part in self.parts for step in found),
-        ]
+        wanted: list[Callable[[], None]] = [self._read_permissions]
+        for part, readers in steps.items():
+            if part in self.parts:
+                wanted += readers
+        return wanted
 
     def add_newer_tasks(self) -> None:
         """Read the running tasks again, and add those that have started since.
@@ -101,7 +105,8 @@ class ClusterReading:
         """
         earlier = self._fields.get("tasks", ())
         self._read_tasks()
-        self._fields["tasks"] = tuple({task.upid: task for task in (*earlier, *self._fields.get("tasks", ()))}.values())
+        by_upid = {task.upid: task for task in (*earlier, *self._fields["tasks"])}
+        self._fields["tasks"] = tuple(by_upid.values())
 
     def note_what_is_hidden(self) -> None:
         """Report lists that the API shortens for this user without saying so."""
@@ -179,16 +184,16 @@ class ClusterReading:
 
     def failures(self) -> FailureReading:
         """Return the reading of the migrations that have just failed."""
-        return FailureReading(self.reader, self._task_rows, self._fields.get("collected_at") or 0)
+        return FailureReading(self.reader, self._tasks, self._fields.get("collected_at") or 0)
 
     def failed_networks(self, explained: Iterable[FailedMove]) -> dict[str, list[str]]:
         """Return by node the networks in which a migration has just found no address of it.
 
         :param explained: a login that fails ends with the same error as the question for an address.
         """
-        no_login = {(move.source, str(move.vmid)) for move in explained if move.symptom.is_about_ssh}
-        rows = [row for row in self._task_rows if (row.get("node"), str(row.get("id"))) not in no_login]
-        return failed_networks(rows, self._fields.get("collected_at") or 0)
+        no_login = {(move.source, move.vmid) for move in explained if move.symptom.is_about_ssh}
+        others = TaskList(task for task in self._tasks if (task.node, task.vmid) not in no_login)
+        return failed_networks(others, self._fields.get("collected_at") or 0)
 
     def clock_offset(self, node: str) -> float | None:
         """Return the seconds by which a clock is off the median. Resource managers write every ten seconds."""
@@ -206,8 +211,8 @@ class ClusterReading:
         self._fields[name] = tuple(item for item in found if item is not None)
 
     def _read_tasks(self) -> None:
-        self._task_rows = self.reader.get("tasks", "/cluster/tasks") or ()
-        self._fields["tasks"] = tuple(filter(None, map(parse_running_task, self._task_rows)))
+        self._tasks = cluster_tasks(partial(self.reader.get, "tasks"))
+        self._fields["tasks"] = self._tasks.as_running_tasks()
 
     def _read_records(self) -> None:
         pools = self.reader.get("tasks.work", "/pools", absent=()) or ()
@@ -251,7 +256,7 @@ class ClusterReading:
         answer = self.reader.get("options", "/cluster/options")
         self._fields["options"] = parse_cluster_options(answer) if answer is not None else None
 
-    def _replication(self) -> None:
+    def _read_replication_jobs(self) -> None:
         rows = self.reader.get("replication", "/cluster/replication") or ()
         self.jobs = tuple(sorted((parse_replication_job(row) for row in rows), key=lambda job: (job.guest, job.id)))
 

@@ -100,11 +100,12 @@ def collect_snapshot(session: Session, wanted: SnapshotParts, seen: Resources | 
                 fields["ceph"] = read_ceph_part(reader, [node.name for node in seen.nodes], fields["node_facts"])
             unknown = reader.unknown
     kept = {name for part in wanted.parts for name in PARTS[part]}
+    unknown = sorted(set(unknown), key=lambda item: (item.part, item.node or "", item.vmid or 0, item.why))
     state = ClusterState(
         parts=tuple(part for part in PARTS if part in wanted.parts),
         encrypted=partial(is_encrypted, session),
         all_guests=len(chosen) == len(seen.guests),
-        unknown=tuple(sorted(set(unknown), key=lambda item: (item.part, item.node or "", item.vmid or 0, item.why))),
+        unknown=tuple(unknown),
         **{name: value for name, value in fields.items() if name in kept},
     )
     if wanted.parts >= EVERYTHING:
@@ -203,7 +204,10 @@ def _probe_node(
         steps[0](True)
     elif guests:
         guests.pop(0)()
-    return [] if name in reader.dead else [*(partial(step, False) for step in steps[1:]), *guests]
+    if name in reader.dead:
+        return []
+    others = [partial(step, False) for step in steps[1:]]
+    return [*others, *guests]
 
 
 def _note_silent_nodes(

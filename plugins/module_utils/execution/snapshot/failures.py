@@ -5,16 +5,18 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection
 from functools import partial
-from typing import Any
 
 from ...api.errors import ApiError, Invalid
-from ...api.tasks import TaskLog, status_from_row
-from ...api.upid import Upid
+from ...api.task_list import (
+    MIGRATIONS,
+    ListedTask,
+    TaskList,
+)
+from ...api.tasks import TaskLog
 from ...model.ignoring import ignoring
 from ...model.move_failure import FailedMove, find_symptom
-from .history import TYPES
 from .reader import Reader
 from .transfers import RECENT_FAILURE
 
@@ -26,15 +28,15 @@ _TARGET = re.compile(r"starting migration of (?:VM|CT) \d+ to node '([^']+)'|Hos
 class FailureReading:
     """Reads the log of the last migration of each guest, if it has just failed. What cannot be read is no evidence."""
 
-    def __init__(self, reader: Reader, tasks: Iterable[Mapping[str, Any]], now: int) -> None:
+    def __init__(self, reader: Reader, tasks: TaskList, now: int) -> None:
         """Keep the migrations that have ended recently.
 
-        :param tasks: rows of ``GET /cluster/tasks``.
+        :param tasks: those of the whole cluster.
         """
         self._reader = reader
-        moves = (row for row in tasks if row.get("type") in TYPES and str(row.get("id")).isdigit())
-        recent = (row for row in moves if int(row.get("endtime") or 0) > max(0, now - RECENT_FAILURE))
-        self._ended = sorted(recent, key=lambda row: -int(row["endtime"]))
+        moves = (task for task in tasks.of_type(*MIGRATIONS) if task.vmid is not None)
+        recent = (move for move in moves if move.end > max(0, now - RECENT_FAILURE))
+        self._ended = sorted(recent, key=lambda move: -move.end)
         self._found: list[FailedMove] = []
 
     def steps(self, nodes: Collection[str]) -> list[Callable[[], None]]:
@@ -42,33 +44,32 @@ class FailureReading:
 
         :param nodes: the sources that matter, and that answer.
         """
-        last = {str(row["id"]): row for row in reversed(self._ended)}
-        failed = [row for row in self._ended if last[str(row["id"])] is row and status_from_row(row).bad]
-        chosen = [row for row in failed if row.get("node") in nodes]
-        return [partial(self._read, row) for row in chosen[:MOST_LOGS]]
+        last = {move.id: move for move in reversed(self._ended)}
+        failed = [move for move in self._ended if last[move.id] is move and move.bad]
+        chosen = [move for move in failed if move.node in nodes]
+        return [partial(self._read, move) for move in chosen[:MOST_LOGS]]
 
     def found(self) -> tuple[FailedMove, ...]:
         """Return the failed migrations whose cause was recognized."""
         return tuple(sorted(self._found, key=lambda move: move.upid))
 
-    def _read(self, row: Mapping[str, Any]) -> None:
+    def _read(self, task: ListedTask) -> None:
         """Read the log of a failed migration, and keep it if its cause is known and still applies."""
         lines: list[str] = []
         with ignoring(ApiError, Invalid):
-            lines = TaskLog(Upid.parse(str(row["upid"]))).read_on(self._reader.session())
+            lines = TaskLog(task.parsed_upid).read_on(self._reader.session())
         symptom, target = find_symptom(lines), _TARGET.search("\n".join(lines))
-        if symptom is None or target is None or (symptom.is_about_ssh and self._has_worked_since(row)):
+        if symptom is None or target is None or (symptom.is_about_ssh and self._has_worked_since(task)):
             return
         failed = FailedMove(
-            upid=str(row["upid"]),
-            vmid=int(row["id"]),
-            source=str(row["node"]),
+            upid=task.upid,
+            vmid=int(task.id),
+            source=task.node,
             target=target[1] or target[2],
             symptom=symptom,
         )
         self._found.append(failed)
 
-    def _has_worked_since(self, failed: Mapping[str, Any]) -> bool:
+    def _has_worked_since(self, failed: ListedTask) -> bool:
         """Return whether a later migration from the same node has succeeded."""
-        later = (row for row in self._ended if int(row["endtime"]) > int(failed["endtime"]))
-        return any(row.get("node") == failed["node"] and status_from_row(row).good for row in later)
+        return any(move.end > failed.end and move.node == failed.node and move.good for move in self._ended)

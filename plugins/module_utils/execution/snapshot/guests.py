@@ -83,7 +83,9 @@ class GuestReading:
         """Return the current configuration, and the rows of ``pending``. These have all of it, except raw LXC keys."""
         if guest.type == "qemu":
             rows = self.reader.get("guest_configs", f"{guest.path}/pending")
-            return (None, []) if rows is None else ({row["key"]: row["value"] for row in rows if "value" in row}, rows)
+            if rows is None:
+                return None, []
+            return {row["key"]: row["value"] for row in rows if "value" in row}, rows
         answer = self.reader.get("guest_configs", f"{guest.path}/config", {"current": 1})
         if answer is None or not (guest.running and self._pending_of_containers):
             return answer, []

@@ -7,18 +7,20 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from functools import partial
 from statistics import mean
-from typing import Any
 
 from ...api.errors import ApiError, Invalid
 from ...api.progress import Phase, Progress
+from ...api.task_list import (
+    MIGRATIONS,
+    ListedTask,
+    TaskList,
+    search_tasks,
+)
 from ...api.tasks import TaskLog
-from ...api.upid import Upid
 from ...model.cluster import Guest, Node
 from ...model.history import ObservedMove
 from ...model.ignoring import log_ignored
 from .reader import Reader
-
-TYPES = ("qmigrate", "vzmigrate")
 
 
 class HistoryReading:
@@ -45,30 +47,26 @@ class HistoryReading:
 
     def _list_migrations(self, node: str) -> list[Callable[[], None]]:
         """List the successful migrations of a node, and return the steps that read the newest logs."""
-        rows: list[dict[str, Any]] = []
-        for kind in TYPES:
-            params = {"typefilter": kind, "source": "archive", "limit": 10 * self.limit}
-            rows += self.reader.get("history", f"/nodes/{node}/tasks", params) or ()
-        good = [row for row in rows if self._is_wanted_success(row)]
-        good.sort(key=lambda row: -int(row["starttime"]))
-        return [partial(self._read_log, row) for row in good[: self.limit]]
+        get = partial(self.reader.get, "history")
+        moves: list[ListedTask] = []
+        for task_type in MIGRATIONS:
+            moves += search_tasks(get, node, task_type=task_type, only_ended=True, limit=10 * self.limit)
+        wanted = [move for move in TaskList(moves).succeeded().newest_first() if self._is_of_chosen_guest(move)]
+        return [partial(self._read_log, move) for move in wanted[: self.limit]]
 
-    def _is_wanted_success(self, row: dict[str, Any]) -> bool:
-        """Return whether a task has ended well, and is about one of the chosen guests."""
-        ended = row.get("endtime") and (row.get("status") == "OK" or str(row.get("status")).startswith("WARNINGS"))
-        number = str(row.get("id", ""))
-        return bool(ended) and number.isdigit() and (self._chosen is None or int(number) in self._chosen)
+    def _is_of_chosen_guest(self, task: ListedTask) -> bool:
+        return task.vmid is not None and (self._chosen is None or task.vmid in self._chosen)
 
-    def _read_log(self, row: dict[str, Any]) -> None:
+    def _read_log(self, task: ListedTask) -> None:
         """Read the log of a migration, and keep its bytes, duration, pause and rate."""
         try:
-            upid = Upid.parse(str(row["upid"]))
+            upid = task.parsed_upid
             lines = TaskLog(upid).read_on(self.reader.session())
         except Invalid as error:
             log_ignored(error)
             return
         except ApiError as error:
-            self.reader.missing("history", f"A task log could not be read: {error.reason}", node=str(row["node"]))
+            self.reader.missing("history", f"A task log could not be read: {error.reason}", node=task.node)
             return
         self.logs[upid.text] = lines
         progress = Progress()
@@ -83,12 +81,12 @@ class HistoryReading:
         self._moves.append(
             ObservedMove(
                 upid=upid.text,
-                vmid=int(row["id"]),
+                vmid=int(task.id),
                 type=upid.type,
                 source=upid.node,
                 target=progress.target,
                 start=upid.start,
-                seconds=int(row["endtime"]) - upid.start,
+                seconds=task.end - upid.start,
                 bytes=progress.carried,
                 downtime_ms=progress.downtime_ms,
                 rate=mean(rates.values()) if rates else None,

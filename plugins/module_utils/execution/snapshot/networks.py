@@ -149,15 +149,14 @@ class NetworkInquiry:
 
     def _unverified_facts(self) -> list[NodeFacts]:
         """Return the facts of the online nodes whose interfaces are not yet known from their kernel."""
-        return [
-            facts
-            for facts in self.state.node_facts
-            if facts.online
-            and facts.interfaces is not None
-            and not facts.network.from_kernel
-            and self.state.knows("node_facts.interfaces", facts.name)
-            and (self._nodes is None or facts.name in self._nodes)
-        ]
+        found = []
+        for facts in self.state.node_facts:
+            if not facts.online or facts.interfaces is None or facts.network.from_kernel:
+                continue
+            is_wanted = self._nodes is None or facts.name in self._nodes
+            if is_wanted and self.state.knows("node_facts.interfaces", facts.name):
+                found.append(facts)
+        return found
 
     def _may_lack_address(self, facts: NodeFacts) -> bool:
         return any(is_in_doubt(network, node_network(facts)) for network in self._networks)
@@ -259,7 +258,12 @@ class NetworkInquiry:
 
     def _not_asked_lately(self, way: str, nodes: Collection[str]) -> list[str]:
         known, now = self._session.kernel_links, self._session.clock.monotonic()
-        return [node for node in nodes if now - known.get((way, node), (-math.inf, ()))[0] > FRESH]
+        due = []
+        for node in nodes:
+            asked_at, _links = known.get((way, node), (-math.inf, ()))
+            if now - asked_at > FRESH:
+                due.append(node)
+        return due
 
     def _cache_links(self, way: str, node: str, links: tuple[KernelLink, ...]) -> None:
         log.debug("the %s of %s shows %d network interfaces", way, node, len(links))

@@ -85,21 +85,22 @@ class NodeReading:
 
     def fields(self, cluster: ClusterReading, failed_moves: Iterable[FailedMove]) -> dict[str, Any]:
         """Return the fields of the snapshot that are about nodes: facts, storage status and running VMs."""
-        facts = [
-            NodeFacts(
+        failed = cluster.failed_networks(failed_moves)
+        facts = []
+        for node in self.nodes:
+            online = node.name not in self.reader.dead
+            address = cluster.addresses.get(node.name) or ""
+            item = NodeFacts(
                 name=node.name,
-                online=node.name not in self.reader.dead,
-                address=cluster.addresses.get(node.name) or None,
-                links=corosync_links(cluster.corosync.get(node.name, {}), cluster.addresses.get(node.name) or ""),
-                clock_offset=cluster.clock_offset(node.name) if node.name not in self.reader.dead else None,
+                online=online,
+                address=address or None,
+                links=corosync_links(cluster.corosync.get(node.name, {}), address),
+                clock_offset=cluster.clock_offset(node.name) if online else None,
                 **self._facts[node.name],
             )
-            for node in self.nodes
-        ]
-        failed = cluster.failed_networks(failed_moves)
-        for index, item in enumerate(facts):
-            if item.name in failed:
-                facts[index] = replace(item, network=replace(item.network, failed=tuple(failed[item.name])))
+            if node.name in failed:
+                item = replace(item, network=replace(item.network, failed=tuple(failed[node.name])))
+            facts.append(item)
         return {
             "node_facts": tuple(facts),
             "storage_status": tuple(item for name in sorted(self.storages) for item in self.storages[name]),
@@ -133,7 +134,9 @@ class NodeReading:
         """Read the machine versions from one node for all that have the same packages."""
         path = f"/nodes/{names[0]}/capabilities/qemu/machines"
         answer = self.reader.get("node_facts.machines", path)
-        for name in names if answer is not None else ():
+        if answer is None:
+            return
+        for name in names:
             self._facts[name] |= machine_fields(answer)
 
     def _nodes_needing_processes(

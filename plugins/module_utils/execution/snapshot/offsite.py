@@ -7,16 +7,16 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 
-from ...api import tasks
 from ...api.errors import ApiError
 from ...api.session import Session
-from ...model.ignoring import log_ignored
+from ...api.task_list import (
+    DISK_MOVES,
+    search_tasks,
+)
+from ...model.ignoring import ignoring
 from ...model.notes import NoteKind
 from ...model.offsite import OffsitePlace, noted_offsite_jobs
 from ...model.record import WorkRecord
-
-_TASKS = ("qmmove", "move_volume")
-_MOST = 1000
 
 
 def offsite_places_with_moves(
@@ -28,17 +28,15 @@ def offsite_places_with_moves(
     """
     places = noted_offsite_jobs(records)
     noted_at = max((item.updated for item in NoteKind.OFFSITE.among(records)), default=0)
-    moved = set()
+    moved: set[int | None] = set()
     for node in sorted({place.node for place in places}.intersection(nodes)):
         moved |= set(_guests_with_moved_disks(session, node, noted_at))
-    return tuple(replace(place, disk_moved=True) if str(place.vmid) in moved else place for place in places)
+    return tuple(replace(place, disk_moved=True) if place.vmid in moved else place for place in places)
 
 
-def _guests_with_moved_disks(session: Session, node: str, since: int) -> Iterator[str]:
-    for kind in _TASKS:
-        try:
-            rows = session.get(f"/nodes/{node}/tasks", {"typefilter": kind, "since": since + 1, "limit": _MOST})
-        except ApiError as error:
-            log_ignored(error)
-            return
-        yield from (str(row.get("id")) for row in rows or () if tasks.status_from_row(row).good)
+def _guests_with_moved_disks(session: Session, node: str, after: int) -> Iterator[int | None]:
+    """Yield the IDs of the guests whose disks were moved on a node after a Unix time, as far as that can be read."""
+    with ignoring(ApiError):
+        for task_type in DISK_MOVES:
+            moves = search_tasks(session.get, node, task_type=task_type, since=after + 1, only_ended=True)
+            yield from (move.vmid for move in moves.succeeded())

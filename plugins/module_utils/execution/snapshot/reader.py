@@ -84,7 +84,7 @@ class Reader:
         name = "probe" if probe else "session"
         session: Session | None = getattr(self._own, name, None)
         if session is None:
-            session = self._open(probe)
+            session = self._open_session(probe)
             setattr(self._own, name, session)
         return session
 
@@ -95,7 +95,7 @@ class Reader:
         """
         return self._register_session(Session(replace(self._base.connection, hosts=(self._base.host,))))
 
-    def _open(self, probe: bool) -> Session:
+    def _open_session(self, probe: bool) -> Session:
         connection = self._base.connection
         # Begin with the host that has answered already.
         first = connection.hosts.index(self._base.host)

@@ -52,15 +52,11 @@ def with_replica_evidence(
     others = [job for job in jobs if job.target not in datasets]
     with Reader(session) as reader:
         volumes = read_target_volumes(reader, state, others, read_rights(session)) if others else {}
-        evidence = ReplicaEvidence(
-            datasets=datasets,
-            volumes=volumes,
-            logs=read_logs(reader, [job for job in others if state.config(job.guest) is not None]),
-            causes=read_causes(reader, jobs),
-            booted_at=_read_boot_times(
-                session, {job.target for job in others if job.last_sync} - {node for node, _id in volumes}
-            ),
-        )
+        logs = read_logs(reader, [job for job in others if state.config(job.guest) is not None])
+        causes = read_causes(reader, jobs)
+        targets = {job.target for job in others if job.last_sync}
+        booted_at = _read_boot_times(session, targets - {node for node, _storage in volumes})
+    evidence = ReplicaEvidence(datasets=datasets, volumes=volumes, logs=logs, causes=causes, booted_at=booted_at)
     return replace(state, replica_evidence=evidence)
 
 

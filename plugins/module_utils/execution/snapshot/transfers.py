@@ -5,16 +5,21 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Mapping
 from functools import partial
 from typing import Any
 
 from ...api.errors import ApiError
 from ...api.replication_log import read_job_log
+from ...api.task_list import (
+    MIGRATIONS,
+    ListedTask,
+    TaskList,
+    cluster_tasks,
+)
 from ...model.grouped import group_by_key
 from ...model.ignoring import ignoring
 from ...model.replication import ReplicationJob, parse_replication_job
-from .history import TYPES
 from .reader import Reader
 
 RECENT = 24 * 3600
@@ -29,13 +34,13 @@ _NETWORK_USED = re.compile(r"using (?:in)?secure transmission over ([\da-f.:]+/\
 _ADDRESS_REFUSED = re.compile(r"HostKeyAlias=([^']+)'.* -migration_network '?([\da-f.:]+/\d+)'? -get_migration_ip")
 
 
-def failed_networks(tasks: Iterable[Mapping[str, Any]], now: int) -> dict[str, list[str]]:
+def failed_networks(tasks: TaskList, now: int) -> dict[str, list[str]]:
     """Return by node the networks in which a migration has just asked for its address in vain.
 
-    :param tasks: rows of ``GET /cluster/tasks``.
+    :param tasks: those of the whole cluster.
     """
-    recent = (row for row in tasks if row.get("type") in TYPES and int(row.get("endtime") or 0) > now - RECENT_FAILURE)
-    matches = (_ADDRESS_REFUSED.search(str(row.get("status"))) for row in recent)
+    recent = (task for task in tasks.of_type(*MIGRATIONS) if task.end > now - RECENT_FAILURE)
+    matches = (_ADDRESS_REFUSED.search(task.exitstatus or "") for task in recent)
     return group_by_key(sorted({(match[1], match[2]) for match in matches if match}))
 
 
@@ -56,12 +61,9 @@ class TransferReading:
 
         :param online: the nodes whose logs can be read.
         """
-        tasks = [
-            row
-            for row in self._get_rows_or_empty("/cluster/tasks")
-            if row.get("node") in online and self._is_recent_success(row)
-        ]
-        tasks.sort(key=lambda row: -int(row["endtime"]))
+        moves = cluster_tasks(self._get_rows_or_empty).on_node(*online).of_type(*MIGRATIONS).succeeded()
+        recent = [move for move in moves if move.end > self._since]
+        recent.sort(key=lambda move: -move.end)
         jobs = [
             job
             for job in map(parse_replication_job, self._get_rows_or_empty("/cluster/replication"))
@@ -69,15 +71,12 @@ class TransferReading:
         ]
         # One job for each target is enough.
         chosen = {job.target: job for job in jobs if job.target in self._targets and not job.disabled}
-        steps = [partial(self._read_migration, row) for row in tasks[:MOST_LOGS]]
+        steps = [partial(self._read_migration, move) for move in recent[:MOST_LOGS]]
         self._reader.each([*steps, *(partial(self._read_replication, job) for job in chosen.values())])
 
-    def _is_recent_success(self, task: Mapping[str, Any]) -> bool:
-        return task.get("type") in TYPES and task.get("status") == "OK" and int(task.get("endtime") or 0) > self._since
-
-    def _read_migration(self, task: Mapping[str, Any]) -> None:
+    def _read_migration(self, task: ListedTask) -> None:
         """Add the target and the address that the log of a migration names to ``reached``."""
-        for row in self._get_rows_or_empty(f"/nodes/{task['node']}/tasks/{task['upid']}/log"):
+        for row in self._get_rows_or_empty(f"/nodes/{task.node}/tasks/{task.upid}/log"):
             if match := _ADDRESS_USED.search(str(row["t"])):
                 self.reached.add((match[1], match[2]))
 

@@ -46,17 +46,21 @@ class UsageReading:
             for item in self._cluster.storages
             if (item.type == ZFS or item.can.files) and accepted_disk_content(item.content)
         ]
-        types, local = {item.id: item.type for item in storages}, {item.id for item in storages if not item.shared}
-        least: dict[str, float] = {}
-        for row in (row for rows in statuses.values() for row in rows if row.active and row.storage in types):
-            least[types[row.storage]] = min(row.avail, least.get(types[row.storage], math.inf))
+        types = {item.id: item.type for item in storages}
+        local = {item.id for item in storages if not item.shared}
+        least_free: dict[str, float] = {}
+        for rows in statuses.values():
+            for row in rows:
+                if row.active and row.storage in types:
+                    storage_type = types[row.storage]
+                    least_free[storage_type] = min(row.avail, least_free.get(storage_type, math.inf))
         for config in configs:
             disks = [disk for disk in config.disks if disk.storage in local and disk.attached]
             size = sum(disk.size or 0 for disk in disks)
             for disk in disks:
                 name = disk.storage or ""
                 most = size * MOST_PER_BYTE if types[name] == ZFS else size
-                if most > least.get(types[name], math.inf) and self._cluster.sees_volumes(name, config.vmid):
+                if most > least_free.get(types[name], math.inf) and self._cluster.sees_volumes(name, config.vmid):
                     yield partial(self._read, config, disk)
 
     def with_usage(self, config: GuestConfig) -> GuestConfig:

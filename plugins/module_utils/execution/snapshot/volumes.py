@@ -96,13 +96,15 @@ class VolumeReading:
 
     def verified(self, config: GuestConfig) -> GuestConfig:
         """Return the configuration with the volumes that :meth:`verify` did not find, and the sizes that were read."""
-        measured = config.disks if self._sizes else ()
-        sizes = {disk.key: size for disk in measured if (size := self._sizes.get((config.node, disk.volid)))}
-        if sizes:
-            config = replace(config, listed_sizes=sizes)
-        disks = config.all_disks if self._absent else ()
-        absent = tuple(disk.volid for disk in disks if (config.node, disk.volid) in self._absent)
-        return replace(config, absent=absent) if absent else config
+        if self._sizes:
+            sizes = {disk.key: size for disk in config.disks if (size := self._sizes.get((config.node, disk.volid)))}
+            if sizes:
+                config = replace(config, listed_sizes=sizes)
+        if self._absent:
+            absent = tuple(disk.volid for disk in config.all_disks if (config.node, disk.volid) in self._absent)
+            if absent:
+                config = replace(config, absent=absent)
+        return config
 
     @property
     def wanted(self) -> bool:
@@ -118,11 +120,11 @@ class VolumeReading:
         for node, known in statuses.items():
             active = {status.storage for status in known if status.active}
             at_home = self._at_home.get(node, {})
-            steps += [
-                partial(self._read, node, place, self._everywhere.get(place, set()) | at_home.get(place, set()))
-                for place in sorted({*self._everywhere, *at_home, *self._idle.get(node, ()), *self._odd.get(node, ())})
-                if place[0] in active and self._defined[place[0]].on(node)
-            ]
+            for place in sorted({*self._everywhere, *at_home, *self._idle.get(node, ()), *self._odd.get(node, ())}):
+                storage, _content = place
+                if storage in active and self._defined[storage].on(node):
+                    wanted = self._everywhere.get(place, set()) | at_home.get(place, set())
+                    steps.append(partial(self._read, node, place, wanted))
         return steps
 
     def found(self) -> tuple[SeenVolume, ...]:
@@ -131,15 +133,17 @@ class VolumeReading:
 
     def _read(self, node: str, place: Place, wanted: set[str]) -> None:
         """List one kind of content on a node's storage, and note what is there, what is absent, and sizes."""
-        path = f"/nodes/{node}/storage/{place[0]}/content"
-        rows = self.reader.get("storages.volumes", path, {"content": place[1]})
-        seen = {str(row.get("volid")) for row in rows or ()}
+        storage, content = place
+        rows = self.reader.get("storages.volumes", f"/nodes/{node}/storage/{storage}/content", {"content": content})
+        if rows is None:
+            return
+        seen = {str(row.get("volid")) for row in rows}
         odd = self._odd.get(node, {}).get(place, ())
-        self._sizes.update(
-            {(node, row["volid"]): parse_int(row, "size") for row in rows or () if row.get("volid") in odd}
-        )
-        content = self._defined[place[0]].content
-        if rows is not None and place[1] in content | accepted_disk_content(content):
+        for row in rows:
+            if row.get("volid") in odd:
+                self._sizes[node, row["volid"]] = parse_int(row, "size")
+        configured = self._defined[storage].content
+        if content in configured | accepted_disk_content(configured):
             names = set(map(_bare_volume_name, seen))
             idle = self._idle.get(node, {}).get(place, ())
             for volid in sorted(volid for volid in idle if _bare_volume_name(volid) not in names):

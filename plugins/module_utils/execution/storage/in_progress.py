@@ -4,49 +4,57 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Mapping
+from functools import partial
 from typing import Any
 
 from ...api import tasks
 from ...api.errors import Conflict
 from ...api.read import cluster_time
 from ...api.session import Session
+from ...api.task_list import (
+    BACKUP,
+    DISK_MOVES,
+    STARTS,
+    ListedTask,
+    TaskList,
+    cluster_tasks,
+    guest_history,
+    search_tasks,
+)
 from ...api.upid import Upid
 from ...model.cluster import Guest
 from ...model.ha import MAY_START
-from ..guest.disk_note import KEPT, LATELY, STOP_TASKS, may_be_off_for_disk_move
-from ..move.in_progress import DISK_TASKS, parse_copied_volume
+from ..guest.disk_note import LATELY, SHUTDOWNS, may_be_off_for_disk_move
+from ..move.in_progress import parse_copied_volume
 from ..move.start import is_own_task
 from .work import DiskWork
 
-MOVE_TASKS = DISK_TASKS
-ASIDE = frozenset({"vzdump", "vncproxy"})
+ASIDE = (BACKUP, "vncproxy")
 """Backups and consoles leave a guest on or off as it was."""
 
 
-def find_running_disk_move(session: Session, guest: Guest) -> tuple[list[dict[str, Any]], Upid | None]:
-    """Return the guest's newest tasks, and the one that is moving a disk.
+def find_running_disk_move(session: Session, guest: Guest) -> tuple[TaskList, Upid | None]:
+    """Return the tasks of the guest on its node, and the one that is moving a disk.
 
     The guest has no lock meanwhile, because Proxmox VE only locks the file. Of two moves, one waits for the other.
     """
-    rows = tasks.list_tasks(session, guest.node, vmid=guest.vmid, limit=20)
-    going = [
-        Upid.parse(str(row["upid"]))
-        for row in rows
-        if row.get("type") in MOVE_TASKS and row.get("status", "RUNNING") == "RUNNING"
-    ]
-    return rows, min(going, key=lambda upid: upid.start, default=None)
+    history = guest_history(session, guest.vmid, guest.node)
+    running = [task.parsed_upid for task in history.of_type(*DISK_MOVES).running()]
+    return history, min(running, key=lambda upid: upid.start, default=None)
 
 
-def find_running_shutdown(session: Session, rows: Sequence[Mapping[str, Any]]) -> str | None:
+def find_running_shutdown(session: Session, history: TaskList) -> str | None:
     """Return the UPID of a running shutdown that this user has started, or None.
 
     An interrupted run may have left it. Another one would fail, because it locks the guest.
 
-    :param rows: the guest's newest tasks.
+    :param history: the tasks of the guest.
     """
-    going = (str(row["upid"]) for row in rows if row.get("type") in STOP_TASKS and not row.get("endtime"))
-    return next((upid for upid in going if is_own_task(session, Upid.parse(upid))), None)
+    for shutdown in history.of_type(*SHUTDOWNS).running():
+        if is_own_task(session, shutdown.parsed_upid):
+            return shutdown.upid
+    return None
 
 
 def ha_will_start(current: Mapping[str, Any]) -> bool:
@@ -96,53 +104,52 @@ def adopt_or_await_task(session: Session, work: DiskWork, upid: Upid) -> None:
 
 def find_guests_left_stopped(session: Session, guests: Collection[Guest]) -> list[Guest]:
     """Return the guests that an interrupted run has moved and not started again: one request for each node."""
-    rows: dict[tuple[str, str], list[dict[str, Any]]] = {}
+    tasks_of: dict[tuple[str, int | None], list[ListedTask]] = {}
     for node in sorted({guest.node for guest in guests}):
-        for row in tasks.list_tasks(session, node, limit=KEPT):
-            rows.setdefault((node, str(row.get("id"))), []).append(row)
-    by_guest = ((guest, rows.get((guest.node, str(guest.vmid)), ())) for guest in guests)
-    return [guest for guest, own in by_guest if was_stopped_by_earlier_run(session, guest, own, unmoved=False)]
+        for task in search_tasks(session.get, node):
+            tasks_of.setdefault((node, task.vmid), []).append(task)
+    found = []
+    for guest in guests:
+        history = TaskList(tasks_of.get((guest.node, guest.vmid), ()))
+        if was_stopped_by_earlier_run(session, guest, history, unmoved=False):
+            found.append(guest)
+    return found
 
 
-def was_stopped_by_earlier_run(
-    session: Session, guest: Guest, rows: Sequence[Mapping[str, Any]], *, unmoved: bool
-) -> bool:
+def was_stopped_by_earlier_run(session: Session, guest: Guest, history: TaskList, *, unmoved: bool) -> bool:
     """Return whether an interrupted run has stopped the guest.
 
     That is so if the stop is noted, and this user stopped the guest and moved a disk.
 
-    :param rows: the guest's newest tasks, newest first.
+    :param history: the tasks of the guest on its node, newest first.
     :param unmoved: volumes have yet to move, so a recent stop without a move after it counts too.
     """
     if guest.managed:
-        rows = _add_tasks_of_other_nodes(session, guest, rows)
+        history = _add_tasks_of_other_nodes(session, guest, history)
     moved_at: int | None = None
-    for row in rows:
-        upid = Upid.parse(str(row["upid"]))
-        if upid.type in MOVE_TASKS and is_own_task(session, upid):
+    for task in history:
+        upid = task.parsed_upid
+        if upid.type in DISK_MOVES and is_own_task(session, upid):
             moved_at = upid.start
-        if upid.type in MOVE_TASKS | ASIDE:
+        if upid.type in DISK_MOVES or upid.type in ASIDE:
             continue
-        if upid.type in ("vzstart", "qmstart") and tasks.status_from_row(row).bad:
+        if upid.type in STARTS and task.bad:
             # A failed start changes nothing.
             continue
         if upid.type in ("vzshutdown", "qmshutdown") and upid.user == "root@pam" and not is_own_task(session, upid):
             # The HA manager carries out what the task before it has asked for.
             continue
-        ended = int(row.get("endtime") or 0)
-        if upid.type not in STOP_TASKS or not ended or not is_own_task(session, upid):
+        if upid.type not in SHUTDOWNS or task.running or not is_own_task(session, upid):
             return False
         if moved_at is not None:
-            return moved_at - ended <= LATELY and may_be_off_for_disk_move(session, guest)
+            return moved_at - task.end <= LATELY and may_be_off_for_disk_move(session, guest)
         now = cluster_time(session, guest.node) if unmoved else None
-        return now is not None and now - ended <= LATELY and may_be_off_for_disk_move(session, guest)
+        return now is not None and now - task.end <= LATELY and may_be_off_for_disk_move(session, guest)
     return False
 
 
-def _add_tasks_of_other_nodes(
-    session: Session, guest: Guest, rows: Sequence[Mapping[str, Any]]
-) -> list[Mapping[str, Any]]:
+def _add_tasks_of_other_nodes(session: Session, guest: Guest, history: TaskList) -> TaskList:
     """Add the guest's tasks on other nodes: when a node fails, HA takes its stopped guests elsewhere too."""
-    recent = session.get("/cluster/tasks", fresh=5.0) or ()
-    elsewhere = [row for row in recent if str(row.get("id")) == str(guest.vmid) and row.get("node") != guest.node]
-    return sorted([*rows, *elsewhere], key=lambda row: -Upid.parse(str(row["upid"])).start)
+    recent = cluster_tasks(partial(session.get, fresh=5.0)).of_guest(guest.vmid)
+    elsewhere = [task for task in recent if task.node != guest.node]
+    return TaskList([*history, *elsewhere]).newest_first()

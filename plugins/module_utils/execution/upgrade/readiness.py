@@ -12,6 +12,10 @@ from zoneinfo import ZoneInfo
 
 from ...api.errors import ApiError, Blocked, Conflict, Invalid, MobilityError, TimedOut
 from ...api.read import replication_on
+from ...api.task_list import (
+    BACKUP,
+    cluster_tasks,
+)
 from ...model.ha import MOVING
 from ...model.ignoring import ignoring, log_ignored
 from ...model.propstring import natural_sort_key
@@ -84,8 +88,10 @@ def retry_replication(task: UpgradeTask, nodes: Collection[str]) -> None:
     By themselves, they wait for 5 min or more.
     """
     for node in task.resources().nodes:
+        if not node.online:
+            continue
         with ignoring(ApiError):
-            for job in replication_on(task.session, node.name) if node.online else ():
+            for job in replication_on(task.session, node.name):
                 if job.fail_count and not (job.running or job.disabled) and {node.name, job.target} & set(nodes):
                     # Without VM.Replicate, the job is waited for.
                     with ignoring(ApiError):
@@ -112,11 +118,8 @@ def nodes_with_running_backup(task: UpgradeTask) -> list[str]:
     """Return the nodes on which a backup is running, unless the user accepts that."""
     if "backups" in task.request.accept_checks:
         return []
-    rows = task.session.retry(lambda: task.session.get("/cluster/tasks")) or ()
-    return sorted(
-        {str(row["node"]) for row in rows if row.get("type") == "vzdump" and not row.get("endtime")},
-        key=natural_sort_key,
-    )
+    listed = task.session.retry(lambda: cluster_tasks(task.session.get))
+    return sorted({backup.node for backup in listed.of_type(BACKUP).running()}, key=natural_sort_key)
 
 
 def wait_for_backups(task: UpgradeTask, nodes: Collection[str] | None = None, until: int | None = None) -> bool:
@@ -136,7 +139,8 @@ def wait_for_backups(task: UpgradeTask, nodes: Collection[str] | None = None, un
 
     if not (names := busy_nodes()):
         return False
-    clock, timeout, what = task.session.clock, task.request.backup_timeout, f"the backup on {format_short_list(names)}"
+    clock, timeout = task.session.clock, task.request.backup_timeout
+    what = f"the backup on {format_short_list(names)}"
     task.report.say(f"Waiting up to {format_duration(timeout)} for {what}")
     if not wait(is_wait_over, clock, clock.monotonic() + timeout, BACKUP_POLL_S, what):
         raise TimedOut(
