@@ -35,9 +35,9 @@ def check_absent_disks(scope: Scope) -> Iterator[Finding]:
 
 def without_unsafe_destroy_advice(findings: Sequence[Finding]) -> Iterator[Finding]:
     """Return the findings without the advice to destroy a kept dataset of a guest that lacks its disks."""
-    needy = {item.guest for item in findings if item.id == WITHOUT_DISKS.id}
+    without_disks = {item.guest for item in findings if item.id == WITHOUT_DISKS.id}
     for item in findings:
-        if item.id == LEFT_BEHIND.id and item.guest in needy and item.evidence.get("dataset"):
+        if item.id == LEFT_BEHIND.id and item.guest in without_disks and item.evidence.get("dataset"):
             yield replace(item, remedy="keep it: the guest lacks its disks, and this may be its only current data")
         else:
             yield item
@@ -121,10 +121,12 @@ def _remedy(state: ClusterState, guest: Guest) -> str:
     targets = [job.target for job in state.jobs_of(guest.vmid)]
     recovering = [work.subject for work in state.work if work.kind == KIND and state.node(work.subject)]
     dead = [name for name in (*targets, *recovering, *sorted(state.offline)) if name in state.offline]
-    node = next(iter([*dead, *recovering]), guest.node)
-    words = f"ansible-playbook pve.mobility.recover_node -e node={node} -e guests={guest.vmid}"
+    candidates = [*dead, *recovering]
+    node = candidates[0] if candidates else guest.node
+    command = f"ansible-playbook pve.mobility.recover_node -e node={node} -e guests={guest.vmid}"
     if not dead:
-        return f"bring it to the node that has its disks: {words}{' -e state=returned' if recovering else ''}"
+        returned = " -e state=returned" if recovering else ""
+        return f"bring it to the node that has its disks: {command}{returned}"
     if guest.managed:
-        return f"start it from a replica, or wait for {node}: {words}"
-    return f"once the power of {node} is cut, start it from a replica: {words} -e powered_off={node}"
+        return f"start it from a replica, or wait for {node}: {command}"
+    return f"once the power of {node} is cut, start it from a replica: {command} -e powered_off={node}"

@@ -32,8 +32,9 @@ HAS_CLONES = Kind("has-clones", Severity.BLOCK, "make the clones independent fir
 
 def check_local_snapshots(move: MoveFacts) -> Iterator[Finding]:
     """Report snapshots of local volumes that prevent the move."""
-    held = _volumes_in_snapshots(move)
-    live = sorted(key for key, volume in held.items() if move.live and not (volume is not None and volume.replicated))
+    in_snapshots = _volumes_in_snapshots(move)
+    unreplicated = [key for key, volume in in_snapshots.items() if volume is None or not volume.replicated]
+    live = sorted(unreplicated) if move.live else []
     if live:
         yield SNAPSHOT_LIVE.found(
             f"it is running and has snapshots of {', '.join(live)} on local storage of {move.guest.node}",
@@ -42,7 +43,7 @@ def check_local_snapshots(move: MoveFacts) -> Iterator[Finding]:
         )
     stuck = group_by_key(
         ((volume.storage.id, volume.storage.type), key)
-        for key, volume in held.items()
+        for key, volume in in_snapshots.items()
         if volume is not None and volume.storage is not None and not _can_copy_snapshots(move, volume, volume.storage)
     )
     for (name, kind), keys in stuck.items():
@@ -58,12 +59,12 @@ def check_local_snapshots(move: MoveFacts) -> Iterator[Finding]:
 def _volumes_in_snapshots(move: MoveFacts) -> dict[str, VolumeTransfer | None]:
     """Return the local volumes in snapshots by key; None if nothing else is known about a volume."""
     volumes = {volume.disk.volid: volume for volume in move.volumes}
-    told = {disk.volid: disk for disk in move.local_disks if disk.snapshots and not disk.volid.startswith("/")}
+    listed = {disk.volid: disk for disk in move.local_disks if disk.snapshots and not disk.volid.startswith("/")}
     found: dict[str, VolumeTransfer | None] = {}
-    for volid, disk in told.items():
+    for volid, disk in listed.items():
         volume = volumes.get(volid)
-        memory = volume.disk.kind is DiskKind.VMSTATE if volume is not None else "-state-" in volid
-        if not disk.cdrom and not memory:
+        is_memory_state = volume.disk.kind is DiskKind.VMSTATE if volume is not None else "-state-" in volid
+        if not disk.cdrom and not is_memory_state:
             found[disk.drive or volid] = volume
     config = move.config
     if config is not None and config.snapshot is not None and move.guest.type == "lxc":
@@ -79,8 +80,8 @@ def _can_copy_snapshots(move: MoveFacts, volume: VolumeTransfer, storage: Storag
     travel = storage.can.snapshots_travel
     if travel == "all" or move.guest.type == "lxc":
         return bool(travel)
-    inside = volume.disk.format == "qcow2" and not storage.chained
-    return inside or (travel == "plain" and volume.disk.format == "raw")
+    inside_file = volume.disk.format == "qcow2" and not storage.chained
+    return inside_file or (travel == "plain" and volume.disk.format == "raw")
 
 
 def check_linked_clones(move: MoveFacts) -> Iterator[Finding]:
@@ -99,8 +100,9 @@ def check_linked_clones(move: MoveFacts) -> Iterator[Finding]:
             )
     users = [vmid for vmid in move.state.clones_of(move.guest.vmid) if _needs_local_base(move, vmid)]
     if users and move.guest.type == "qemu":
+        clones = format_short_list([str(vmid) for vmid in users])
         yield HAS_CLONES.found(
-            f"template {move.guest.label} is on local storage, and {format_short_list([str(vmid) for vmid in users])}"
+            f"template {move.guest.label} is on local storage, and {clones}"
             f" {singular_or_plural(users, 'is a linked clone', 'are linked clones')} of it",
             node=move.guest.node,
             clones=list(users),

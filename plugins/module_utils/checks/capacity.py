@@ -28,49 +28,49 @@ def check_memory(move: MoveFacts) -> Iterator[Finding]:
     if not target.maxmem or not guest.maxmem:
         return
     if guest.type == "qemu" and guest.maxmem > target.maxmem:
+        consequence = "" if move.live else ", so it would not start there"
         yield TOO_BIG.found(
             f"{guest.label} has {format_size(guest.maxmem)} of memory, but {target.name} has only"
-            f" {format_size(target.maxmem)}{'' if move.live else ', so it would not start there'}",
+            f" {format_size(target.maxmem)}{consequence}",
             severity=None if move.live else Severity.WARN,
             node=target.name,
             needs=guest.maxmem,
             has=target.maxmem,
         ).unsure(f"{target.name} may have swap")
         return
-    need, there = _load_to_move(move), move.load_of_target
+    need, present = _load_to_move(move), move.load_of_target
     if not need.memory:
         return
     # What the node uses beside its guests may be a cache that shrinks (ZFS) or not (Ceph): the API does not say.
-    used = max(target.mem - move.state.loads.get(target.name, Load()).used, 0) + there.used
-    if max(there.least, there.used) + need.memory > target.maxmem:
+    used = max(target.mem - move.state.loads.get(target.name, Load()).used, 0) + present.used
+    if max(present.least, present.used) + need.memory > target.maxmem:
         # A VM reports less than its process holds, and all of that is sent.
-        brings = need.used + max(0, guest.memory_in_use - guest.mem)
-        taken = (
-            f"{format_size(there.least)} of {format_size(target.maxmem)} are already assigned"
-            if there.least >= there.used
-            else f"guests{', including those being moved there,' if move.arriving else ''} already use"
-            f" {format_size(there.used)} of {format_size(target.maxmem)}"
-        )
+        transferred = need.used + max(0, guest.memory_in_use - guest.mem)
+        if present.least >= present.used:
+            taken = f"{format_size(present.least)} of {format_size(target.maxmem)} are already assigned"
+        else:
+            users = "guests, including those being moved there," if move.arriving else "guests"
+            taken = f"{users} already use {format_size(present.used)} of {format_size(target.maxmem)}"
         yield MEMORY.found(
             f"{guest.label} needs {format_size(need.memory)} on {target.name}, where {taken}",
             # Assigning more than there is does no harm as long as it is not used.
-            severity=Severity.WARN if need.used and used + brings <= target.maxmem else None,
+            severity=Severity.WARN if need.used and used + transferred <= target.maxmem else None,
             node=target.name,
             needs=need.memory,
-            promised=there.least,
-            used=there.used,
+            promised=present.least,
+            used=present.used,
             has=target.maxmem,
         ).unsure("caches may shrink, and guests may share pages")
         return
-    if max(there.memory, used) + need.memory > target.maxmem * (1 - move.thresholds.memory_headroom / 100):
-        what = "assigned" if there.memory >= used else "in use"
-        share = (max(there.memory, used) + need.memory) / target.maxmem * 100
+    if max(present.memory, used) + need.memory > target.maxmem * (1 - move.thresholds.memory_headroom / 100):
+        what = "assigned" if present.memory >= used else "in use"
+        share = (max(present.memory, used) + need.memory) / target.maxmem * 100
         yield HEADROOM.found(
             f"with {guest.label}, {share:.0f} % of the memory of {target.name} would be {what}, but"
             f" {move.thresholds.memory_headroom:g} % should stay free",
             node=target.name,
             needs=need.memory,
-            promised=there.memory,
+            promised=present.memory,
             used=used,
             has=target.maxmem,
             headroom=move.thresholds.memory_headroom,
@@ -86,9 +86,9 @@ def check_cpu_count(move: MoveFacts) -> Iterator[Finding]:
     if guest.type == "qemu":
         cpus = config.cores * config.sockets if config is not None else int(guest.maxcpu)
         if cpus > threads:
+            consequence = "" if move.live else ", so it would not start there"
             yield TOO_MANY.found(
-                f"{guest.label} has {cpus} virtual CPUs, but {target.name} has only {threads} threads"
-                f"{'' if move.live else ', so it would not start there'}",
+                f"{guest.label} has {cpus} virtual CPUs, but {target.name} has only {threads} threads{consequence}",
                 severity=None if move.live else Severity.WARN,
                 node=target.name,
                 cpus=cpus,

@@ -34,8 +34,10 @@ def check_quorum(scope: Scope) -> Iterator[Finding]:
     votes = scope.state.voting
     if votes.qdevice is not None and not votes.qdevice.connected:
         yield QDEVICE_DOWN.found(f"the cluster has {votes.tally(scope.state.offline)}", spare=scope.state.spare_votes())
-    # Work on other nodes goes on. Only the cluster as a whole is not in order.
-    for name in sorted(scope.state.offline, key=natural_sort_key) if scope.only_nodes is None else ():
+    if scope.only_nodes is not None:
+        # An offline node is a fault of the cluster as a whole. It does not hold up work on other nodes.
+        return
+    for name in sorted(scope.state.offline, key=natural_sort_key):
         guests = [guest.vmid for guest in scope.state.guests_on(name)]
         yield NODE_DOWN.found(
             f"{name} is offline, with {format_count(len(guests), 'guest')}" if guests else f"{name} is offline",

@@ -90,7 +90,12 @@ def failed_after_move_finding(guest: Guest) -> Finding:
     if guest.condition is Condition.UNKNOWN:
         state, remedy = "in an unknown state", f"bring {guest.node} back, or recover its guests with recover_node"
     else:
-        verb = "resume" if guest.status == "io-error" else "stop and start" if guest.running else "start"
+        if guest.status == "io-error":
+            verb = "resume"
+        elif guest.running:
+            verb = "stop and start"
+        else:
+            verb = "start"
         state = describe_down_state(guest)
         remedy = f"find the cause in the journal of {guest.node}, then {verb} it there ({start_command(guest)})"
         remedy += _unlock_advice(guest)

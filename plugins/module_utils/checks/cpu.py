@@ -38,27 +38,27 @@ def check_cpu_compatibility(move: MoveFacts) -> Iterator[Finding]:
     source, target = move.state.facts(move.guest.node), move.state.facts(move.target.name)
     if config is None or config.cpu is None or not config.kvm or target is None or target.cpu is None:
         return
-    here = source.cpu if source is not None else None
+    source_cpu = source.cpu if source is not None else None
     yield from _check_cpu_flags(move, config.cpu, target.cpu)
-    if not move.live or here is None:
+    if not move.live or source_cpu is None:
         return
-    if here.vendor and target.cpu.vendor and here.vendor != target.cpu.vendor:
+    if source_cpu.vendor and target.cpu.vendor and source_cpu.vendor != target.cpu.vendor:
         yield VENDOR.found(
-            f"{move.guest.label} is running on {_vendor_name(here)}, but {move.target.name} has"
+            f"{move.guest.label} is running on {_vendor_name(source_cpu)}, but {move.target.name} has"
             f" {_vendor_name(target.cpu)}, where it may hang or crash after a live move",
             severity=Severity.WARN if config.cpu.type.startswith(_ANY_VENDOR) else None,
             node=move.target.name,
-            vendors={move.guest.node: here.vendor, move.target.name: target.cpu.vendor},
+            vendors={move.guest.node: source_cpu.vendor, move.target.name: target.cpu.vendor},
         ).unsure("some VMs survive it")
     elif config.cpu.type in PASSES_THROUGH:
-        yield from _check_host_cpu_type(move, config.cpu, here, target.cpu)
-    elif config.cpu.type.startswith("custom-") and here.model != target.cpu.model:
+        yield from _check_host_cpu_type(move, config.cpu, source_cpu, target.cpu)
+    elif config.cpu.type.startswith("custom-") and source_cpu.model != target.cpu.model:
         yield CUSTOM.found(
             f"{move.guest.label} has CPU type {config.cpu.type}, and {move.target.name} has a different processor"
             f" ({target.cpu.model})",
             node=move.target.name,
             type=config.cpu.type,
-            models={move.guest.node: here.model, move.target.name: target.cpu.model},
+            models={move.guest.node: source_cpu.model, move.target.name: target.cpu.model},
         )
 
 
@@ -68,9 +68,10 @@ def _check_cpu_flags(move: MoveFacts, cpu: CpuType, target: Cpu) -> Iterator[Fin
         return
     missing = sorted(required_cpu_flags(cpu.type, cpu.flags) - target.flags)
     if missing:
+        consequence = "" if move.live else ", so it would not start there"
         yield FLAGS.found(
             f"CPU type {cpu.type} of {move.guest.label} needs {format_short_list(missing, 4)}, which {move.target.name}"
-            f" ({target.model}) does not have{'' if move.live else ', so it would not start there'}",
+            f" ({target.model}) does not have{consequence}",
             severity=None if move.live else Severity.WARN,
             node=move.target.name,
             type=cpu.type,

@@ -103,19 +103,19 @@ def required_cpu_flags(name: str, flags: tuple[str, ...] = ()) -> frozenset[str]
 
     An unknown type needs none of its own.
     """
-    plain = name if name in MODELS else _VERSION.sub("", name)
-    dated = plain != name
+    model = name if name in MODELS else _VERSION.sub("", name)
+    has_version = model != name
     for suffix in ("-IBRS", "-IBPB"):
-        plain = plain.removesuffix(suffix)
-    without_tsx = plain.endswith("-noTSX")
-    plain = plain.removesuffix("-noTSX")
-    found = set(MODELS.get(plain, ()))
-    if plain in _WITH_TSX and not without_tsx and not dated:
+        model = model.removesuffix(suffix)
+    without_tsx = model.endswith("-noTSX")
+    model = model.removesuffix("-noTSX")
+    found = set(MODELS.get(model, ()))
+    if model in _WITH_TSX and not without_tsx and not has_version:
         found |= _TSX
     for flag in flags:
-        word = flag[1:].replace("-", "_").replace(".", "_")
+        flag_name = flag[1:].replace("-", "_").replace(".", "_")
         if flag.startswith("-"):
-            found.discard(word)
-        elif word in _ADDED:
-            found.add(word)
+            found.discard(flag_name)
+        elif flag_name in _ADDED:
+            found.add(flag_name)
     return frozenset(found)

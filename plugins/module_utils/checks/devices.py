@@ -51,15 +51,15 @@ def check_passthrough(move: MoveFacts) -> Iterator[Finding]:
     Direct ones block every move; mapped ones block a live move unless they support it.
     """
     mapped = move.precondition.mapped
-    shares = False
+    uses_virtiofs = False
     for key in move.precondition.local_resources:
-        name, capable = mapped.get(key, ("", False))
-        if capable or (name and not move.live):
+        name, can_move_live = mapped.get(key, ("", False))
+        if can_move_live or (name and not move.live):
             continue
         if key.startswith("clipboard"):
             yield from _check_vnc_clipboard(move)
         elif key.startswith("virtiofs"):
-            shares = True
+            uses_virtiofs = True
         elif move.managed and not name and (move.live or key not in _CONFIDENTIAL):
             forced = FORCED.found(
                 f"{move.guest.label} uses {key} of {move.guest.node}, and the HA manager would move the guest anyway",
@@ -80,14 +80,15 @@ def check_passthrough(move: MoveFacts) -> Iterator[Finding]:
             what = f"{key} is mapped to {name}" if name else f"{key} is a device of {move.guest.node}"
             mapping = ", or map the device (Datacenter > Resource Mappings) and move the guest while it is off"
             mappable = mapping if key.startswith(("hostpci", "usb")) else ""
+            when = " while it is running" if move.live else ""
             yield PASSTHROUGH.found(
-                f"{what}, so the guest cannot be moved{' while it is running' if move.live else ''}",
+                f"{what}, so the guest cannot be moved{when}",
                 "stop the guest and move it offline" if name else f"remove {key}{mappable}",
                 node=move.guest.node,
                 key=key,
                 mapping=name or None,
             )
-    if shares and move.live:
+    if uses_virtiofs and move.live:
         yield VIRTIOFS.found(
             f"{move.guest.label} is running and mounts directories of {move.guest.node} over virtiofs",
             node=move.guest.node,
@@ -100,9 +101,9 @@ def _check_vnc_clipboard(move: MoveFacts) -> Iterator[Finding]:
         return
     process = move.state.process(move.guest.vmid)
     machine = process.machine if process is not None else None
+    version = f"machine version {machine}" if machine else "a machine version"
     yield CLIPBOARD.found(
-        f"{move.guest.label} is running with the VNC clipboard and"
-        f" {f'machine version {machine}' if machine else 'a machine version'} older than 10.1",
+        f"{move.guest.label} is running with the VNC clipboard and {version} older than 10.1",
         node=move.guest.node,
         machine=machine,
     )
@@ -119,7 +120,9 @@ def check_mappings(move: MoveFacts) -> Iterator[Finding]:
             key=key,
         )
     config = move.config
-    for device in config.devices if config is not None else ():
+    if config is None:
+        return
+    for device in config.devices:
         if device.kind != "virtiofs" or device.mapping is None or device.key in missing or move.live:
             continue
         mapping = move.state.mapping("dir", device.mapping)
@@ -169,19 +172,20 @@ def check_mapped_devices_free(move: MoveFacts) -> Iterator[Finding]:
         return
     state, target = move.state, move.target.name
     vmids = ({guest.vmid for guest in state.guests_on(target)} - move.leaving) | move.arriving
-    running = {
-        guest.vmid: guest for guest in map(state.guest, sorted(vmids - {move.guest.vmid})) if guest and guest.running
-    }
+    guests = map(state.guest, sorted(vmids - {move.guest.vmid}))
+    running = {guest.vmid: guest for guest in guests if guest and guest.running}
     for name, number in needs.items():
         mapping = state.mapping("pci", name)
         if mapping is None or not mapping.on(target):
             continue
-        others, there = device_counts_by_vm(state, mapping, target, running), mapped_device_count(mapping, target)
-        if others.total() + number > there:
+        others = device_counts_by_vm(state, mapping, target, running)
+        available = mapped_device_count(mapping, target)
+        if others.total() + number > available:
             needed = f"{move.guest.label} needs {format_count(number, 'device')} of the mapping {name}"
-            held = f", held by {format_short_list([running[vmid].label for vmid in others])}" if others else ""
+            holders = [running[vmid].label for vmid in others]
+            held = f", held by {format_short_list(holders)}" if others else ""
             yield TAKEN.found(
-                f"{needed}, and {target} has {there}{held}",
+                f"{needed}, and {target} has {available}{held}",
                 node=target,
                 mapping=name,
                 holders=sorted(others),
@@ -193,9 +197,13 @@ def check_tpm_on_iscsi(move: MoveFacts) -> Iterator[Finding]:
     state, target = move.state, move.target.name
     disk = move.config.disk("tpmstate0") if move.config is not None else None
     storage = state.storage(disk.storage or "") if disk is not None else None
-    if storage is None or not storage.can.iscsi_url or (facts := state.facts(target)) is None:
+    if storage is None or not storage.can.iscsi_url:
         return
-    if () < parse_version(facts.packages.get("qemu-server")) < TPM_ADDRESS_SINCE:
+    facts = state.facts(target)
+    if facts is None:
+        return
+    version = parse_version(facts.packages.get("qemu-server"))
+    if version and version < TPM_ADDRESS_SINCE:
         yield TPM_ADDRESS.found(
             f"the TPM state of {move.guest.label} is on {storage.id} ({storage.type}), where {target} cannot open it",
             node=target,

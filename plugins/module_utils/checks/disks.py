@@ -82,7 +82,8 @@ def check_each_disk(moves: Sequence[DiskMove]) -> Iterator[Finding]:
         check_disk_encryption,
     )
     for move in moves:
-        for check in of_new_id if move.renamed else of_copy:
+        checks = of_new_id if move.renamed else of_copy
+        for check in checks:
             yield from check(move)
         yield from check_other_volume_users(move)
         yield from check_tpm_target(move)
@@ -97,7 +98,8 @@ def check_target_storage(moves: Sequence[DiskMove]) -> Iterator[Finding]:
         why = f"is disabled or not available on {node}"
         remedy = f"enable {place.id}, and add {node} to its nodes"
     elif wanted not in accepted_disk_content(place.content):
-        why = f"does not allow disks of {'VMs' if wanted == 'images' else 'containers'} (content {wanted})"
+        guests = "VMs" if wanted == "images" else "containers"
+        why = f"does not allow disks of {guests} (content {wanted})"
         remedy = f"add {wanted} to the content of {place.id}, or choose another storage"
     elif not place.active:
         why = f"is not active on {node}"
@@ -117,9 +119,10 @@ def check_target_storage(moves: Sequence[DiskMove]) -> Iterator[Finding]:
 
 def check_same_storage(move: DiskMove) -> Iterator[Finding]:
     """Report that source and target are two IDs of one storage, so that nothing is copied."""
-    differs = move.guest.type == "qemu" and move.source is not None and move.source.thin is not move.target.thin
-    stays, reservation = ("thick", "none") if move.target.thin else ("thin", "auto")
-    differs = differs and move.target.pool is not None
+    is_zfs_volume = move.guest.type == "qemu" and move.target.pool is not None
+    differs = is_zfs_volume and move.source is not None and move.source.thin is not move.target.thin
+    stays = "thick" if move.target.thin else "thin"
+    reservation = "none" if move.target.thin else "auto"
     command = f"zfs set refreservation={reservation} {move.target.pool}/{volume_name(move.disk.volid)}"
     yield SAME.found(
         f"{move.disk.storage} and {move.target.id} are two IDs of the same storage: only the storage ID of"
@@ -208,11 +211,13 @@ def check_disk_encryption(move: DiskMove) -> Iterator[Finding]:
 
 def check_other_volume_users(move: DiskMove) -> Iterator[Finding]:
     """Report a volume that belongs to another VMID, or that another disk of the guest uses."""
-    disk, guest, deletes = move.disk, move.guest, move.delete and not move.renamed
+    disk, guest = move.disk, move.guest
+    deletes = move.delete and not move.renamed
     if is_foreign(disk.volid, guest.vmid) and disk.kind is not DiskKind.CLOUDINIT:
+        deletion = ", and the original would be deleted" if deletes else ""
         yield FOREIGN.found(
             f"{disk.key} of {guest.label} is {disk.volid}, which belongs to VMID {owner_of(disk.volid)}: its owner"
-            f" will not know the new volume ID{', and the original would be deleted' if deletes else ''}",
+            f" will not know the new volume ID{deletion}",
             severity=None if deletes else Severity.WARN,
             storage=disk.storage,
             volid=disk.volid,
@@ -261,9 +266,9 @@ def check_live_disk_move(move: DiskMove) -> Iterator[Finding]:
         yield from _check_efi_disk(move)
     if disk.kind is DiskKind.DISK and _io_uring_blocks_move(move):
         how = f"aio={disk.options['aio']}" if disk.options.get("aio") else "io_uring by default"
+        krbd = " (krbd)" if move.target.krbd else ""
         yield IO_URING.found(
-            f"{disk.key} of {guest.label} uses {how}, and {move.target.id} is of type {move.target.type}"
-            f"{' (krbd)' if move.target.krbd else ''}",
+            f"{disk.key} of {guest.label} uses {how}, and {move.target.id} is of type {move.target.type}{krbd}",
             # The default depends on the machine version, and a refusal of Proxmox VE does no harm.
             severity=None if move.machine or disk.options.get("aio") else Severity.WARN,
             storage=move.target.id,
@@ -283,10 +288,10 @@ def _check_efi_disk(move: DiskMove) -> Iterator[Finding]:
     is_enlarged = can.rounds_to > 1 or can.smallest > 0
     if not is_enlarged and can.built_in:
         return
+    creates = "creates" if is_enlarged else "may create"
     yield EFI_LIVE.found(
         f"{move.disk.key} is the EFI disk of {move.guest.label}, which runs as {move.machine or 'an unknown machine'}:"
-        f" before machine version 10.0, it cannot be mirrored to the larger volume that {move.target.id}"
-        f" {'creates' if is_enlarged else 'may create'}",
+        f" before machine version 10.0, it cannot be mirrored to the larger volume that {move.target.id} {creates}",
         severity=None if move.machine and is_enlarged else Severity.WARN,
         storage=move.target.id,
         machine=move.machine,
@@ -308,9 +313,8 @@ def _io_uring_blocks_move(move: DiskMove) -> bool:
     if move.disk.storage == place.id or not place.refuses_io_uring:
         return False
     aio, cache = move.disk.options.get("aio"), move.disk.options.get("cache")
-    direct = cache in (None, "none", "off", "directsync") and not (
-        cache is None and source is not None and source.type == "btrfs"
-    )
+    btrfs_default = cache is None and source is not None and source.type == "btrfs"
+    direct = cache in (None, "none", "off", "directsync") and not btrfs_default
     if place.krbd and direct:
         return False
     if aio is not None:
@@ -338,8 +342,8 @@ def check_disk_replication(move: DiskMove) -> Iterator[Finding]:
     jobs = [job for job in move.jobs if job.removing is None]
     disk, place = move.disk, move.target
     # A disk that comes from shared storage becomes a part of the jobs.
-    inside = move.source is not None and (move.source.type == ZFS or (move.source.shared and not place.shared))
-    if not jobs or not inside or not disk.replicable:
+    concerns_jobs = move.source is not None and (move.source.type == ZFS or (move.source.shared and not place.shared))
+    if not jobs or not concerns_jobs or not disk.replicable:
         return
     missing = sorted({job.target for job in jobs if not place.on(job.target)}, key=natural_sort_key)
     if place.type == ZFS and not missing:
@@ -408,15 +412,17 @@ def check_disk_space(moves: Sequence[DiskMove]) -> Iterator[Finding]:
     place, guest = moves[0].target, moves[0].guest
     if not place.active:
         return
-    short = SpaceNeed.total(move.needs for move in moves).shortage(place.avail)
-    if short is None:
+    shortage = SpaceNeed.total(move.needs for move in moves).shortage(place.avail)
+    if shortage is None:
         return
-    what = f"{', '.join(move.disk.key for move in moves)} of {guest.label}"
-    yield (SPACE if short.certain else SPACE_UNSURE).found(
-        f"storage {place.id} has {format_size(place.avail)} free, {short.words(what)}",
+    keys = ", ".join(move.disk.key for move in moves)
+    what = f"{keys} of {guest.label}"
+    kind = SPACE if shortage.certain else SPACE_UNSURE
+    yield kind.found(
+        f"storage {place.id} has {format_size(place.avail)} free, {shortage.words(what)}",
         node=guest.node,
         storage=place.id,
-        needed=short.needed,
+        needed=shortage.needed,
         free=place.avail,
     )
 
@@ -426,6 +432,7 @@ def check_target_pool(moves: Sequence[DiskMove]) -> Iterator[Finding]:
     copied = [move for move in moves if not move.renamed]
     place, guest = moves[0].target, moves[0].guest
     if copied and place.active:
-        what = f"the move of {', '.join(move.disk.key for move in copied)} of {guest.label}"
+        keys = ", ".join(move.disk.key for move in copied)
+        what = f"the move of {keys} of {guest.label}"
         target = receiving_pool.ReceivingPool.of_place(place, guest.node)
         yield from receiving_pool.judge_pool(target, SpaceNeed.total(move.needs for move in copied), what)

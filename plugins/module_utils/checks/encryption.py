@@ -74,7 +74,8 @@ def check_move_encrypted_send(move: MoveFacts) -> Iterator[Finding]:
     guest, target = move.guest, move.target.name
     # The administrator may have patched the node, which a job that works shows.
     jobs = [job for job in move.state.jobs_of(guest.vmid) if job.source == guest.node]
-    sender = None if any(job.last_sync and not job.fail_count for job in jobs) else guest.node
+    has_working_job = any(job.last_sync and not job.fail_count for job in jobs)
+    sender = None if has_working_job else guest.node
     for volume in move.volumes:
         if volume.copied and not volume.mirrored(move.live):
             yield from _check_encrypted_send(move.state, guest, volume, sender, target)
@@ -116,7 +117,8 @@ def _check_encrypted_send(
         why = f"the Proxmox VE on {sender} cannot send encrypted ZFS volumes"
         nodes = f"{target} and then {sender}" if _is_too_old(state, target) else str(sender)
     else:
-        why, nodes = f"the Proxmox VE on {target} would store its copy unencrypted", target
+        why = f"the Proxmox VE on {target} would store its copy unencrypted"
+        nodes = target
     yield NO_STREAM.found(
         f"{volume.disk.key} of {guest.label} is encrypted on {volume.disk.storage}, and {why}",
         encryption_upgrade_advice(nodes),

@@ -51,10 +51,11 @@ def check_volume_formats(move: MoveFacts) -> Iterator[Finding]:
             and not _can_copy_format(move, volume, source, target)
         ):
             form = volume.disk.format or "raw"
-            helps = move.guest.type == "qemu" and volume.mirrored(live=True)
+            live_move_helps = move.guest.type == "qemu" and volume.mirrored(live=True)
+            remedy = "map the storage to one of the same type, or move the disk to another storage first"
             yield FORMAT.found(
                 f"{where} as {form}, which cannot be copied to {target.id} ({target.type})",
-                None if helps else "map the storage to one of the same type, or move the disk to another storage first",
+                None if live_move_helps else remedy,
                 node=move.target.name,
                 storage=target.id,
                 source_type=source.type,
@@ -67,14 +68,14 @@ def _can_copy_format(move: MoveFacts, volume: VolumeTransfer, source: Storage, t
     """Return whether a volume can be copied offline between two storages in its format."""
     form = volume.disk.format or "raw"
     config = move.config
-    held = config is not None and bool(config.snapshots_of(volume.disk))
+    has_snapshots = config is not None and bool(config.snapshots_of(volume.disk))
     if source.can.own_stream or target.can.own_stream:
         return source.type == target.type
     if source.type != target.type and form not in target.can.formats:
         return False
     if form in ("qcow2", "vmdk"):
         return target.can.files
-    if held and source.can.snapshots_travel:
+    if has_snapshots and source.can.snapshots_travel:
         # Snapshots that other types could not send at all are reported as such.
         return target.type == source.type
     return form != "subvol" or target.can.files
@@ -110,15 +111,18 @@ def _is_thin_provisioned(move: MoveFacts, storage: Storage) -> bool:
 
 def check_ignored_storage_map(move: MoveFacts) -> Iterator[Finding]:
     """Report entries of ``target_storage`` that will have no effect on the guest's volumes."""
-    mapping, told = move.storage_map, set()
-    for volume in move.volumes if mapping else ():
+    mapping = move.storage_map
+    if not mapping:
+        return
+    reported: set[str] = set()
+    for volume in move.volumes:
         storage = volume.storage
-        if storage is None or storage.id in told:
+        if storage is None or storage.id in reported:
             continue
         wanted = mapping.get(storage.id) if storage.shared else mapping.get(storage.id, mapping.get(""))
         if wanted in (None, storage.id) or not (storage.shared or move.managed or volume.replicated):
             continue
-        told.add(storage.id)
+        reported.add(storage.id)
         if storage.shared:
             why = "is shared, and shared storage is never mapped"
         elif move.managed:

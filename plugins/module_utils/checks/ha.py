@@ -36,7 +36,9 @@ PARTNERS = Kind("ha-partners", Severity.INFO, "nothing to do, but check that the
 STOPS = Kind("ha-would-stop", Severity.BLOCK)
 STUCK = Kind("ha-stuck", Severity.BLOCK)
 
-_PASSING = frozenset({"guest-locked", "task-running", "replica-missing", "memory", "space", "cloudinit-name"})
+_IRRELEVANT_TO_RETRIES = frozenset(
+    {"guest-locked", "task-running", "replica-missing", "memory", "space", "cloudinit-name"}
+)
 """Findings that a move in progress causes itself, or that do not stop the HA manager."""
 _CAUSES = {
     "resource-affinity": "must not be on the same node (negative resource affinity)",
@@ -83,13 +85,13 @@ def check_ha_manager_state(move: MoveFacts) -> Iterator[Finding]:
     else:
         yield from _check_pending_request(move)
         yield from _check_would_stop(move)
-    known = move.ha.nodes.get(move.target.name)
-    if move.target.online and known not in (None, "online", "maintenance"):
+    target_state = move.ha.nodes.get(move.target.name)
+    if move.target.online and target_state not in (None, "online", "maintenance"):
         yield NODE_STATE.found(
-            f"{move.target.name} is in state {known} in the HA manager, which drops requests to such nodes",
+            f"{move.target.name} is in state {target_state} in the HA manager, which drops requests to such nodes",
             f"check that pve-ha-lrm is running on {move.target.name}, or choose another target",
             node=move.target.name,
-            state=known,
+            state=target_state,
         )
 
 
@@ -98,14 +100,15 @@ def stuck_manager_finding(ha: HaStatus, guest: Guest) -> Finding | None:
     service = ha.services.get(guest.sid)
     if service is None or service.state != "fence" or service.node == guest.node:
         return None
-    unlock = f"{'qm' if guest.type == 'qemu' else 'pct'} unlock {guest.vmid} on {guest.node}, then "
-    return STUCK.found(
+    message = (
         f"the HA manager is stuck and handles no guest: it expects {guest.sid} on the failed node {service.node}, but"
-        f" the guest is on {guest.node}{f', locked ({guest.lock})' if guest.lock else ''}",
-        f"{unlock if guest.lock else ''}{stuck_remedy(guest.sid)}",
-        node=service.node,
-        sid=guest.sid,
+        f" the guest is on {guest.node}"
     )
+    unlock = ""
+    if guest.lock:
+        message += f", locked ({guest.lock})"
+        unlock = f"{'qm' if guest.type == 'qemu' else 'pct'} unlock {guest.vmid} on {guest.node}, then "
+    return STUCK.found(message, f"{unlock}{stuck_remedy(guest.sid)}", node=service.node, sid=guest.sid)
 
 
 def stuck_remedy(sid: str) -> str:
@@ -122,20 +125,22 @@ def check_ha_retries(move: MoveFacts, judge: Callable[[MoveFacts], Iterable[Find
     :param judge: all checks of one move.
     """
     service, guest = _ha_service(move), move.guest
-    going = move.state.node(service.target or "") if service is not None and service.state in MOVING else None
-    if service is None or going is None or going.name in (move.target.name, guest.node):
+    if service is None or service.state not in MOVING:
+        return
+    ha_target = move.state.node(service.target or "")
+    if ha_target is None or ha_target.name in (move.target.name, guest.node):
         return
     source = move.state.node(guest.node)
     if source is not None and source.maintenance:
         remedy = f"turn off the maintenance mode of {source.name}, move the guest, and turn it on again"
     elif guest.node in nodes_barred_by_affinity(move.state, guest):
-        remedy = f"fix that, or take {going.name} out of the HA rule or group of {guest.sid}"
+        remedy = f"fix that, or take {ha_target.name} out of the HA rule or group of {guest.sid}"
     else:
         return
-    for found in judge(replace(move, target=going, with_local_disks=True, storage_map={})):
-        if found.severity is Severity.BLOCK and found.id not in _PASSING:
+    for found in judge(replace(move, target=ha_target, with_local_disks=True, storage_map={})):
+        if found.severity is Severity.BLOCK and found.id not in _IRRELEVANT_TO_RETRIES:
             yield BUSY.found(
-                f"the HA manager keeps trying to move {guest.sid} to {going.name}, and drops other requests:"
+                f"the HA manager keeps trying to move {guest.sid} to {ha_target.name}, and drops other requests:"
                 f" {found.message}",
                 remedy,
                 severity=Severity.BLOCK,
@@ -188,13 +193,11 @@ def check_ha_rules(move: MoveFacts) -> Iterator[Finding]:
     """
     blocking = move.precondition.hindrance(move.target.name).blocking
     master = move.ha.master if move.ha is not None else None
-    if enforces_node_affinity(move.state, master) and not enforces_node_affinity(move.state, move.guest.node):
+    master_enforces = enforces_node_affinity(move.state, master)
+    only_master_knows = master_enforces and not enforces_node_affinity(move.state, move.guest.node)
+    if only_master_knows and move.target.name in nodes_barred_by_affinity(move.state, move.guest):
         # The HA manager refuses what the precondition of an older node does not mention.
-        blocking += (
-            ((move.guest.sid, "node-affinity"),)
-            if move.target.name in nodes_barred_by_affinity(move.state, move.guest)
-            else ()
-        )
+        blocking += ((move.guest.sid, "node-affinity"),)
     for sid, cause in blocking:
         yield RULE.found(
             f"an HA rule does not allow {move.guest.sid} on {move.target.name}: {sid} {_CAUSES.get(cause, cause)}",
@@ -222,13 +225,13 @@ def _check_node_affinity(move: MoveFacts, rule: HaRule) -> Iterator[Finding]:
     allowed = (target in rule.nodes) is rule.positive
     resource = move.state.ha_resource(guest.sid)
     if not allowed and (rule.strict or not rule.positive):
-        rests = _ha_state(move) in _AT_REST
+        is_at_rest = _ha_state(move) in _AT_REST
+        effect = f"keeps {guest.sid} on {nodes}" if rule.positive else f"bars {guest.sid} from {nodes}"
+        when = " as soon as it is started" if is_at_rest else ""
         yield NODE_AFFINITY.found(
-            f"HA {kind} {rule.id} {'keeps' if rule.positive else 'bars'} {guest.sid}"
-            f" {'on' if rule.positive else 'from'} {nodes}, so the HA manager would bring it back from {target}"
-            f"{' as soon as it is started' if rests else ''}",
+            f"HA {kind} {rule.id} {effect}, so the HA manager would bring it back from {target}{when}",
             f"choose another target, or change the {kind}",
-            severity=Severity.WARN if rests else None,
+            severity=Severity.WARN if is_at_rest else None,
             node=target,
             rule=rule.id,
             nodes=dict(rule.nodes),

@@ -80,7 +80,7 @@ RESTART = Kind(
 )
 
 _DELTA = re.compile(r"-\d{6}\.vmdk$")
-_MOST = {"ide": 4, "sata": 6, "scsi": 31}
+_MOST_DISKS_BY_BUS = {"ide": 4, "sata": 6, "scsi": 31}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -197,7 +197,8 @@ def check_import_hardware(facts: ImportFacts) -> Iterator[Finding]:
         yield TPM.found(f"{name} gets an empty TPM, because the content of the old one cannot be imported")
     needed = parse_int(vm.settings, "memory") * MIB
     had = parse_int(facts.source.settings, "memory") * MIB
-    if 0 < needed < (had / 4 if had else 256 * MIB):
+    plausible = had / 4 if had else 256 * MIB
+    if 0 < needed < plausible:
         before = f", but had {format_size(had)}" if had else ""
         yield LITTLE_MEMORY.found(
             f"{name} gets only {format_size(needed)} of memory{before}", memory=needed, before=had
@@ -211,7 +212,7 @@ def check_import_hardware(facts: ImportFacts) -> Iterator[Finding]:
             needed=needed,
             free=facts.memory,
         )
-    for bus, most in _MOST.items():
+    for bus, most in _MOST_DISKS_BY_BUS.items():
         number = sum(disk.key.startswith(bus) for disk in vm.disks)
         if number > most:
             yield DISKS.found(
@@ -222,8 +223,9 @@ def check_import_hardware(facts: ImportFacts) -> Iterator[Finding]:
 def check_import_bridges(facts: ImportFacts) -> Iterator[Finding]:
     """Report network cards without a bridge."""
     for card in facts.vm.cards:
-        group = f"port group {card.network} ({card.key} of {facts.vm.name})" if card.network else ""
-        what = group or f"{card.key} of {facts.vm.name}"
+        what = f"{card.key} of {facts.vm.name}"
+        if card.network:
+            what = f"port group {card.network} ({what})"
         if card.bridge is None:
             yield NETWORK.found(f"no bridge is given for {what}", device=card.key, network=card.network)
         elif facts.bridges is not None and card.bridge not in facts.bridges:
@@ -248,10 +250,11 @@ def check_import_storages(facts: ImportFacts) -> Iterator[Finding]:
         if size + taken > place.avail:
             # Disks of which little is used may fit together, but one that does not fit alone can fill the storage.
             data = min(size, facts.source.file_bytes or size)
-            most, unsure = "up to " if place.thin else "", place.thin and data <= place.avail
+            up_to = "up to " if place.thin else ""
+            unsure = place.thin and data <= place.avail
             others = f", and {format_size(taken)} for others of this wave" if taken > 0 else ""
             yield SPACE.found(
-                f"storage {name} has {format_size(place.avail)} free on {facts.node}, {most}{format_size(size)} needed"
+                f"storage {name} has {format_size(place.avail)} free on {facts.node}, {up_to}{format_size(size)} needed"
                 f" for {facts.vm.name}{others}",
                 severity=Severity.WARN if unsure else None,
                 node=facts.node,

@@ -127,9 +127,8 @@ def judge_move(move: MoveFacts) -> Iterator[Finding]:
     yield from found
     yield from ha.check_ha_retries(move, _judge_single_move)
     if move.precondition.dependents:
-        yield from partners.check_ha_partners(
-            move, _judge_single_move, {item.id for item in found if item.severity is Severity.BLOCK}
-        )
+        blocking = {item.id for item in found if item.severity is Severity.BLOCK}
+        yield from partners.check_ha_partners(move, _judge_single_move, blocking)
 
 
 def judge_start(move: MoveFacts) -> Iterator[Finding]:

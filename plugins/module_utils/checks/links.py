@@ -100,10 +100,10 @@ def check_links(scope: Scope) -> Iterator[Finding]:
     """
     if not scope.thresholds.min_link_mbit and not scope.thresholds.min_link_mtu:
         return
-    proofs = list(_checked_networks(scope))
-    for proof in proofs:
-        yield from check_unknown_links(proof, scope.thresholds)
-    used = dict.fromkeys(link_of(place, scope.port_speeds) for proof in proofs for place in proof.places)
+    networks = list(_checked_networks(scope))
+    for checked in networks:
+        yield from check_unknown_links(checked, scope.thresholds)
+    used = dict.fromkeys(link_of(place, scope.port_speeds) for checked in networks for place in checked.places)
     unknown = []
     for finding in check_link_minimums(used, scope.thresholds):
         if finding.evidence.get("unknown"):

@@ -42,8 +42,9 @@ def check_guest_lock(move: MoveFacts) -> Iterator[Finding]:
         meaning = _MEANINGS.get(lock)
         if replace(guest, lock=lock).maybe_moved_away:
             meaning = "it is being moved, or has moved to another cluster"
+        explanation = f": {meaning}" if meaning else ""
         yield LOCKED.found(
-            f"{guest.label} on {guest.node} is locked ({lock}{f': {meaning}' if meaning else ''})",
+            f"{guest.label} on {guest.node} is locked ({lock}{explanation})",
             lock_remedy(guest, lock, lock_holder(move.state.tasks, replace(guest, lock=lock))),
             node=guest.node,
             lock=lock,

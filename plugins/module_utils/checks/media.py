@@ -32,13 +32,17 @@ def check_local_media(move: MoveFacts) -> Iterator[Finding]:
             what = f"{drive} of {move.guest.label} uses the physical CD drive of {move.guest.node}"
         else:
             what = f"{drive} holds {disk.volid}, which is on a local storage of {move.guest.node}"
-        remedy, held = f"eject it ({drive}: none), or use an image on shared storage", ", ".join(disk.snapshots)
+        remedy = f"eject it ({drive}: none), or use an image on shared storage"
+        snapshots = ", ".join(disk.snapshots)
         evidence: dict[str, Any] = {}
-        if held and disk.attached:
-            remedy = f"eject it ({drive}: none), and delete snapshot {held}, which has it too"
-        elif held:
-            what, evidence = f"in snapshot {held}, {what}", {"snapshots": list(disk.snapshots)}
-            remedy = f"delete snapshot {held}, or set {drive}: none,media=cdrom in its part of the configuration file"
+        if snapshots and disk.attached:
+            remedy = f"eject it ({drive}: none), and delete snapshot {snapshots}, which has it too"
+        elif snapshots:
+            what = f"in snapshot {snapshots}, {what}"
+            evidence = {"snapshots": list(disk.snapshots)}
+            remedy = (
+                f"delete snapshot {snapshots}, or set {drive}: none,media=cdrom in its part of the configuration file"
+            )
         elif not disk.attached:
             what = f"in a pending change, {what}"
             remedy = f"revert that change (qm set {move.guest.vmid} --revert {drive})"

@@ -184,7 +184,7 @@ def _active_addresses(network: str, node: NodeNetwork) -> list[tuple[Interface, 
 def _address_problem(network: str, node: NodeNetwork) -> Finding | None:
     """Return a finding if a node does not have exactly one address in the network; else None.
 
-    Proxmox VE allows the same address on several interfaces. It allows the same address on several interfaces.
+    Proxmox VE allows the same address on several interfaces.
     """
     found = _active_addresses(network, node)
     addresses = {_without_prefix(address) for _item, address in found}
@@ -227,10 +227,13 @@ def _unread_node_finding(node: NodeNetwork, network: str) -> Finding:
 
 def _no_address_finding(node: NodeNetwork, network: str) -> Finding:
     """Return the finding for a node without an address in the network, with the likely cause."""
-    listed, unsure = node.interfaces or (), not node.evidence.from_kernel
+    listed = node.interfaces or ()
+    unsure = not node.evidence.from_kernel
     unapplied = addresses_in_network(network, node.evidence.unapplied)
     down = [(item.name, address) for item in listed if not item.active for address in item.within(network)]
-    dynamic = [item.name for item in listed if item.active and item.dynamic and unsure and not unapplied]
+    dynamic: list[str] = []
+    if unsure and not unapplied:
+        dynamic = [item.name for item in listed if item.active and item.dynamic]
     remedy = f"give one interface of {node.node} an address there, or choose another network"
     if unapplied:
         why = f" ({unapplied[0]} is configured, but not applied)"
@@ -291,18 +294,18 @@ def _check_prefix_and_overlap(
     wanted: ipaddress.IPv4Network | ipaddress.IPv6Network, chosen: Interface, address: str, node: NodeNetwork
 ) -> Iterable[Finding]:
     """Report a node's address whose subnet is smaller than the network, or overlaps another one."""
-    own = ipaddress.ip_interface(address).network
-    if own.prefixlen == own.max_prefixlen:
+    subnet = ipaddress.ip_interface(address).network
+    if subnet.prefixlen == subnet.max_prefixlen:
         # A single address is reached by routes, which the list does not show.
         return
-    if own.prefixlen > wanted.prefixlen:
+    if subnet.prefixlen > wanted.prefixlen:
         yield PREFIX.found(
-            f"{chosen.name} of {node.node} is in {own}, which is only a part of {wanted}: it may not reach the"
+            f"{chosen.name} of {node.node} is in {subnet}, which is only a part of {wanted}: it may not reach the"
             " other nodes",
             node=node.node,
             network=str(wanted),
             interface=chosen.name,
-            own=str(own),
+            own=str(subnet),
         )
     for item in node.interfaces or ():
         for other in item.addresses:
@@ -310,11 +313,11 @@ def _check_prefix_and_overlap(
             if (
                 item is chosen
                 or not item.active
-                or network == own
+                or network == subnet
                 or _without_prefix(other) == _without_prefix(address)
             ):
                 continue
-            if network.version == own.version and network.overlaps(own):
+            if network.version == subnet.version and network.overlaps(subnet):
                 yield OVERLAP.found(
                     f"{item.name} of {node.node} ({other}) overlaps with {chosen.name} ({address}): migrations may"
                     " use the wrong interface",
@@ -358,15 +361,22 @@ def _check_equal_mtus(network: str, places: list[NetworkPlace]) -> Iterable[Find
 def physical_ports(interface: Interface, everything: tuple[Interface, ...]) -> tuple[str, ...]:
     """Return the physical ports of an interface, which determine its speed."""
     known = {item.name: item for item in everything}
-    below = interface.ports or ((interface.raw_device,) if interface.raw_device else ())
+    below = interface.ports
+    if not below and interface.raw_device:
+        below = (interface.raw_device,)
     if not below and "." in interface.name:
         below = (interface.name.partition(".")[0],)
+    if not below:
+        return (interface.name,)
     found: set[str] = set()
     for name in below:
         # A VLAN on a port of a bridge is named after it.
         item = known.get(name) or known.get(name.partition(".")[0])
-        found |= set(physical_ports(item, everything)) if item is not None and item is not interface else {name}
-    return tuple(sorted(found)) if below else (interface.name,)
+        if item is None or item is interface:
+            found.add(name)
+        else:
+            found.update(physical_ports(item, everything))
+    return tuple(sorted(found))
 
 
 # ---------------------------------------------------------------- in use
@@ -381,7 +391,7 @@ def check_target_address(move: MoveFacts) -> Iterator[Finding]:
     network = options.migration_network if options is not None else None
     if network is None:
         return
-    # A plan asks for each guest.
+    # Cached, because a plan asks this for each guest.
     known: dict[str, list[Finding]] = move.state.indexes.setdefault(check_target_address, {})
     if move.target.name not in known:
         known[move.target.name] = list(_check_node_address(move.state, network, move.target.name))
@@ -399,7 +409,7 @@ def _check_node_address(state: ClusterState, network: str, node: str) -> Iterato
         yield replace(problem, severity=Severity.WARN) if problem.evidence["unsure"] else problem
 
 
-_NEEDED = frozenset({NO_ADDRESS.id, MANY.id})
+_ADDRESS_PROBLEMS = frozenset({NO_ADDRESS.id, MANY.id})
 
 
 def check_cluster_networks(scope: Scope) -> Iterator[Finding]:
@@ -416,10 +426,11 @@ def check_cluster_networks(scope: Scope) -> Iterator[Finding]:
 
 def _check_transport_types(scope: Scope, options: ClusterOptions) -> Iterator[Finding]:
     """Report unencrypted migration or replication, and encryption that slows down a fast link."""
-    ways = {"migration": (options.migration_type, options.migration_network)}
-    if scope.state.replication_jobs and (options.replication_type, options.replication_network) != ways["migration"]:
-        ways["replication"] = (options.replication_type, options.replication_network)
-    for key, (kind, name) in ways.items():
+    transports = {"migration": (options.migration_type, options.migration_network)}
+    replication = (options.replication_type, options.replication_network)
+    if scope.state.replication_jobs and replication != transports["migration"]:
+        transports["replication"] = replication
+    for key, (kind, name) in transports.items():
         where = f"over {name}" if name else "over the cluster network"
         if kind == "insecure" and not scope.isolated:
             yield INSECURE.found(f"{key} sends memory and disks unencrypted {where}", key=key, network=name)
@@ -443,7 +454,7 @@ def _check_network_in_use(scope: Scope, name: str) -> Iterator[Finding]:
         severity = finding.severity
         if finding.id == UNPROVEN.id:
             severity = Severity.INFO
-        elif finding.id in _NEEDED and scope.only_nodes is not None:
+        elif finding.id in _ADDRESS_PROBLEMS and scope.only_nodes is not None:
             # Targets of a move are judged with that move.
             severity = Severity.WARN
         elif finding.id == COROSYNC.id:

@@ -29,7 +29,7 @@ BRIDGE_MTU = Kind("bridge-mtu", Severity.WARN, "set the same MTU on the bridge o
 _PORT = re.compile(r"(?:(?:eth|bond)\d+|en[^.]+)(?:\.\d+)?")
 """Names that count as a physical port of a bridge before ``PORTS_BY_KIND``."""
 _VIRTUAL = frozenset({"bridge", "vxlan", "vnet", "dummy", "OVSBridge", "OVSIntPort"})
-"""Types of interfaces that never do."""
+"""Types of interfaces that never count as a physical port."""
 
 
 def check_network_devices(move: MoveFacts) -> Iterator[Finding]:
@@ -38,18 +38,18 @@ def check_network_devices(move: MoveFacts) -> Iterator[Finding]:
     Nothing is reported unless the guest's configuration and the target's interfaces are known.
     """
     config, target, state = move.config, move.target.name, move.state
-    there = state.bridges.get(target)
+    target_bridges = state.bridges.get(target)
     # Without the privilege, bridges may be missing from the list, so it proves nothing.
-    if config is None or there is None or not state.knows("node_facts.interfaces", target):
+    if config is None or target_bridges is None or not state.knows("node_facts.interfaces", target):
         return
     for nic in config.nics:
         if nic.bridge is None:
             continue
         bridge = state.interface(target, nic.bridge)
-        if nic.bridge not in there or (bridge is not None and not bridge.active):
+        if nic.bridge not in target_bridges or (bridge is not None and not bridge.active):
             if bridge is None and not state.knows("network"):
                 continue
-            yield from _report_missing_bridge(move, nic, bridge, there)
+            yield from _report_missing_bridge(move, nic, bridge, target_bridges)
         elif bridge is not None:
             yield from _check_vlans(move, nic, bridge)
             yield from _check_mtu(move, nic, bridge)
@@ -213,32 +213,32 @@ def _check_vlans(move: MoveFacts, nic: Nic, bridge: Interface) -> Iterator[Findi
 def _check_mtu(move: MoveFacts, nic: Nic, bridge: Interface) -> Iterator[Finding]:
     """Report a bridge on the target whose MTU is below that of the device or of the source's bridge."""
     target = move.target.name
-    there = _cached_bridge_mtu(move, target, bridge)
-    if nic.model in ("virtio", "veth") and nic.mtu is not None and nic.mtu > max(there, 1):
+    target_mtu = _cached_bridge_mtu(move, target, bridge)
+    if nic.model in ("virtio", "veth") and nic.mtu is not None and nic.mtu > max(target_mtu, 1):
         too_large = NIC_MTU.found(
-            f"{nic.key} of {move.guest.label} has MTU {nic.mtu}, but {bridge.name} on {target} only has {there}",
+            f"{nic.key} of {move.guest.label} has MTU {nic.mtu}, but {bridge.name} on {target} only has {target_mtu}",
             f"set MTU {nic.mtu} on {bridge.name} of {target}, or a smaller one on {nic.key}",
             severity=_warn_if_offline(move),
             node=target,
             device=nic.key,
             bridge=bridge.name,
             wanted=nic.mtu,
-            mtu=there,
+            mtu=target_mtu,
         )
         yield _adjust_if_unsure(move, too_large)
         return
-    home = move.state.interface(move.guest.node, bridge.name)
-    here = _cached_bridge_mtu(move, move.guest.node, home) if home is not None else there
-    if there < here and (nic.mtu is None or nic.mtu == 1 or nic.mtu > there):
+    source_bridge = move.state.interface(move.guest.node, bridge.name)
+    source_mtu = _cached_bridge_mtu(move, move.guest.node, source_bridge) if source_bridge is not None else target_mtu
+    if target_mtu < source_mtu and (nic.mtu is None or nic.mtu == 1 or nic.mtu > target_mtu):
         inherits = move.live and nic.model == "virtio"
         refused = "; Proxmox VE 9 refuses the move if the VM was started with the larger one" if inherits else ""
         yield BRIDGE_MTU.found(
-            f"{bridge.name}, used by {nic.key} of {move.guest.label}, has MTU {there} on {target}, but {here} on"
-            f" {move.guest.node}{refused}",
+            f"{bridge.name}, used by {nic.key} of {move.guest.label}, has MTU {target_mtu} on {target}, but"
+            f" {source_mtu} on {move.guest.node}{refused}",
             node=target,
             device=nic.key,
             bridge=bridge.name,
-            mtus={move.guest.node: here, target: there},
+            mtus={move.guest.node: source_mtu, target: target_mtu},
         )
 
 
@@ -247,5 +247,6 @@ def _cached_bridge_mtu(move: MoveFacts, node: str, bridge: Interface) -> int:
     facts = move.state.facts(node)
     known: dict[tuple[str, str], int] = move.state.indexes.setdefault(_cached_bridge_mtu, {})
     if (node, bridge.name) not in known:
-        known[node, bridge.name] = effective_mtu(bridge, (facts.interfaces if facts is not None else None) or ())
+        interfaces = facts.interfaces if facts is not None else None
+        known[node, bridge.name] = effective_mtu(bridge, interfaces or ())
     return known[node, bridge.name]

@@ -44,18 +44,20 @@ def check_script_files(move: MoveFacts) -> Iterator[Finding]:
         )
     for snippet in config.snippets.values():
         if missing := _why_file_unavailable(move, snippet):
+            why, certain = missing
             yield SNIPPET.found(
-                f"{label} needs the cloud-init snippet {snippet} (cicustom) for its next start. It is on {missing[0]}",
+                f"{label} needs the cloud-init snippet {snippet} (cicustom) for its next start. It is on {why}",
                 node=move.target.name,
                 storage=snippet.partition(":")[0],
                 snippet=snippet,
-                certain=missing[1],
+                certain=certain,
             )
 
 
 def _why_file_unavailable(move: MoveFacts, volid: str) -> tuple[str, bool] | None:
     """Return why the target lacks a file, and whether that is certain; None if nothing shows that."""
-    state, target, name = move.state, move.target.name, volid.partition(":")[0]
+    state, target = move.state, move.target.name
+    name = volid.partition(":")[0]
     storage, status = state.storage(name), state.storage_on(name, target)
     if storage is None:
         return (f"{name}, which is not defined", True) if state.knows("storages") else None
@@ -108,11 +110,12 @@ def _check_cpu_affinity(move: MoveFacts, cpus: str) -> Iterator[Finding]:
     """
     threads, wanted = int(move.target.maxcpu), parse_ranges(cpus)
     if threads and any(high >= threads for _low, high in wanted):
-        none = all(low >= threads for low, _high in wanted)
+        none_exists = all(low >= threads for low, _high in wanted)
+        consequence = "not start" if none_exists else "get fewer CPUs"
         yield AFFINITY.found(
             f"{move.guest.label} is bound to CPUs {cpus} (affinity), but {move.target.name} only has 0-{threads - 1},"
-            f" so it would {'not start' if none else 'get fewer CPUs'} there",
-            severity=None if none and move.live else Severity.WARN,
+            f" so it would {consequence} there",
+            severity=None if none_exists and move.live else Severity.WARN,
             node=move.target.name,
             affinity=cpus,
             threads=threads,

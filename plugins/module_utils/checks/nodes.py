@@ -96,8 +96,9 @@ def check_clocks(scope: Scope) -> Iterator[Finding]:
     for facts in scope.facts():
         offset = facts.clock_offset
         if facts.online and offset is not None and abs(offset) > limit:
+            direction = "ahead" if offset > 0 else "behind"
             yield CLOCK.found(
-                f"the clock of {facts.name} is {abs(offset):.0f} s {'ahead' if offset > 0 else 'behind'}",
+                f"the clock of {facts.name} is {abs(offset):.0f} s {direction}",
                 node=facts.name,
                 offset=offset,
                 limit=limit,

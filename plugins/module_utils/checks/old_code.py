@@ -28,17 +28,20 @@ def check_updates_in_effect(scope: Scope) -> Iterator[Finding]:
         return
     processes = group_by_key((process.node, process) for process in scope.state.running)
     for facts in scope.facts():
-        asked, installed = scope.old_code.get(facts.name), facts.packages.get(QEMU_PACKAGE)
+        from_shell = scope.old_code.get(facts.name)
+        installed = facts.packages.get(QEMU_PACKAGE)
         vmids = {vm.vmid for vm in processes.get(facts.name, ()) if is_older_qemu(vm.qemu, installed)}
-        vmids.update(asked.vms if asked else ())
+        if from_shell:
+            vmids.update(from_shell.vms)
         if labels := [guest.label for guest in map(scope.state.guest, sorted(vmids)) if guest is not None]:
             text = (
                 f"{format_short_list(labels, 10)} {singular_or_plural(labels, 'runs', 'run')} an older QEMU than"
                 f" {facts.name} has ({installed})"
             )
             yield OLD_QEMU.found(text, node=facts.name, guests=sorted(vmids), installed=installed)
-        if reasons := list(asked.restart_for) if asked else _newer_kernels(facts):
-            doubt = "" if asked else f", unless {facts.kernel} is pinned"
+        reasons = list(from_shell.restart_for) if from_shell else _newer_kernels(facts)
+        if reasons:
+            doubt = "" if from_shell else f", unless {facts.kernel} is pinned"
             text = f"{facts.name} waits for a restart for {format_short_list(reasons)}{doubt}"
             yield RESTART.found(text, node=facts.name, reasons=reasons)
 

@@ -33,8 +33,9 @@ def pinned_finding(
         for found in blocking.values():
             firsts.setdefault(found[0].id, found[0])
         reasons = list(firsts.values())
+    why = format_short_clauses([item.message for item in reasons])
     return PINNED.found(
-        f"{guest.label} cannot leave {guest.node}: {format_short_clauses([item.message for item in reasons])}",
+        f"{guest.label} cannot leave {guest.node}: {why}",
         reasons[0].remedy,
         severity=severity,
         guest=guest.vmid,
@@ -49,7 +50,7 @@ def no_target_finding(node: str, others: Iterable[Node]) -> Finding:
     :param others: the candidates.
     """
     states = {item.name: "in maintenance" if item.online and not item.takes_guests else item.status for item in others}
-    told = ", ".join(f"{name} is {state}" for name, state in states.items())
+    listed = ", ".join(f"{name} is {state}" for name, state in states.items())
     return NO_TARGET.found(
-        f"no node can take guests from {node}: {told or 'there is no other node'}", node=node, others=states
+        f"no node can take guests from {node}: {listed or 'there is no other node'}", node=node, others=states
     )

@@ -47,15 +47,11 @@ def check_placement_rules(move: MoveFacts) -> Iterator[Finding]:
         if rule.nodes and target not in rule.nodes:
             how = f"would be on {target}, not on {format_short_list(sorted(rule.nodes, key=natural_sort_key))}"
         elif rule.keep == APART:
-            how = (
-                f"would share {target} with"
-                f" {format_short_list([item.label for item in others if where(item.vmid) == target])}"
-            )
+            neighbours = [item.label for item in others if where(item.vmid) == target]
+            how = f"would share {target} with {format_short_list(neighbours)}"
         else:
-            how = (
-                f"would be on {target} without"
-                f" {format_short_list([item.label for item in others if where(item.vmid) != target])}"
-            )
+            elsewhere = [item.label for item in others if where(item.vmid) != target]
+            how = f"would be on {target} without {format_short_list(elsewhere)}"
         kind = STRICT if rule.strict else YIELDS
         yield kind.found(f"{guest.label} {how}, against the placement rule '{rule.name}'", node=target, rule=rule.name)
 
@@ -67,7 +63,8 @@ def check_broken_rules(scope: Scope) -> Iterator[Finding]:
     """
     if scope.only_guests is None:
         for rule in scope.placement.broken(scope.state.guests):
-            message = f"the {'strict ' if rule.strict else ''}placement rule '{rule.name}' does not hold"
+            strict = "strict " if rule.strict else ""
+            message = f"the {strict}placement rule '{rule.name}' does not hold"
             yield BROKEN.found(
                 f"{message}: {describe_violation(rule, scope.state)}", rule=rule.name, strict=rule.strict
             )
@@ -93,7 +90,9 @@ def check_rules_known_to_ha(scope: Scope) -> Iterator[Finding]:
         if rule.implied or rule.tagged:
             continue
         missing = [
-            own for own in as_ha_rules(state, rule) if replace(normalize_ha_rule(state, own), id="") not in known
+            ha_rule
+            for ha_rule in as_ha_rules(state, rule)
+            if replace(normalize_ha_rule(state, ha_rule), id="") not in known
         ]
         if missing:
             yield UNKNOWN_TO_HA.found(
@@ -127,7 +126,8 @@ def no_spare_node_warning(state: ClusterState, rule: PlacementRule, of_ha: HaRul
 def describe_violation(rule: PlacementRule, state: ClusterState) -> str:
     """Return where the guests are that break a rule."""
     by_node = group_by_key((guest.node, guest.label) for guest in _guests_of_rule(rule, state))
-    if outside := by_node.keys() - rule.nodes if rule.nodes else set():
+    outside = by_node.keys() - rule.nodes if rule.nodes else set()
+    if outside:
         by_node = {node: by_node[node] for node in outside}
     elif rule.keep == APART:
         by_node = {node: labels for node, labels in by_node.items() if len(labels) > rule.per_node}

@@ -51,9 +51,10 @@ def check_offsite_for_disk_moves(moves: Sequence[DiskMove]) -> Iterator[Finding]
     """
     copied = [move for move in moves if move.offsite_jobs and not move.renamed and move.disk.attached]
     if copied:
+        keys = join_with_and([move.disk.key for move in copied])
         yield OFFSITE_LOST.found(
             f"job {join_with_and(copied[0].offsite_jobs)} cannot continue the offsite copies of {copied[0].guest.label}"
-            f" when {join_with_and([move.disk.key for move in copied])} is on {copied[0].target.id}",
+            f" when {keys} is on {copied[0].target.id}",
             f"{_COPY_AGAIN}, after the move",
             node=copied[0].guest.node,
         )

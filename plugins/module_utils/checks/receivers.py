@@ -31,11 +31,10 @@ def waiting_receivers(state: ClusterState, node: str, found: Iterable[StreamRece
         guest = state.guest(item.vmid)
         if guest is None or item.dataset.rpartition("/")[0] not in pools or _may_be_sent(state, guest, node):
             continue
-        harm = (
-            f"Proxmox VE will roll that disk of {guest.label} back, also while it runs"
-            if guest.node == node or guest.node in state.offline
-            else f"replication of {guest.label} to {node} fails until it ends"
-        )
+        if guest.node == node or guest.node in state.offline:
+            harm = f"Proxmox VE will roll that disk of {guest.label} back, also while it runs"
+        else:
+            harm = f"replication of {guest.label} to {node} fails until it ends"
         yield WAITING.found(
             f"a receiver on {node} has waited for the rest of {item.dataset} for {format_duration(item.age_s)}; {harm}",
             f"run on {node}: {kill_receiver_command(item.disk)}",
@@ -55,5 +54,5 @@ def _may_be_sent(state: ClusterState, guest: Guest, node: str) -> bool:
         return False
     if guest.lock in ("migrate", "create", "disk"):
         return True
-    jobs = [job for job in state.jobs_of(guest.vmid) if job.target == node != guest.node]
+    jobs = [job for job in state.jobs_of(guest.vmid) if job.target == node and node != guest.node]
     return any(job.running or not (job.fail_count or job.disabled) for job in jobs)

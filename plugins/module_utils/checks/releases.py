@@ -38,7 +38,7 @@ PACKAGES = Kind("mixed-packages", Severity.INFO, "install the same updates on ev
 _SERVER = "qemu-server"
 _UPDATE = f"apt-get update && apt-get install {_SERVER}"
 _OF_THE_BRIDGE = 1
-"""As the MTU of a device."""
+"""The MTU value with which a network device inherits the MTU of its bridge."""
 _DECIDING = {"qemu": ("pve-qemu-kvm", "qemu-server"), "lxc": ("pve-container",)}
 _COMPARED = ("pve-container", "pve-ha-manager", "pve-manager", "pve-qemu-kvm", "qemu-server")
 
@@ -108,26 +108,26 @@ def check_target_not_older(move: MoveFacts) -> Iterator[Finding]:
     if source is None or target is None:
         return
     yield from _check_mtu_handover(move, source, target)
-    behind = {
+    older_packages = {
         name: (source.packages[name], target.packages[name])
         for name in _DECIDING[move.guest.type]
         if name in source.packages
         and name in target.packages
         and is_older_version(target.packages[name], source.packages[name])
     }
-    falls = bool(source.release and target.release and is_older_version(target.release, source.release))
-    if not falls and not (behind and move.live):
+    release_is_older = bool(source.release and target.release and is_older_version(target.release, source.release))
+    if not release_is_older and not (older_packages and move.live):
         return
-    if falls:
+    if release_is_older:
         what = f"Proxmox VE {target.release}, {source.name} {source.release}"
     else:
-        what = "; ".join(f"{name} {there}, {source.name} {here}" for name, (here, there) in behind.items())
+        what = "; ".join(f"{name} {there}, {source.name} {here}" for name, (here, there) in older_packages.items())
     yield BACKWARDS.found(
         f"{move.guest.label} would move to an older version: {target.name} has {what}",
         f"upgrade {target.name} first",
         severity=None if move.live else Severity.INFO,
         node=target.name,
-        packages={name: {source.name: here, target.name: there} for name, (here, there) in behind.items()},
+        packages={name: {source.name: here, target.name: there} for name, (here, there) in older_packages.items()},
         releases={source.name: source.release, target.name: target.release},
     )
 
@@ -186,7 +186,8 @@ def _is_before_release_9(node: NodeFacts) -> bool:
 
     The plan of an upgrade knows the release that a node will have, but not always its packages.
     """
-    return () < parse_version(node.packages.get(_SERVER) or node.release) < (9,)
+    version = parse_version(node.packages.get(_SERVER) or node.release)
+    return bool(version) and version < (9,)
 
 
 def _host_mtu_differs(move: MoveFacts, nic: Nic, source: NodeFacts, target: NodeFacts) -> bool:
@@ -213,15 +214,15 @@ def check_mixed_releases(scope: Scope) -> Iterator[Finding]:
 
     All nodes are checked: those that are not part of the work may still write shared files.
     """
-    alive = [facts for facts in scope.state.node_facts if facts.online]
-    releases = group_by_key((facts.release, facts.name) for facts in alive if facts.release is not None)
+    online = [facts for facts in scope.state.node_facts if facts.online]
+    releases = group_by_key((facts.release, facts.name) for facts in online if facts.release is not None)
     if len(releases) > 1:
         listed = "; ".join(
             f"{release} on {format_short_list(sorted(releases[release]), 4)}"
             for release in sorted(releases, key=version_sort_key)
         )
         yield MIXED.found(f"nodes run different releases: {listed}", releases=releases)
-    versions = {facts.name: version for facts in alive if (version := parse_version(facts.version))}
+    versions = {facts.name: version for facts in online if (version := parse_version(facts.version))}
     outdated = sorted((name for name, version in versions.items() if version < GUEST_IDENTITY), key=natural_sort_key)
     if 0 < len(outdated) < len(versions):
         newer = format_short_list(sorted(versions.keys() - outdated), 4)
@@ -229,7 +230,7 @@ def check_mixed_releases(scope: Scope) -> Iterator[Finding]:
             f"guests that have been on {newer} cannot return to {format_short_list(outdated, 4)}", nodes=outdated
         )
     for release in sorted(releases, key=version_sort_key):
-        yield from _check_mixed_packages([facts for facts in alive if facts.release == release], release)
+        yield from _check_mixed_packages([facts for facts in online if facts.release == release], release)
 
 
 def _check_mixed_packages(alike: list[NodeFacts], release: str) -> Iterator[Finding]:

@@ -80,9 +80,10 @@ def _check_copies_and_vmid(departure: Departure, target: ClusterFacts) -> Iterat
     guest, other = departure.guest, target.state.guest(departure.target_vmid)
     for twin in departure.twins:
         kept = twin.guest.lock == "migrate" and not twin.guest.running
+        locked = ", locked by an earlier move" if kept else ""
         yield TWIN.found(
             f"cluster {target.name} already has a copy of {guest.label}: {twin.guest.label} on {twin.guest.node}"
-            f" ({twin.guest.status}{', locked by an earlier move' if kept else ''})",
+            f" ({twin.guest.status}{locked})",
             "find out which one is current; if that copy is outdated, remove it"
             + (f" on {twin.guest.node}: {twin.removal()} --purge 1" if kept else ""),
         )
@@ -121,7 +122,8 @@ def _check_volumes(departure: Departure, source: ClusterFacts) -> Iterator[Findi
             )
     for disk in volumes:
         what = f"{disk.key} of {guest.label} ({disk.volid})"
-        place, status = state.storage(disk.storage or ""), state.storage_on(disk.storage or "", guest.node)
+        place = state.storage(disk.storage or "")
+        status = state.storage_on(disk.storage or "", guest.node)
         if place is None or not place.on(guest.node) or (status is not None and not status.active):
             yield storage.NOT_ON_SOURCE.found(f"{what} is on a storage that is not active on {guest.node}")
         elif guest.type == "lxc" and "rootdir" not in accepted_disk_content(place.content):
@@ -170,9 +172,8 @@ def _check_lost_settings(departure: Departure, source: ClusterFacts, target: Clu
     if departure.pending:
         yield PENDING.found(f"{label} would lose its pending changes of {format_short_list(sorted(departure.pending))}")
     if raw.get("lxc"):
-        yield RAW_LXC.found(
-            f"{label} would lose its lines {format_short_list(sorted({line[0] for line in raw['lxc']}))}"
-        )
+        keys = sorted({line[0] for line in raw["lxc"]})
+        yield RAW_LXC.found(f"{label} would lose its lines {format_short_list(keys)}")
     if raw.get("cicustom"):
         yield SNIPPETS.found(f"{label} needs cloud-init snippets, which are not copied: {raw['cicustom']}")
     used = set()
@@ -180,8 +181,10 @@ def _check_lost_settings(departure: Departure, source: ClusterFacts, target: Clu
         if rule.get("type") == "group":
             used.add(f"group {rule.get('action')}".lower())
         for name in (*parse_list(rule.get("source")), *parse_list(rule.get("dest"))):
-            used.add(f"{'ipset' if name[0] == '+' else 'alias'} {name.lstrip('+').removeprefix('dc/')}".lower())
-    if missing := sorted(used & source.firewall - target.firewall):
+            kind = "ipset" if name[0] == "+" else "alias"
+            bare_name = name.lstrip("+").removeprefix("dc/")
+            used.add(f"{kind} {bare_name}".lower())
+    if missing := sorted(used & (source.firewall - target.firewall)):
         yield FIREWALL.found(
             f"firewall rules of {label} use {format_short_list(missing)}, which cluster {target.name} lacks"
         )
@@ -195,14 +198,14 @@ def _check_lost_settings(departure: Departure, source: ClusterFacts, target: Clu
 
 def judge_node(departure: Departure, source: ClusterFacts, target: ClusterFacts, node: str) -> Iterator[Finding]:
     """Return the findings for one node of the target that the checks of local moves do not cover."""
-    guest, known = departure.guest, target.state.bridges.get(node)
+    guest, bridges = departure.guest, target.state.bridges.get(node)
     yield from _check_target_storages(departure, source, target, node)
     for old, new in departure.bridges.items():
         bridge = target.state.interface(node, new)
-        if known is not None and (new not in known or (bridge is not None and not bridge.active)):
+        if bridges is not None and (new not in bridges or (bridge is not None and not bridge.active)):
             yield network.BRIDGE.found(
                 f"{guest.label} needs the bridge {new}, which {node} does not have or has not activated",
-                f"map it, such as target_bridge={old}:{min(known - {new}, default='BRIDGE')}",
+                f"map it, such as target_bridge={old}:{min(bridges - {new}, default='BRIDGE')}",
             )
     for device in departure.copy.config.devices:
         if device.mapping and device.kind in MAPPING_KINDS:
@@ -223,25 +226,27 @@ def _check_target_version(
     The target parses strictly, and cannot be asked what it knows. So any older release blocks.
     """
     guest, config = departure.guest, departure.copy.config
-    here, there = source.state.facts(guest.node), target.state.facts(node)
-    if here is None or there is None:
+    source_node, target_node = source.state.facts(guest.node), target.state.facts(node)
+    if source_node is None or target_node is None:
         return
     raw = departure.copy.raw
     keys = [*(nic.key for nic in config.nics), *(disk.key for disk in config.disks)]
     pairs = [pair for key in keys for pair in str(raw[key]).split(",")]
     used = {*raw, *pairs, *(pair.partition("=")[0] for pair in pairs)}
-    unknown = [
-        f"{key} needs {since.package} {since.needed_by(there.packages[since.package])}"
+    too_new = [
+        f"{key} needs {since.package} {since.needed_by(target_node.packages[since.package])}"
         for key, since in _NEW_KEYS.items()
-        if key in used and since.is_missing_from(there.packages)
+        if key in used and since.is_missing_from(target_node.packages)
     ]
-    old, new = parse_version(there.version), parse_version(here.version)
-    if not (unknown or () < old[:2] < new[:2]):
+    target_version, source_version = parse_version(target_node.version), parse_version(source_node.version)
+    is_older_release = bool(target_version) and target_version[:2] < source_version[:2]
+    if not too_new and not is_older_release:
         return
-    is_certain = bool(unknown) or (bool(departure.copy.uid) and old < GUEST_IDENTITY)
-    why = format_short_list(unknown) or f"it runs Proxmox VE {there.version}, the source {here.version}"
+    is_certain = bool(too_new) or (bool(departure.copy.uid) and target_version < GUEST_IDENTITY)
+    why = format_short_list(too_new) or f"it runs Proxmox VE {target_node.version}, the source {source_node.version}"
+    verb = "is" if is_certain else "may be"
     found = releases.BACKWARDS.found(
-        f"{node} {'is' if is_certain else 'may be'} too old for {guest.label}: {why}",
+        f"{node} {verb} too old for {guest.label}: {why}",
         f"upgrade {node} first",
         severity=Severity.BLOCK if is_certain or guest.running else Severity.WARN,
     )
@@ -262,9 +267,10 @@ def _check_target_storages(
         status, origin = state.storage_on(new, node), source.state.storage(old)
         if new not in usable:
             example = min(usable.values(), key=lambda item: item.type != (origin and origin.type), default=None)
+            example_id = example.id if example else "STORAGE"
             yield storage.NOT_ON_TARGET.found(
                 f"{node} has no storage {new} for the disks of {guest.label}",
-                f"map it, such as target_storage={old}:{example.id if example else 'STORAGE'}",
+                f"map it, such as target_storage={old}:{example_id}",
             )
         elif status is None or not status.active:
             inactive = storage.INACTIVE.found(f"storage {new} is not active on {node}, but {guest.label} needs it")

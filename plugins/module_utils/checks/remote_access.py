@@ -39,9 +39,8 @@ _CT_KEYS = {
     "Config.Disk": "mp rootfs",
     "Config.Network": "hostname nameserver net searchdomain",
 }
-_OF_VM, _OF_CT = (
-    {key: f"VM.{name}" for name, keys in table.items() for key in keys.split()} for table in (_VM_KEYS, _CT_KEYS)
-)
+_OF_VM = {key: f"VM.{name}" for name, keys in _VM_KEYS.items() for key in keys.split()}
+_OF_CT = {key: f"VM.{name}" for name, keys in _CT_KEYS.items() for key in keys.split()}
 _UNCHECKED = frozenset({"cloudinit", "digest", "lock", "lxc", "meta", "parent", "vmgenid"})
 MAPPING_KINDS = {"hostpci": "pci", "usb": "usb", "virtiofs": "dir"}
 
@@ -55,9 +54,8 @@ def check_root_only_settings(departure: Departure) -> Iterator[Finding]:
         keys += [device.key for device in config.devices if "romfile" in parse_properties(device.value)]
     else:
         keys += [key for key in raw if _key_without_number(key) in ("dev", "hookscript")]
-        features = parse_properties(str(raw.get("features", ""))).keys() - (
-            {"nesting"} if config.unprivileged else set()
-        )
+        allowed = {"nesting"} if config.unprivileged else set()
+        features = parse_properties(str(raw.get("features", ""))).keys() - allowed
         keys += [f"feature {name}" for name in features]
     if keys:
         yield ROOT_ONLY.found(
@@ -92,6 +90,7 @@ def replication_privilege(cluster: ClusterFacts, vmid: int) -> Grant:
 
 
 def _to_use_cpu_model(cluster: ClusterFacts, name: str) -> Grant:
+    """Return the path and the privilege that a cluster's release needs to use a custom CPU model."""
     old = all(CPU_MODEL_PRIVILEGE.is_missing_from(facts.packages) for facts in cluster.state.node_facts)
     return ("/nodes", "Sys.Audit") if old and cluster.state.node_facts else (f"/mapping/cpu/{name}", "Mapping.Use")
 
@@ -102,7 +101,8 @@ def _key_without_number(key: str) -> str:
 
 def _needed_on_source(departure: Departure, source: ClusterFacts) -> Iterator[Grant]:
     """Yield the paths and privileges that the move needs in the source cluster."""
-    path, facts = f"/vms/{departure.guest.vmid}", source.state.facts(departure.guest.node)
+    path = f"/vms/{departure.guest.vmid}"
+    facts = source.state.facts(departure.guest.node)
     yield from ((path, "VM.Migrate"), (path, "VM.Config.Disk"))
     if (
         departure.copy.raw.keys() & {"cicustom", "cipassword"}
@@ -119,9 +119,10 @@ def _needed_on_target(departure: Departure, target: ClusterFacts) -> Iterator[Gr
     """Yield the paths and privileges that the guest's configuration needs in the target cluster."""
     raw, config, path = departure.copy.raw, departure.copy.config, f"/vms/{departure.target_vmid}"
     is_vm = config.type == "qemu"
+    privilege_by_key = _OF_VM if is_vm else _OF_CT
     yield from (("/", "Sys.Incoming"), (path, "VM.Allocate"))
     for key in raw.keys() - _UNCHECKED:
-        yield path, (_OF_VM if is_vm else _OF_CT).get(_key_without_number(key), "VM.Config.Options")
+        yield path, privilege_by_key.get(_key_without_number(key), "VM.Config.Options")
     for storage in filter(None, (*departure.storages.values(), raw.get("vmstatestorage"))):
         yield f"/storage/{storage}", "Datastore.AllocateSpace"
     kinds = {disk.kind for disk in config.disks}
@@ -129,16 +130,18 @@ def _needed_on_target(departure: Departure, target: ClusterFacts) -> Iterator[Gr
         yield path, "VM.Config.CDROM"
     if DiskKind.CLOUDINIT in kinds:
         yield path, "VM.Config.Cloudinit"
-    if ("startup" in raw if is_vm else not config.unprivileged) or _restricted_tags(
-        set(parse_list(raw.get("tags"))), target
-    ):
+    has_admin_setting = "startup" in raw if is_vm else not config.unprivileged
+    if has_admin_setting or _restricted_tags(set(parse_list(raw.get("tags"))), target):
         yield "/", "Sys.Modify"
     zones = {vnet.name: vnet.zone for vnet in target.state.vnets}
     for nic in config.nics:
         if bridge := departure.bridges.get(nic.bridge or ""):
-            vlans = [nic.tag, *(vlan for low, high in parse_ranges(nic.trunks) for vlan in range(low, high + 1))]
-            for vlan in [f"/{vlan}" for vlan in vlans if vlan] or [""]:
-                yield f"/sdn/zones/{zones.get(bridge, 'localnetwork')}/{bridge}{vlan}", "SDN.Use"
+            vlans = [nic.tag]
+            for low, high in parse_ranges(nic.trunks):
+                vlans.extend(range(low, high + 1))
+            suffixes = [f"/{vlan}" for vlan in vlans if vlan]
+            for suffix in suffixes or [""]:
+                yield f"/sdn/zones/{zones.get(bridge, 'localnetwork')}/{bridge}{suffix}", "SDN.Use"
     for device in config.devices:
         if device.mapping and device.kind in MAPPING_KINDS:
             yield f"/mapping/{MAPPING_KINDS[device.kind]}/{device.mapping}", "Mapping.Use"
@@ -153,7 +156,12 @@ def _restricted_tags(tags: set[str], target: ClusterFacts) -> set[str]:
     access = target.datacenter.get("user-tag-access") or {}
     access = parse_properties(access) if isinstance(access, str) else access
     mode = access.get("user-allow", "free")
-    allowed = set(tags if mode == "free" else () if mode == "none" else parse_list(access.get("user-allow-list")))
+    if mode == "free":
+        allowed = set(tags)
+    elif mode == "none":
+        allowed = set()
+    else:
+        allowed = set(parse_list(access.get("user-allow-list")))
     if mode == "existing":
         allowed |= {tag for guest in target.state.guests for tag in guest.tags}
     return tags - (allowed - set(parse_list(target.datacenter.get("registered-tags"))))

@@ -95,14 +95,15 @@ def unreplicable_disks(state: ClusterState, vmid: int) -> Iterator[tuple[Disk, s
 def unreplicable_disk_remedy(state: ClusterState, vmid: int, disk: Disk) -> str:
     """Return how to keep a disk from making replication fail."""
     config = state.config(vmid)
-    held = ", ".join(config.snapshots_of(disk)) if config is not None else ""
-    if held and (not disk.replicate or (config is not None and disk not in config.disks)):
-        return f"delete snapshot {held}, in which it is still to be replicated"
+    snapshots = ", ".join(config.snapshots_of(disk)) if config is not None else ""
+    if snapshots and (not disk.replicate or (config is not None and disk not in config.disks)):
+        return f"delete snapshot {snapshots}, in which it is still to be replicated"
     if disk.kind is DiskKind.UNUSED:
         fix = f"remove {disk.key} if it is no longer needed"
     else:
-        fix = f"{'move it to ZFS or shared storage, or ' if disk.storage else ''}set replicate=0 for {disk.key}"
-    return f"delete snapshot {held}, then {fix}" if held else fix
+        alternative = "move it to ZFS or shared storage, or " if disk.storage else ""
+        fix = f"{alternative}set replicate=0 for {disk.key}"
+    return f"delete snapshot {snapshots}, then {fix}" if snapshots else fix
 
 
 def paused_jobs_finding(state: ClusterState, guest: Guest, severity: Severity) -> Finding | None:
@@ -149,10 +150,14 @@ def _no_replica_finding(move: MoveFacts) -> Finding:
     # Proxmox VE also refuses this for HA guests, but the HA manager forces moves that it starts itself.
     forced = ", and the HA manager would move it anyway and break its jobs" if move.along else ""
     ways = [f"move it to {replicas}"] if known else []
-    ways += [f"add a replication job to {move.target.name} first", *([] if move.managed else ["move it offline"])]
+    ways.append(f"add a replication job to {move.target.name} first")
+    if not move.managed:
+        ways.append("move it offline")
+    *others, last = ways
+    remedy = f"{', '.join(others)}, or {last}" if others else last
     return MISSING.found(
         f"{move.guest.label} is replicated {to}, but {move.target.name} has no replica{forced}",
-        ", or ".join(filter(None, [", ".join(ways[:-1]), ways[-1]])),
+        remedy,
         **facts,
         replicas=known,
     )
@@ -242,5 +247,6 @@ def format_rounded_duration(seconds: float) -> str:
     """Return a rounded duration: ``90 s``, ``15 min``, ``9 h``, ``3 days``."""
     for size, unit in ((86400, "days"), (3600, "h"), (60, "min")):
         if seconds >= 2 * size or seconds == size:
-            return f"{seconds / size:.1f}".removesuffix(".0") + f" {unit if seconds != 86400 else 'day'}"
+            number = f"{seconds / size:.1f}".removesuffix(".0")
+            return f"{number} day" if seconds == 86400 else f"{number} {unit}"
     return f"{seconds:.0f} s"

@@ -67,10 +67,10 @@ def check_replication_jobs(scope: Scope) -> Iterator[Finding]:
     for guest in scope.guests():
         for job in scope.state.jobs_of(guest.vmid):
             if job.removing is None:
-                resting = paused_jobs_finding(scope.state, guest, Severity.WARN)
+                paused = paused_jobs_finding(scope.state, guest, Severity.WARN)
                 replica = judge_replica(scope.state, job)
-                if resting is not None:
-                    yield resting
+                if paused is not None:
+                    yield paused
                 else:
                     yield from check_job_health(guest, replica, scope.now, scope.thresholds)
                     yield from check_replica_complete(guest, replica)
@@ -122,7 +122,9 @@ def check_replica_gaps(
     """
     yield from check_replica_encryption(state, guest, job.target)
     config = state.config(guest.vmid)
-    for disk in config.disks if config is not None else ():
+    if config is None:
+        return
+    for disk in config.disks:
         storage = state.storage(disk.storage or "")
         if storage is None or storage.shared or not disk.replicable:
             continue
@@ -188,12 +190,10 @@ def check_first_copy_space(
 
     :param taken: what other new replicas need, by node and pool. This one is added unless that is certain.
     """
-    config, disks = state.config(guest.vmid), replicated_disks(state, guest.vmid)
-    volumes = [
-        replace(volume, replica=False)
-        for volume in (volume_transfers(state, config, target, {}) if config is not None else ())
-        if volume.disk in disks
-    ]
+    config = state.config(guest.vmid)
+    disks = replicated_disks(state, guest.vmid)
+    transfers = volume_transfers(state, config, target, {}) if config is not None else ()
+    volumes = [replace(volume, replica=False) for volume in transfers if volume.disk in disks]
     route = Route(state, guest.node, target)
     yield from check_snapshot_space(route, guest, volumes)
     for name, need in needs_by_storage(route, volumes).items():
@@ -201,19 +201,21 @@ def check_first_copy_space(
         if status is None or storage is None or not status.active:
             continue
         pool = target, (storage.where or name).partition("/")[0]
-        what, short = f"{', '.join(need.keys)} of {guest.label}", need.space.shortage(status.avail)
-        certain = short is not None and short.certain
+        what = f"{', '.join(need.keys)} of {guest.label}"
+        shortage = need.space.shortage(status.avail)
+        certain = shortage is not None and shortage.certain
         if not certain:
             taken[pool] = taken.get(pool, SpaceNeed()) + need.space
-        if short is None:
-            what, short = f"{what} and the new replicas before it", taken[pool].shortage(status.avail)
-        if short is not None:
+        if shortage is None:
+            what = f"{what} and the new replicas before it"
+            shortage = taken[pool].shortage(status.avail)
+        if shortage is not None:
             yield NO_SPACE.found(
-                f"storage {name} on {target} has {format_size(status.avail)} free, {short.words(what)}",
+                f"storage {name} on {target} has {format_size(status.avail)} free, {shortage.words(what)}",
                 guest=guest.vmid,
                 node=target,
                 storage=name,
-                needed=short.needed,
+                needed=shortage.needed,
                 free=status.avail,
                 certain=certain,
             )
@@ -302,8 +304,9 @@ def check_replica_storages(
         inactive = status is not None and not status.active and node is not None and node.online
         if not storage.on(target):
             only = f"available only on {', '.join(storage.nodes or ())}, not on {target}"
+            why = "disabled" if storage.disabled else only
             yield STORAGE.found(
-                f"storage {name} is {'disabled' if storage.disabled else only}",
+                f"storage {name} is {why}",
                 guest=guest.vmid,
                 node=target,
                 storage=name,
@@ -343,14 +346,15 @@ def check_replication_queues(scope: Scope) -> Iterator[Finding]:
         if job.seen and not job.disabled and (gap := longest_interval(job, scope.now))
     )
     for node in scope.nodes():
-        own = shares.get(node.name, [])
-        if sum(own) >= _FULL and len(own) > 1:
+        job_shares = shares.get(node.name, [])
+        total = sum(job_shares)
+        if total >= _FULL and len(job_shares) > 1:
             yield BUSY.found(
-                f"the {len(own)} replication jobs of {node.name} run {100 * sum(own):.0f} per cent of the time,"
+                f"the {len(job_shares)} replication jobs of {node.name} run {100 * total:.0f} per cent of the time,"
                 " one after the other",
                 node=node.name,
-                per_cent=round(100 * sum(own)),
-                jobs=len(own),
+                per_cent=round(100 * total),
+                jobs=len(job_shares),
             )
 
 

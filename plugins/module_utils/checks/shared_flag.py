@@ -28,12 +28,12 @@ _WRITTEN_MEANWHILE = 2**30
 
 def check_really_shared(move: MoveFacts) -> Iterator[Finding]:
     """Report storages of the guest that are marked as shared, but differ between source and target."""
-    told: set[str] = set()
+    checked: set[str] = set()
     for volume in move.volumes:
         storage = volume.storage
-        if storage is None or storage.id in told or not storage.shared or not storage.can.movable:
+        if storage is None or storage.id in checked or not storage.shared or not storage.can.movable:
             continue
-        told.add(storage.id)
+        checked.add(storage.id)
         sizes = _differing_sizes(move.state, storage.id, move.guest.node, move.target.name)
         if sizes is not None:
             yield NOT_SHARED.found(

@@ -90,8 +90,13 @@ def _check_shortages(move: MoveFacts, pool: ReceivingPool, need: StorageNeed, to
 def _shortage_finding(
     move: MoveFacts, name: str, need: StorageNeed, short: Shortage, free: int, others: str
 ) -> Finding:
+    """Return the finding for a target storage that is too small.
+
+    :param others: words about other guests that count too; empty if there are none.
+    """
     what = f"{', '.join(need.keys)} of {move.guest.label}{others}"
-    return (SPACE if short.certain else SPACE_UNSURE).found(
+    kind = SPACE if short.certain else SPACE_UNSURE
+    return kind.found(
         f"storage {name} on {move.target.name} has {format_size(free)} free, {short.words(what)}",
         node=move.target.name,
         storage=name,
@@ -140,7 +145,8 @@ def check_snapshot_space(route: Route, guest: Guest, volumes: Iterable[VolumeTra
         if status is None or not status.active or status.avail > MOST_PER_BYTE * sum(one.full_copy for one in group):
             continue
         sizes = {volume.disk.key: snapshot_space(route.copy_of(volume)) for volume in group}
-        needed, keys = sum(sizes.values()), [key for key, size in sizes.items() if size]
+        needed = sum(sizes.values())
+        keys = [key for key, size in sizes.items() if size]
         if needed > status.avail:
             thick = (dataset_of(route.state, volume.disk.volid) for volume in group if volume.disk.key in keys)
             commands = [f"zfs set refreservation=none {shlex.quote(dataset)}" for dataset in thick]

@@ -71,17 +71,17 @@ def check_move_storages(move: MoveFacts) -> Iterator[Finding]:
 
     It uses both Proxmox VE's precondition and the snapshot.
     """
-    told: set[str] = set()
+    reported: set[str] = set()
     if move.config is not None and move.state.knows("storages"):
         for finding in _check_known_storages(move):
             if finding.id in (NOT_ON_TARGET.id, MISSING.id):
-                told.add(finding.storage or "")
+                reported.add(finding.storage or "")
             yield finding
     mapping = {} if move.managed else move.storage_map
     local = {disk.storage for disk in move.precondition.local_disks}
     for name in move.precondition.hindrance(move.target.name).storages:
         # Only storages that are not shared can be mapped.
-        if name in told or (name in local and (name in mapping or "" in mapping)):
+        if name in reported or (name in local and (name in mapping or "" in mapping)):
             continue
         yield _not_on_target_finding(move, name, "disabled or not available on")
 
@@ -97,24 +97,29 @@ def _snapshot_only_evidence(keys: Sequence[str]) -> dict[str, Any]:
 
 def _not_on_target_finding(move: MoveFacts, name: str, why: str, keys: Sequence[str] = ()) -> Finding:
     """Return the finding for a storage that the target does not have, with a remedy that fits."""
-    held, volumes = _snapshot_only_evidence(keys), [volume for volume in move.volumes if volume.disk.storage == name]
+    evidence = _snapshot_only_evidence(keys)
+    volumes = [volume for volume in move.volumes if volume.disk.storage == name]
     if name in move.storage_map.values() and not volumes:
-        other = "choose another target_storage"
-    elif held:
-        other = f"delete snapshot {', '.join(held['snapshots'])}"
+        alternative = "choose another target_storage"
+    elif evidence:
+        alternative = f"delete snapshot {', '.join(evidence['snapshots'])}"
     elif keys and not volumes:
-        other = f"eject the image in {', '.join(keys)}"
+        alternative = f"eject the image in {', '.join(keys)}"
     elif volumes and not move.managed and all(volume.copied and not volume.replicated for volume in volumes):
-        other = f"map it: target_storage={name}:OTHER"
+        alternative = f"map it: target_storage={name}:OTHER"
     else:
         # Shared storage, replicated disks and disks of HA guests are never mapped.
-        other = f"first move the disks to a storage that {move.target.name} has (move_disk with delete: true)"
+        alternative = f"first move the disks to a storage that {move.target.name} has (move_disk with delete: true)"
+    if why == _DISABLED:
+        remedy = f"enable storage {name}"
+    else:
+        remedy = f"add {move.target.name} to the storage's nodes, or {alternative}"
     return NOT_ON_TARGET.found(
         f"storage {name} is {why} {move.target.name}",
-        f"add {move.target.name} to the storage's nodes, or {other}" if why != _DISABLED else f"enable storage {name}",
+        remedy,
         node=move.target.name,
         storage=name,
-        **held,
+        **evidence,
     )
 
 
@@ -142,29 +147,30 @@ def _storage_uses(move: MoveFacts) -> tuple[dict[str, _StorageUse], dict[str, _S
     """Return by storage ID what the source uses it for, and what the target needs it for."""
     sources: dict[str, _StorageUse] = {}
     targets: dict[str, _StorageUse] = {}
-    own = DISK_CONTENT[move.guest.type]
+    disk_content = DISK_CONTENT[move.guest.type]
     for volume in move.volumes:
         if _is_shared_snapshot_volume(move, volume):
             continue
         for uses, name in ((sources, volume.disk.storage or ""), (targets, volume.to)):
             use = uses.setdefault(name, _StorageUse())
-            use.contents.add(own)
+            use.contents.add(disk_content)
             use.keys.append(volume.disk.key)
             use.used |= volume.copied or volume.disk.attached
         targets[volume.to].copied |= volume.copied
     config = move.config
-    for disk in config.all_disks if config is not None else ():
+    all_disks = config.all_disks if config is not None else ()
+    for disk in all_disks:
         storage = move.state.storage(disk.storage) if disk.storage else None
         if disk.kind is DiskKind.CDROM and disk.storage is not None:
             for uses in (sources, targets):
                 use = uses.setdefault(disk.storage, _StorageUse())
-                use.contents.add("iso" if disk.volid.partition(":")[2].startswith("iso/") else own)
+                use.contents.add("iso" if disk.volid.partition(":")[2].startswith("iso/") else disk_content)
                 use.keys.append(disk.key)
                 # A medium on local storage blocks the move and is reported by another check.
                 use.used |= storage is not None and storage.shared and not _snapshot_only_evidence([disk.key])
     # Proxmox VE checks all storages in the map, even if the guest has nothing to put there, and also for HA guests.
     for name in move.storage_map.values():
-        targets.setdefault(name, _StorageUse()).contents.add(own)
+        targets.setdefault(name, _StorageUse()).contents.add(disk_content)
     return sources, targets
 
 
@@ -180,13 +186,13 @@ def _check_on_source(move: MoveFacts, storage: Storage, use: _StorageUse) -> Ite
     """Report a storage that is unavailable on the source, or does not allow a container's volumes."""
     node = move.guest.node
     if not storage.on(node):
+        why = "disabled" if storage.disabled else f"not available on {node}"
         yield NOT_ON_SOURCE.found(
-            f"storage {storage.id} is {'disabled' if storage.disabled else f'not available on {node}'}, but"
-            f" {move.guest.label} has {use.listed} on it",
+            f"storage {storage.id} is {why}, but {move.guest.label} has {use.listed} on it",
             node=node,
             storage=storage.id,
         )
-    elif not storage.shared and use.used and (status := move.state.storage_on(storage.id, node)) and not status.active:
+    elif not storage.shared and use.used and _is_known_inactive(move, storage, node):
         yield NOT_ON_SOURCE.found(
             f"storage {storage.id} is not active on {node}, but {move.guest.label} has {use.listed} on it",
             f"check on {node} why it is not active (pvesm status)",
@@ -197,6 +203,11 @@ def _check_on_source(move: MoveFacts, storage: Storage, use: _StorageUse) -> Ite
         )
     if move.guest.type == "lxc":
         yield from _check_content_types(move, storage, use)
+
+
+def _is_known_inactive(move: MoveFacts, storage: Storage, node: str) -> bool:
+    status = move.state.storage_on(storage.id, node)
+    return status is not None and not status.active
 
 
 def _check_on_target(move: MoveFacts, storage: Storage, use: _StorageUse) -> Iterator[Finding]:
@@ -224,9 +235,10 @@ def _check_content_types(move: MoveFacts, storage: Storage, use: _StorageUse) ->
     """Report content types that the guest needs and the storage does not allow."""
     for wanted in sorted(use.contents - storage.content - accepted_disk_content(storage.content)):
         has = ", ".join(sorted(storage.content)) or "nothing"
+        purpose = f"for {use.listed}" if use.keys else "as target_storage"
         yield CONTENT.found(
             f"storage {storage.id} does not allow {_WHAT[wanted]} (content {wanted}), but {move.guest.label} needs it"
-            f" {f'for {use.listed}' if use.keys else 'as target_storage'}; it allows {has}",
+            f" {purpose}; it allows {has}",
             f"add {wanted} to the content of {storage.id}",
             node=move.target.name,
             storage=storage.id,
@@ -240,14 +252,15 @@ def check_duplicate_storages(scope: Scope) -> Iterator[Finding]:
 
     Separate IDs for backups and images on one server are normal.
     """
-    state, told = scope.state, set[str]()
+    state = scope.state
+    reported: set[str] = set()
     for storage in state.storages:
-        same = storage_aliases(state.storages, storage.id) - told
-        disks = accepted_disk_content(storage.content)
-        ids = [item for item in state.storages if item.id in same and accepted_disk_content(item.content) & disks]
+        aliases = storage_aliases(state.storages, storage.id) - reported
+        contents = accepted_disk_content(storage.content)
+        ids = [item for item in state.storages if item.id in aliases and accepted_disk_content(item.content) & contents]
         nodes = [node.name for node in state.nodes if sum(item.on(node.name) for item in ids) > 1]
         if storage in ids and nodes:
-            told |= same
+            reported |= aliases
             names = sorted(item.id for item in ids)
             yield TWICE.found(
                 f"{' and '.join(names)} are {len(names)} IDs of one storage ({storage.where or storage.type}) on"
@@ -262,7 +275,8 @@ def check_volumes_exist(move: MoveFacts) -> Iterator[Finding]:
     """Check that ISO images exist, and that the node of the guest has its local volumes."""
     state, guest, config = move.state, move.guest, move.config
     absent = config.absent if config is not None and config.node == guest.node else ()
-    for disk in config.disks if config is not None and absent else ():
+    disks = config.disks if config is not None and absent else ()
+    for disk in disks:
         if disk.kind is DiskKind.CDROM and disk.volid in absent:
             yield VOLUME_MISSING.found(
                 f"{disk.key} of {guest.label} holds {disk.volid}, which no longer exists, so the VM cannot start",
@@ -274,13 +288,15 @@ def check_volumes_exist(move: MoveFacts) -> Iterator[Finding]:
             )
     resource = state.ha_resource(guest.sid)
     # Snapshots of earlier releases only say which disks the guests have that the HA manager keeps stopped.
-    resting = resource is not None and resource.state in ("stopped", "disabled")
-    listed = resting and state.knows("storages.volumes", guest.node)
-    for volume in move.volumes if absent or listed else ():
+    kept_stopped = resource is not None and resource.state in ("stopped", "disabled")
+    listed = kept_stopped and state.knows("storages.volumes", guest.node)
+    if not absent and not listed:
+        return
+    for volume in move.volumes:
         disk = volume.disk
         status = state.storage_on(disk.storage or "", guest.node)
-        looked = listed and volume.copied and disk.attached and disk.kind is not DiskKind.CLOUDINIT
-        unseen = looked and status is not None and status.active and not state.seen_on(guest.node, disk.volid)
+        must_be_listed = listed and volume.copied and disk.attached and disk.kind is not DiskKind.CLOUDINIT
+        unseen = must_be_listed and status is not None and status.active and not state.seen_on(guest.node, disk.volid)
         if unseen or disk.volid in absent:
             yield VOLUME_MISSING.found(
                 f"{disk.key} of {guest.label} ({disk.volid}) does not exist on {guest.node}, the node of the guest",
@@ -325,6 +341,7 @@ def _node_local_paths(move: MoveFacts) -> Iterator[tuple[str, str]]:
         )
         return
     # Bind mounts in snapshots do not count.
-    for disk in config.all_disks if config.type == "qemu" else config.disks:
+    disks = config.all_disks if config.type == "qemu" else config.disks
+    for disk in disks:
         if disk.kind in (DiskKind.DEVICE, DiskKind.BIND) and not disk.shared:
             yield disk.key, disk.volid

@@ -64,19 +64,21 @@ def check_storage_in_use(loss: StorageLoss) -> Iterator[Finding]:
     """Report volumes that would become unreachable: block for local guests, and warn of the others."""
     at_home: dict[tuple[str, int], list[str]] = {}
     elsewhere: dict[str, list[str]] = {}
-    for node, volume in ((node, volume) for node, found in loss.volumes.items() for volume in found):
-        guest = loss.guests.get(volume.vmid or 0)
-        if volume.content not in loss.content.get(node, ()):
-            continue
-        if guest is not None and guest.node == node:
-            at_home.setdefault((node, guest.vmid), []).append(volume.volid)
-        else:
-            elsewhere.setdefault(node, []).append(volume.volid)
+    for node, volumes in loss.volumes.items():
+        for volume in volumes:
+            guest = loss.guests.get(volume.vmid or 0)
+            if volume.content not in loss.content.get(node, ()):
+                continue
+            if guest is not None and guest.node == node:
+                at_home.setdefault((node, guest.vmid), []).append(volume.volid)
+            else:
+                elsewhere.setdefault(node, []).append(volume.volid)
     for (node, vmid), volids in sorted(at_home.items()):
         guest = loss.guests[vmid]
+        state = "runs" if guest.running else "is stopped"
         yield block(
             "storage-in-use",
-            f"{guest.label} on {node} {'runs' if guest.running else 'is stopped'} and has {', '.join(sorted(volids))}"
+            f"{guest.label} on {node} {state} and has {', '.join(sorted(volids))}"
             f" on {loss.storage}, which it could no longer reach",
             "move its disks to another storage first, or leave the storage as it is there",
             guest=vmid,
@@ -169,5 +171,10 @@ def check_lost_permissions(loss: StorageLoss) -> Iterator[Finding]:
 
 def _grant_command(grant: RoleGrant, storage: str) -> str:
     """Return the ``pveum`` command that gives the same role on another storage."""
-    kind = "groups" if grant.who.startswith("@") else "tokens" if "!" in grant.who else "users"
+    if grant.who.startswith("@"):
+        kind = "groups"
+    elif "!" in grant.who:
+        kind = "tokens"
+    else:
+        kind = "users"
     return f"pveum acl modify /storage/{storage} --{kind} '{grant.who.removeprefix('@')}' --roles {grant.role}"

@@ -32,12 +32,12 @@ _LABELS = {
     "create": "the creation",
     "destroy": "the destruction",
     "template": "the template conversion",
-    "igrate": "a move",
+    "igrate": "a move",  # The task type qmigrate, without its prefix.
     "migrate": "a move",
 }
 _OF_GUESTS = ("qm", "vz", "ha")
 _OTHERS = frozenset({"move_volume", "resize"})
-_PASSING = frozenset({"vzdump", "igrate", "migrate", "snapshot", "delsnapshot"})
+_TEMPORARY = frozenset({"vzdump", "igrate", "migrate", "snapshot", "delsnapshot"})
 """Tasks that leave the guest as it was, so that its move can be planned while they run."""
 _LOCKS_OF_A_BACKUP = {"qemu": ("backup",), "lxc": ("backup", "snapshot", "snapshot-delete")}
 _SNAPSHOT_OF_A_BACKUP = "vzdump"
@@ -50,7 +50,8 @@ def _task_action(task: RunningTask) -> str:
 
 def describe_task(task: RunningTask, guest: Guest) -> str:
     """Describe a running task, such as ``a backup of 101 db is running on pve1``."""
-    return f"{_LABELS.get(_task_action(task), f'task {task.type}')} of {guest.label} is running on {task.node}"
+    what = _LABELS.get(_task_action(task), f"task {task.type}")
+    return f"{what} of {guest.label} is running on {task.node}"
 
 
 def lock_holder(tasks: Iterable[RunningTask], guest: Guest) -> RunningTask | None:
@@ -58,9 +59,9 @@ def lock_holder(tasks: Iterable[RunningTask], guest: Guest) -> RunningTask | Non
     if not guest.lock:
         return None
     for task in tasks:
-        own = task.vmid == guest.vmid and _task_action(task) in _LABELS
-        of_job = task.type == "vzdump" and task.vmid is None and task.node == guest.node
-        if own or (of_job and guest.lock in _LOCKS_OF_A_BACKUP[guest.type]):
+        is_of_guest = task.vmid == guest.vmid and _task_action(task) in _LABELS
+        is_backup_job = task.type == "vzdump" and task.vmid is None and task.node == guest.node
+        if is_of_guest or (is_backup_job and guest.lock in _LOCKS_OF_A_BACKUP[guest.type]):
             return task
     return None
 
@@ -70,13 +71,14 @@ def _temporary_lock_holder(state: ClusterState, guest: Guest) -> RunningTask | N
     config = state.config(guest.vmid)
     lock = guest.lock or (config.lock if config is not None else None)
     holder = lock_holder(state.tasks, replace(guest, lock=lock)) if lock else None
-    return holder if holder is not None and _task_action(holder) in _PASSING else None
+    return holder if holder is not None and _task_action(holder) in _TEMPORARY else None
 
 
 def check_awaited_task(state: ClusterState, guest: Guest) -> Iterator[Finding]:
     """Report a task that the move of a guest will wait for."""
-    own = (task for task in state.tasks_of(guest.vmid) if _task_action(task) in _PASSING)
-    if task := _temporary_lock_holder(state, guest) or next(own, None):
+    temporary = (task for task in state.tasks_of(guest.vmid) if _task_action(task) in _TEMPORARY)
+    task = _temporary_lock_holder(state, guest) or next(temporary, None)
+    if task:
         yield RUNNING.found(
             f"{describe_task(task, guest)} (task {task.upid})",
             "the drain waits up to an hour for that task",
@@ -89,15 +91,13 @@ def check_awaited_task(state: ClusterState, guest: Guest) -> Iterator[Finding]:
 
 def after_temporary_tasks(state: ClusterState) -> ClusterState:
     """Return the cluster as it will be when the backups, snapshots and moves of single guests have ended."""
-    if not any(_task_action(task) in _PASSING for task in state.tasks):
+    if not any(_task_action(task) in _TEMPORARY for task in state.tasks):
         return state
     freed = {guest.vmid for guest in state.guests if _temporary_lock_holder(state, guest)}
-    return replace(
-        state,
-        guests=tuple(_guest_after_task(guest) if guest.vmid in freed else guest for guest in state.guests),
-        guest_configs=tuple(_config_after_task(row) if row.vmid in freed else row for row in state.guest_configs),
-        tasks=tuple(task for task in state.tasks if task.vmid is None or _task_action(task) not in _PASSING),
-    )
+    guests = tuple(_guest_after_task(guest) if guest.vmid in freed else guest for guest in state.guests)
+    configs = tuple(_config_after_task(row) if row.vmid in freed else row for row in state.guest_configs)
+    tasks = tuple(task for task in state.tasks if task.vmid is None or _task_action(task) not in _TEMPORARY)
+    return replace(state, guests=guests, guest_configs=configs, tasks=tasks)
 
 
 def _guest_after_task(guest: Guest) -> Guest:
@@ -105,8 +105,8 @@ def _guest_after_task(guest: Guest) -> Guest:
 
     A VM that is off has a paused process during its backup.
     """
-    borrowed = guest.lock == "backup" and guest.status == "prelaunch"
-    return replace(guest, lock=None, status="stopped" if borrowed else guest.status)
+    started_for_backup = guest.lock == "backup" and guest.status == "prelaunch"
+    return replace(guest, lock=None, status="stopped" if started_for_backup else guest.status)
 
 
 def _config_after_task(config: GuestConfig) -> GuestConfig:

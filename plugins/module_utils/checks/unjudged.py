@@ -17,18 +17,17 @@ NOT_JUDGED = Kind("not-judged", Severity.WARN)
 
 def report_unread_parts(scope: Scope) -> Iterator[Finding]:
     """Report the parts of the snapshot that could not be read, grouped by guest, node and reason."""
-    groups = group_by_key(
-        ((item.vmid, item.node, item.why), item)
-        for item in scope.state.unknown
-        if (item.vmid is None or scope.only_guests is None or item.vmid in scope.only_guests)
-        and (item.node is None or scope.only_nodes is None or item.node in scope.only_nodes)
-        and (not item.part.startswith("mappings") or _may_use_mappings(scope))
-        and not _is_harmless(item)
-    )
+    relevant = (item for item in scope.state.unknown if _is_relevant(scope, item))
+    groups = group_by_key(((item.vmid, item.node, item.why), item) for item in relevant)
     for (vmid, node, why), items in groups.items():
         parts = [item.part for item in items]
         named = join_with_and(parts)
-        where = f" of guest {vmid}" if vmid else f" of {node}" if node else ""
+        if vmid:
+            where = f" of guest {vmid}"
+        elif node:
+            where = f" of {node}"
+        else:
+            where = ""
         yield NOT_JUDGED.found(
             f"{named}{where} could not be read: {why.rstrip('.')}",
             f"{items[0].remedy}, and run the check again",
@@ -37,6 +36,17 @@ def report_unread_parts(scope: Scope) -> Iterator[Finding]:
             parts=parts,
             privileges=sorted({name for item in items for name in item.privileges}),
         )
+
+
+def _is_relevant(scope: Scope, item: Unknown) -> bool:
+    """Return whether an unread part matters to the guests and nodes in scope."""
+    if item.vmid is not None and scope.only_guests is not None and item.vmid not in scope.only_guests:
+        return False
+    if item.node is not None and scope.only_nodes is not None and item.node not in scope.only_nodes:
+        return False
+    if item.part.startswith("mappings") and not _may_use_mappings(scope):
+        return False
+    return not _is_harmless(item)
 
 
 def _is_harmless(item: Unknown) -> bool:

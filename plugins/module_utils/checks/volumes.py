@@ -39,14 +39,16 @@ def check_volume_names(move: MoveFacts) -> Iterator[Finding]:
                 volid=volid,
                 owner=owner_of(volid),
             )
-    for one, other in combinations(sorted(keys, key=lambda volid: keys[volid].startswith("unused")), 2):
-        if move.state.storage(other.partition(":")[0]) is not None and may_be_same_volume(
-            move.state.storages, one, other
-        ):
-            file = f"/etc/pve/nodes/{guest.node}/{'qemu-server' if guest.type == 'qemu' else 'lxc'}/{guest.vmid}.conf"
-            edit = (
-                f"take out the line {keys[other]}" if keys[other].startswith("unused") else f"write {one} for {other}"
-            )
+    unused_last = sorted(keys, key=lambda volid: keys[volid].startswith("unused"))
+    for one, other in combinations(unused_last, 2):
+        is_defined = move.state.storage(other.partition(":")[0]) is not None
+        if is_defined and may_be_same_volume(move.state.storages, one, other):
+            folder = "qemu-server" if guest.type == "qemu" else "lxc"
+            file = f"/etc/pve/nodes/{guest.node}/{folder}/{guest.vmid}.conf"
+            if keys[other].startswith("unused"):
+                edit = f"take out the line {keys[other]}"
+            else:
+                edit = f"write {one} for {other}"
             yield ALIASED.found(
                 f"{keys[one]} ({one}) and {keys[other]} ({other}) of {guest.label} are the same volume",
                 f"edit {file} and {edit}; do not use the web interface for this, which can destroy the disk",

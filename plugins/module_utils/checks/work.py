@@ -16,7 +16,9 @@ UNFINISHED = Kind("work-unfinished", Severity.WARN, "ansible-playbook pve.mobili
 
 def check_unfinished_work(scope: Scope) -> Iterator[Finding]:
     """Report work that was left unfinished or whose record is unreadable, if all nodes are checked."""
-    for work in scope.state.work if scope.only_nodes is None else ():
+    if scope.only_nodes is not None:
+        return
+    for work in scope.state.work:
         title = WorkRecord(work.kind, work.subject).title
         if not work.readable:
             yield UNFINISHED.found(f"the record of the {title} cannot be read", work=work.kind)

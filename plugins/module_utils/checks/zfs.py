@@ -60,10 +60,12 @@ _FOREIGN = frozenset(owner.value for owner in Owner if owner.foreign)
 def _check_pools(node: str, facts: ZfsFacts) -> Iterator[Finding]:
     """Report pools of a node that are unhealthy, have errors or are nearly full."""
     for pool, health in sorted(facts.pools.items()):
-        what, errors = f"ZFS pool {pool} on {node}", facts.errors.get(pool)
+        what = f"ZFS pool {pool} on {node}"
+        errors = facts.errors.get(pool)
         if errors:
+            conjunction = "but" if health == "ONLINE" else "and"
             yield POOL.found(
-                f"{what} is {health}, {'but' if health == 'ONLINE' else 'and'} has {errors}",
+                f"{what} is {health}, {conjunction} has {errors}",
                 "see zpool status -v, restore what is damaged from a backup, and replace failing devices",
                 node=node,
                 pool=pool,
@@ -131,12 +133,12 @@ def _check_removed_job_snapshots(scope: Scope, node: str, guests: Mapping[int, G
         # A job that has not run yet may continue from such a snapshot.
         if guest is None or guest.node != node or not all(job.last_sync and not job.fail_count for job in jobs):
             continue
-        own = tuple(f"__replicate_{job.id}_" for job in jobs)
+        current_prefixes = tuple(f"__replicate_{job.id}_" for job in jobs)
         left = {
             f"{disk.name}@{snapshot.name}": snapshot.used
             for disk in disks
             for snapshot in disk.snapshots
-            if snapshot.time and not snapshot.name.startswith(own)
+            if snapshot.time and not snapshot.name.startswith(current_prefixes)
         }
         if left:
             commands = " && ".join(f"zfs destroy {shlex.quote(name)}" for name in left)
@@ -155,24 +157,30 @@ def _check_guest_snapshots(
     scope: Scope, guest: Guest, node: str, snapshots: list[ForeignSnapshot]
 ) -> Iterator[Finding]:
     """Report a guest's foreign snapshots, holds and leftover migration snapshots on one node."""
-    replica = any(job.target == node and job.removing is None for job in scope.state.jobs_of(guest.vmid))
+    is_replica = any(job.target == node and job.removing is None for job in scope.state.jobs_of(guest.vmid))
     config = scope.state.config(guest.vmid)
     # A host that could not read the guest's configuration takes its own snapshots for those of an unknown tool.
-    own = {name for disk in (config.snapshot_disks or () if config else ()) for name in disk.snapshots}
+    snapshot_disks = config.snapshot_disks if config else None
+    guest_snapshots = {name for disk in snapshot_disks or () for name in disk.snapshots}
     foreign = [
         item
         for item in snapshots
-        if item.owner in _FOREIGN and item.name not in own and not _is_offsite_snapshot(scope, guest, node, item)
+        if item.owner in _FOREIGN
+        and item.name not in guest_snapshots
+        and not _is_offsite_snapshot(scope, guest, node, item)
     ]
-    if replica:
+    if is_replica:
         foreign = _taken_on_replica(scope, guest, node, foreign)
-    if foreign and (replica or node == guest.node):
-        kind = REPLICA_SNAPSHOTS if replica else SOURCE_SNAPSHOTS
+    if foreign and (is_replica or node == guest.node):
+        kind = REPLICA_SNAPSHOTS if is_replica else SOURCE_SNAPSHOTS
         owners = sorted({item.owner for item in foreign})
         tools = ", ".join("an unknown tool" if owner == "unknown" else owner for owner in owners)
+        if is_replica:
+            subject = f"the replica of {guest.label} on {node} has"
+        else:
+            subject = f"volumes of {guest.label} on {node} have"
         yield kind.found(
-            f"{'the replica' if replica else 'volumes'} of {guest.label} on {node} {'has' if replica else 'have'}"
-            f" {format_count(len(foreign), 'snapshot')} by {tools}",
+            f"{subject} {format_count(len(foreign), 'snapshot')} by {tools}",
             guest=guest.vmid,
             node=node,
             number=len(foreign),
@@ -180,10 +188,10 @@ def _check_guest_snapshots(
             datasets=sorted({item.dataset for item in foreign}),
         )
     held = [f"{item.dataset}@{item.name}" for item in snapshots if item.held]
-    if held and replica:
+    if held and is_replica:
+        more = f", and so have {len(held) - 1} more" if len(held) > 1 else ""
         yield HOLDS.found(
-            f"{held[0]} on {node}, in the replica of {guest.label}, has a hold"
-            f"{f', and so have {len(held) - 1} more' if held[1:] else ''}",
+            f"{held[0]} on {node}, in the replica of {guest.label}, has a hold{more}",
             guest=guest.vmid,
             node=node,
             snapshots=held,
