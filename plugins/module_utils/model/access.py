@@ -63,17 +63,19 @@ def parse_access(
     token = next((item for item in row.get("tokens") or () if str(item.get("tokenid")) == name), None)
     return Access(
         roles={str(item["roleid"]): frozenset(parse_list(item.get("privs"))) for item in roles},
-        entries=frozenset(
-            RoleGrant(
-                str(item["path"]),
-                who=f"@{item['ugid']}" if item.get("type") == "group" else str(item["ugid"]),
-                role=str(item["roleid"]),
-                propagate=parse_bool(item.get("propagate"), True),
-            )
-            for item in acl
-        ),
+        entries=frozenset(_parse_grant(item) for item in acl),
         user=user is not None,
         enabled=parse_bool(row.get("enable"), True),
         groups=parse_list(row.get("groups")),
         token=None if token is None else from_api_row(Token, token, comment=str(token.get("comment") or "").strip()),
+    )
+
+
+def _parse_grant(row: Mapping[str, Any]) -> RoleGrant:
+    """Parse a row of ``GET /access/acl``."""
+    return RoleGrant(
+        str(row["path"]),
+        who=f"@{row['ugid']}" if row.get("type") == "group" else str(row["ugid"]),
+        role=str(row["roleid"]),
+        propagate=parse_bool(row.get("propagate"), True),
     )

@@ -21,7 +21,7 @@ REMOVED = "(removed)"
 
 _KINDS = "node guest storage cluster pool tag bridge zone mapping rule user job snapshot cpu host part file".split()
 _PREFIXES = {"bridge": "net", "cpu": "custom-cpu", "part": "dir"}
-"""What a number is added to for the new name; for other kinds it is the kind."""
+"""The prefix of the numbered replacement names. Other kinds use their own name, as in ``node1``."""
 _KEPT = {
     "bridge": re.compile(r"^(?:vmbr|bond|eth|eno|ens|enp|enx|lo|tap|nic)[\d.spfxnav]*$"),
     "cpu": re.compile(r"^(?!custom-)"),
@@ -135,8 +135,10 @@ class _NameReplacer:
         if _VOLUME.match(part) or part in _CONTENT:
             return part
         new = self._replace_name(kind, part)
-        suffix = re.search(r"\.\w{2,5}$", part) if kind == "file" and new != part else None
-        owner = re.match(r"(?:vm|base|subvol|basevol)-\d+-", part) if new != part else None
+        if new == part:
+            return part
+        suffix = re.search(r"\.\w{2,5}$", part) if kind == "file" else None
+        owner = re.match(r"(?:vm|base|subvol|basevol)-\d+-", part)
         return (owner[0] if owner else "") + new + (suffix[0] if suffix else "")
 
     def _replace_upid(self, text: str) -> str:
@@ -144,7 +146,8 @@ class _NameReplacer:
         parts = text.split(":")
         if len(parts) <= 7:
             return REMOVED
-        parts[1], parts[7] = self._replace_name("node", parts[1]), self._replace_name("user", parts[7])
+        parts[1] = self._replace_name("node", parts[1])
+        parts[7] = self._replace_name("user", parts[7])
         parts[6] = self._replace_subject(parts[6])
         return ":".join(parts)
 
@@ -186,8 +189,10 @@ class _NameReplacer:
         known = self._known_replacement(text)
         if known is not None:
             return known
-        strange = not _is_generic_word(text) if strict else _HOST.fullmatch(text) and not _FILE.search(text)
-        return REMOVED if strange else text
+        if strict:
+            return text if _is_generic_word(text) else REMOVED
+        is_host_name = _HOST.fullmatch(text) and not _FILE.search(text)
+        return REMOVED if is_host_name else text
 
     def _known_replacement(self, word: str) -> str | None:
         """Return the replacement for a known name, or for a host name that starts with one; else None."""
@@ -231,8 +236,8 @@ class _NameReplacer:
         number = int(address)
         is_network = length < bits and number & ((1 << (bits - length)) - 1) == 0
         new = self._scramble(number, bits, length if is_network else bits)
-        made = ipaddress.IPv4Address(new) if bits == 32 else ipaddress.IPv6Address(new)
-        return f"{made}{slash}{prefix}"
+        scrambled = ipaddress.IPv4Address(new) if bits == 32 else ipaddress.IPv6Address(new)
+        return f"{scrambled}{slash}{prefix}"
 
     def _scramble(self, number: int, bits: int, length: int) -> int:
         """Flip each bit or not depending on the bits before it, so that common prefixes remain common."""
@@ -241,8 +246,8 @@ class _NameReplacer:
             shift = bits - 1 - position
             before = number >> (shift + 1)
             seed = self._key + f"{bits}/{position}/{before}".encode()
-            turned = hashlib.sha256(seed).digest()[0] & 1
-            result |= (((number >> shift) & 1) ^ turned) << shift
+            flip = hashlib.sha256(seed).digest()[0] & 1
+            result |= (((number >> shift) & 1) ^ flip) << shift
         return result
 
     def _replace_mac(self, text: str) -> str:

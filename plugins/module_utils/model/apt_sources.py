@@ -70,9 +70,10 @@ def _convert_stanza(stanza: str) -> str:
     kept = [suite for suite in _suites(stanza) if "-backports" not in suite]
     if _suites(stanza) and not kept:
         return re.sub(r"^(?=[^#\n])", "# ", stanza, flags=re.M)
-    return _FIELD.sub(
-        lambda field: _rename_for_new_release(
-            f"{field[1]}: {' '.join(kept)}" if field[1].lower() == "suites" else field[0]
-        ),
-        stanza,
-    )
+
+    def convert_field(field: re.Match[str]) -> str:
+        if field[1].lower() == "suites":
+            return _rename_for_new_release(f"{field[1]}: {' '.join(kept)}")
+        return _rename_for_new_release(field[0])
+
+    return _FIELD.sub(convert_field, stanza)

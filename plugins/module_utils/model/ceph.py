@@ -123,18 +123,19 @@ class Ceph:
         if self.health == "unknown":
             return "Ceph could not be read" if len(nodes) > 1 else ""
         affected = {daemon.kind for daemon in self.on(nodes)}.intersection(kinds)
-        every = group_by_key((daemon.kind, daemon) for daemon in self.daemons)
-        left = {kind: sum(one.up and one.node not in nodes for one in every[kind]) for kind in affected}
-        for pool in self.pools if "osd" in affected else ():
+        by_kind = group_by_key((daemon.kind, daemon) for daemon in self.daemons)
+        left = {kind: sum(one.up and one.node not in nodes for one in by_kind[kind]) for kind in affected}
+        pools = self.pools if "osd" in affected else ()
+        for pool in pools:
             lost = sum(not domain.isdisjoint(nodes) for domain in pool.domains)
             kept = max(0, min(pool.size, len(pool.domains)) - lost)
             if lost and kept < pool.min_size:
                 return (
                     f"Ceph pool {pool.name} could be left with {kept} of {pool.size} copies (min_size {pool.min_size})"
                 )
-        if "mon" in affected and left["mon"] * 2 <= len(every["mon"]):
-            return f"Ceph would be left with {left['mon']} of {format_count(len(every['mon']), 'monitor')}"
-        if "mds" in affected and left["mds"] < sum(one.up and not one.standby for one in every["mds"]):
+        if "mon" in affected and left["mon"] * 2 <= len(by_kind["mon"]):
+            return f"Ceph would be left with {left['mon']} of {format_count(len(by_kind['mon']), 'monitor')}"
+        if "mds" in affected and left["mds"] < sum(one.up and not one.standby for one in by_kind["mds"]):
             return "CephFS would have no metadata server to take over"
         # I/O needs no manager, but without one Ceph cannot be asked about the other nodes.
         if "mgr" in affected and not left["mgr"] and len(nodes) > 1:
@@ -162,7 +163,8 @@ def parse_ceph_health(status: Row) -> Ceph:
 
 def _parse_health_check(code: str, row: Row) -> CephCheck:
     """Parse one health check, and decide which kinds of daemons it forbids to restart."""
-    message, muted = str((row.get("summary") or {}).get("message", code)), parse_bool(row.get("muted"))
+    message = str((row.get("summary") or {}).get("message", code))
+    muted = parse_bool(row.get("muted"))
     flags: frozenset[str] = frozenset()
     if code == "OSDMAP_FLAGS":
         flags = frozenset(message.partition(" ")[0].split(","))
@@ -186,12 +188,13 @@ def parse_ceph_services(kind: str, rows: Iterable[Row]) -> Iterator[CephDaemon]:
     """Yield the daemons in ``ceph/mon``, ``mgr`` or ``mds``, except leftovers that should not run."""
     for row in rows:
         state = str(row.get("state"))
-        up = (
-            parse_bool(row.get("quorum"))
-            if kind == "mon"
-            else state in ("active", "standby") or state.startswith("up:")
-        )
-        if up or (int(row.get("rank", -1)) >= 0 if kind == "mon" else parse_bool(row.get("service"))):
+        if kind == "mon":
+            up = parse_bool(row.get("quorum"))
+            should_run = up or int(row.get("rank", -1)) >= 0
+        else:
+            up = state in ("active", "standby") or state.startswith("up:")
+            should_run = up or parse_bool(row.get("service"))
+        if should_run:
             node = str(row.get("host") or row["name"]).partition(".")[0]
             version = _version_number(row.get("ceph_version"))
             yield CephDaemon(kind, str(row["name"]), node, up=up, version=version, standby="standby" in state)
@@ -225,7 +228,8 @@ def parse_ceph_pool(row: Row, crush: str, paths: Iterable[tuple[Row, ...]], node
     domain = types[-1] if types and len(takes) == 1 else "osd"
     members = []
     for path in paths:
-        osd, names = path[-1], {bucket.get("name") for bucket in path}
+        osd = path[-1]
+        names = {bucket.get("name") for bucket in path}
         if not takes or any(root in names and kind in ("", osd.get("device_class")) for root, kind in takes):
             bucket = next((bucket for bucket in path if bucket.get("type") == domain), osd)
             members.append((str(bucket["name"]), nodes[str(osd["id"])]))

@@ -51,7 +51,7 @@ class Guest:
     def running(self) -> bool:
         """Whether the guest has a process, and so uses memory.
 
-        :attr:`guest_condition` says whether it works.
+        :attr:`condition` says whether it works.
         """
         return self.status not in AT_REST
 
@@ -80,7 +80,8 @@ class Guest:
     @property
     def sid(self) -> str:
         """The guest's ID in the HA manager, such as ``vm:100``."""
-        return f"{'vm' if self.type == 'qemu' else 'ct'}:{self.vmid}"
+        prefix = "vm" if self.type == "qemu" else "ct"
+        return f"{prefix}:{self.vmid}"
 
     @property
     def path(self) -> str:

@@ -18,7 +18,7 @@ T = TypeVar("T")
 Visitor = Callable[[str, str], str]
 """Takes the kind of a name (see :mod:`names`) and the name."""
 UNSAVED = {"saved": False}
-"""The metadata of a field that has no plain form."""
+"""The metadata of a field that is not serialized."""
 _Builder = Callable[[Any, Visitor], Any]
 
 
@@ -42,7 +42,8 @@ class Malformed(ValueError):
 def _wrong_type_error(value: Any, wanted: str) -> Malformed:
     """Return an error that says that the value is not of the wanted type."""
     shown = repr(value)
-    return Malformed(f"is {shown[:60]}{'…' if len(shown) > 60 else ''}, not {wanted}")
+    cut = "…" if len(shown) > 60 else ""
+    return Malformed(f"is {shown[:60]}{cut}, not {wanted}")
 
 
 @cache
@@ -93,7 +94,8 @@ def from_api_row(of: Callable[..., T], row: Mapping[str, Any], /, **given: Any) 
         if name in given or value is None or (value == "" and not required):
             continue
         try:
-            found[name] = convert(value) or None if optional else convert(value)
+            converted = convert(value)
+            found[name] = (converted or None) if optional else converted
         except (TypeError, ValueError):
             continue
     return of(**found)
@@ -142,7 +144,8 @@ def _deserializer_for(hint: Any) -> _Builder:
     """Return a function that validates a serialized value and converts it to the given type."""
     origin, arguments = get_origin(hint), get_args(hint)
     if origin is Annotated:
-        inner, kind = _deserializer_for(arguments[0]), arguments[1]
+        inner = _deserializer_for(arguments[0])
+        kind = arguments[1]
         return lambda value, visit: visit(kind, inner(value, visit))
     if origin in (Union, types.UnionType):
         inner = _deserializer_for(next(item for item in arguments if item is not types.NoneType))
@@ -190,10 +193,12 @@ def _deserialize_mapping(build_key: _Builder, build: _Builder, value: Any, visit
 def _deserialize_dataclass(kind: Any, value: Any, visit: Visitor) -> Any:
     if not isinstance(value, Mapping):
         raise _wrong_type_error(value, "a mapping")
-    builders, found = _field_deserializers(kind), {}
-    for item in () if builders.keys() <= value.keys() else fields(kind):
-        if item.default is MISSING and item.default_factory is MISSING and item.name not in value:
-            raise Malformed("is missing").within(f".{item.name}")
+    builders = _field_deserializers(kind)
+    if not builders.keys() <= value.keys():
+        for item in fields(kind):
+            if item.default is MISSING and item.default_factory is MISSING and item.name not in value:
+                raise Malformed("is missing").within(f".{item.name}")
+    found = {}
     for name, build in builders.items():
         try:
             if name in value:
@@ -212,7 +217,8 @@ def _deserialize_scalar(hint: Any, value: Any) -> Any:
         try:
             return hint(value)
         except ValueError:
-            raise _wrong_type_error(value, f"one of {', '.join(str(item.value) for item in hint)}") from None
+            choices = ", ".join(str(item.value) for item in hint)
+            raise _wrong_type_error(value, f"one of {choices}") from None
     if hint is float and isinstance(value, int) and not isinstance(value, bool):
         return float(value)
     if not isinstance(value, hint) or (hint is int and isinstance(value, bool)):

@@ -78,7 +78,7 @@ PROPERTIES: dict[str, Property] = {
 }
 NETWORKED = ("migration", "replication")
 _LATE = ("ha-auto-rebalance", "enforce", "unique")
-"""How sub-keys begin that came later than their key."""
+"""Prefixes of the sub-keys that a later release added to their key."""
 _BOOLEANS = frozenset({"ha-rebalance-on-start", "ha-auto-rebalance"})
 
 
@@ -163,7 +163,7 @@ def format_property(values: Values) -> str:
     return ",".join(f"{sub}={values[sub]}" for sub in (*first, *sorted(set(values) - set(first))))
 
 
-# ---------------------------------------------------------------- wishing
+# ---------------------------------------------------------------- wanted values
 
 
 def parse_wanted_options(options: Mapping[str, Any], absent: Iterable[str]) -> WantedOptions:
@@ -204,7 +204,8 @@ def _check_absent(entry: str, values: Mapping[str, Values]) -> None:
     if known is None or (dot and sub not in known.subs):
         names = ", ".join(PROPERTIES)
         raise Invalid(f"absent: unknown key '{entry}'. Use {names}, or a sub-key such as bwlimit.move.")
-    if (sub in values.get(key, {})) if dot else (key in values):
+    is_set = sub in values.get(key, {}) if dot else key in values
+    if is_set:
         raise Invalid(f"{entry} is both set and listed in absent. Use only one of them.")
 
 

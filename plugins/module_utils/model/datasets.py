@@ -117,7 +117,8 @@ class Dataset:
 
     def after(self, snapshot: str) -> tuple[DatasetSnapshot, ...]:
         """Return the snapshots that are newer than the named one."""
-        return self.snapshots[[item.name for item in self.snapshots].index(snapshot) + 1 :]
+        position = [item.name for item in self.snapshots].index(snapshot)
+        return self.snapshots[position + 1 :]
 
     def beyond(self, snapshot: str) -> int | None:
         """Return the bytes that were written after a snapshot, None if unknown."""
@@ -203,7 +204,10 @@ def unpin_commands(disk: Dataset, snapshots: Iterable[DatasetSnapshot]) -> list[
     commands = []
     for item in snapshots:
         name = f"{disk.name}@{item.name}"
-        commands += [shlex.join(["zfs", "release", tag, name]) for tag in item.holds or ["TAG"] * item.held]
+        tags = item.holds
+        if item.held and not tags:
+            tags = ("TAG",)
+        commands += [shlex.join(["zfs", "release", tag, name]) for tag in tags]
         commands += [shlex.join(["zfs", "destroy", "-r", clone]) for clone in item.clones]
     return commands
 

@@ -139,6 +139,7 @@ def _vm_kind(key: str, volid: str, props: Mapping[str, str]) -> DiskKind:
 def _build_disk(key: str, kind: DiskKind, volid: str, props: Mapping[str, str]) -> Disk:
     volume = _VOLUME.match(volid)
     base = _BASE.search(volid)
+    options = {name: value for name, value in sorted(props.items()) if name not in _SPLIT_OFF.split()}
     return from_api_row(
         Disk,
         props,
@@ -150,7 +151,7 @@ def _build_disk(key: str, kind: DiskKind, volid: str, props: Mapping[str, str]) 
         format=_volume_format(volid, props) if volume else None,
         base=base[1] if base else None,
         readonly=parse_bool(props.get("ro")),
-        options={name: value for name, value in sorted(props.items()) if name not in _SPLIT_OFF.split()},
+        options=options,
     )
 
 

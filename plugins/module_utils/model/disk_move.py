@@ -122,6 +122,7 @@ def _parse_storage_place(row: Mapping[str, Any], definition: Mapping[str, Any]) 
     kind = str(row.get("type", definition.get("type", "")))
     supported, default = _parse_formats(row)
     defined = parse_storage({**row, **definition})
+    layout = {key: str(value) for key, value in definition.items() if key not in _NOT_LAYOUT and str(value) != "0"}
     return from_api_row(
         StoragePlace,
         row,
@@ -135,7 +136,7 @@ def _parse_storage_place(row: Mapping[str, Any], definition: Mapping[str, Any]) 
         thin=_is_thin_provisioned(kind, definition),
         krbd=parse_bool(definition.get("krbd")),
         backing=_backing(defined, definition) if definition else frozenset(),
-        layout={key: str(value) for key, value in definition.items() if key not in _NOT_LAYOUT and str(value) != "0"},
+        layout=layout,
         pool=defined.where if kind == ZFS else None,
     )
 
@@ -157,8 +158,8 @@ def _parse_formats(row: Mapping[str, Any]) -> tuple[tuple[str, ...], str]:
     if isinstance(new, Mapping):
         return tuple(sorted(str(item) for item in new.get("supported") or ())), str(new.get("default") or "raw")
     if isinstance(old, list) and old and isinstance(old[0], Mapping):
-        held = tuple(sorted(str(name) for name, yes in old[0].items() if parse_bool(yes)))
-        return held, str(old[1]) if len(old) > 1 else "raw"
+        supported = tuple(sorted(str(name) for name, flag in old[0].items() if parse_bool(flag)))
+        return supported, str(old[1]) if len(old) > 1 else "raw"
     return (), "raw"
 
 
@@ -187,7 +188,7 @@ class StoredVolume:
 def parse_stored_volume(row: Mapping[str, Any]) -> StoredVolume:
     """Read a row of ``GET /nodes/{node}/storage/{storage}/content``."""
     size = parse_int(row, "size") or parse_int(row, "approximate-size")
-    # Here 0 is an answer.
+    # Unlike in other optional fields, 0 is a real value here.
     used = parse_int(row, "used") if row.get("used") not in (None, "") else None
     return from_api_row(StoredVolume, row, size=size, used=used)
 
@@ -237,8 +238,9 @@ class DiskMove:
     @property
     def renamed(self) -> bool:
         """Whether source and target are two IDs of one storage, so that only the configuration changes."""
-        source, kept = self.source, self.guest.type == "lxc" or self.format == self.disk.format
-        return kept and source is not None and source.id != self.target.id and source.same_as(self.target)
+        source = self.source
+        keeps_format = self.guest.type == "lxc" or self.format == self.disk.format
+        return keeps_format and source is not None and source.id != self.target.id and source.same_as(self.target)
 
     @property
     def restarts(self) -> bool:
@@ -250,7 +252,8 @@ class DiskMove:
         """Return the size in bytes that the guest sees, 0 if unknown."""
         if self.disk.kind in SMALL:
             return SMALL[self.disk.kind]
-        return (self.volume.size if self.volume is not None else 0) or self.disk.size or 0
+        listed = self.volume.size if self.volume is not None else 0
+        return listed or self.disk.size or 0
 
     @property
     def needs(self) -> SpaceNeed:

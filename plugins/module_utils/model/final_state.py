@@ -230,7 +230,8 @@ def describe_failed_guests(ends: Iterable[GuestEnd]) -> str:
     if not failed:
         return ""
     first, *others = failed
-    more = f" {format_short_list([_label_with_state(end) for end in others], MOST_NAMED)} failed too." if others else ""
+    labels = [_label_with_state(end) for end in others]
+    more = f" {format_short_list(labels, MOST_NAMED)} failed too." if others else ""
     remedy = f"Find the cause on {first.guest.node}, and see pve.mobility.status."
     if first.end is End.ELSEWHERE:
         remedy = "Turn off ha-auto-rebalance for it, or give it an HA rule, and run this again."
@@ -249,11 +250,12 @@ def start_instructions(ends: Iterable[GuestEnd]) -> str:
     """
     down = [end for end in ends if end.command][:MOST_NAMED]
     by_node = group_by_key((end.guest.node, end) for end in down)
-    return "".join(
-        f" To start {format_short_list([end.guest.label for end in there], MOST_NAMED)}, run on {node}:"
-        f" {'; '.join(end.command for end in there)}."
-        for node, there in by_node.items()
-    )
+    sentences = []
+    for node, on_node in by_node.items():
+        labels = format_short_list([end.guest.label for end in on_node], MOST_NAMED)
+        commands = "; ".join(end.command for end in on_node)
+        sentences.append(f" To start {labels}, run on {node}: {commands}.")
+    return "".join(sentences)
 
 
 def _label_with_state(end: GuestEnd) -> str:

@@ -75,21 +75,27 @@ def parse_foreign_vm(source: str, row: Mapping[str, Any], archive: int = 0) -> F
     given = {str(key): str(value) for key, value in (row.get("create-args") or {}).items()}
     media = [key for key, value in given.items() if "media=cdrom" in value]
     order = parse_properties(given.pop("boot", "")).get("order", "").split(";")
-    # An EFI disk is no volume, but the number 1: make one.
+    # For an EFI disk, the metadata has no volume, only the number 1, which means that one has to be created.
     disks = [_parse_disk(key, value) for key, value in (row.get("disks") or {}).items() if key != "efidisk0"]
+    disks.sort(key=lambda disk: (_boot_position(disk.key, order), natural_sort_key(disk.key)))
     return ForeignVm(
         source=source,
         name=given.get("name", ""),
         settings={key: value for key, value in given.items() if key not in media},
-        disks=tuple(sorted(disks, key=lambda disk: (_boot_position(disk.key, order), natural_sort_key(disk.key)))),
-        cards=tuple(
-            ForeignCard(key, str(card.get("model") or ""), card.get("macaddr") or None)
-            for key, card in sorted((row.get("net") or {}).items(), key=natural_item_key)
-        ),
+        disks=tuple(disks),
+        cards=_parse_cards(row.get("net") or {}),
         cdrom=bool(media),
         running=any(item.get("type") == "guest-is-running" for item in row.get("warnings") or ()),
         archive=archive,
         hidden=tuple(key for place, key in enumerate(order) if key in order[:place]),
+    )
+
+
+def _parse_cards(cards: Mapping[str, Any]) -> tuple[ForeignCard, ...]:
+    """Parse the network cards of the import metadata, in the order of their keys."""
+    return tuple(
+        ForeignCard(key, str(card.get("model") or ""), card.get("macaddr") or None)
+        for key, card in sorted(cards.items(), key=natural_item_key)
     )
 
 
@@ -123,7 +129,7 @@ class NewDisk:
     def value(self) -> str:
         """The value of the drive's parameter that makes the API import the disk.
 
-        The size 0 says that the source has one.
+        The size 0 tells the API to take the size of the source.
         """
         form = f",format={self.format}" if self.format else ""
         return f"{self.storage}:0{form},import-from={self.source.volid}"
@@ -161,7 +167,8 @@ class NewVm:
     @property
     def boot(self) -> str:
         """The value of the option ``boot``, with the disks in their order."""
-        return f"order={';'.join(disk.key for disk in self.disks)}"
+        order = ";".join(disk.key for disk in self.disks)
+        return f"order={order}"
 
     def needs(self) -> dict[StorageName, int]:
         """Return the bytes that the disks take at most, by storage."""
@@ -201,7 +208,8 @@ class ImportNote:
         origin = f"from `{self.source}`" + (f" as `{self.name}`" if self.name else "")
         if self.vmid is not None:
             version = f" Source version: {self.version}." if self.version else ""
-            return f"Importing{' live' if self.live else ''} {origin} into VM {self.vmid}. It is incomplete.{version}"
+            live = " live" if self.live else ""
+            return f"Importing{live} {origin} into VM {self.vmid}. It is incomplete.{version}"
         return f"Imported {origin}." + (f" It boots: {self.proof}." if self.proof else "")
 
     def within(self, notes: str) -> str:

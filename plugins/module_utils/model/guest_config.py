@@ -183,7 +183,9 @@ def snapshot_disks(snapshots: Mapping[str, GuestConfig]) -> tuple[SnapshotDisk, 
     """Return each volume that the snapshots refer to, with the names of those snapshots."""
     found: dict[str, SnapshotDisk] = {}
     for name in sorted(snapshots):
-        for disk in (disk for disk in snapshots[name].disks if not disk.empty):
+        for disk in snapshots[name].disks:
+            if disk.empty:
+                continue
             known = found.get(disk.volid, SnapshotDisk(disk))
             found[disk.volid] = SnapshotDisk(known.disk if known.disk.replicate else disk, (*known.snapshots, name))
     return tuple(found.values())
@@ -203,7 +205,7 @@ class GuestConfig:
     :ivar snapshot_disks: what its snapshots refer to; None if they were not read.
     :ivar absent: volumes that were looked for on its node, and are not there.
     :ivar snippets: the files of ``cicustom`` by their role.
-    :ivar ties: see :mod:`ties`.
+    :ivar ties: see :mod:`node_dependencies`.
     :ivar controller: the machine that read this configuration seems to be this guest.
     :ivar pending_disks: what only changes that wait for a restart refer to.
     :ivar migrate_speed: MiB/s; 0 for no limit.
@@ -285,18 +287,22 @@ class GuestConfig:
         """Return the configuration as it will be after its latest snapshot, ``name``, is deleted."""
         if self.snapshot != name or self.snapshot_disks is None:
             return self
-        held = []
+        remaining = []
         for item in self.snapshot_disks:
             if others := tuple(other for other in item.snapshots if other != name):
-                held.append(SnapshotDisk(item.disk, others))
-        return replace(self, snapshot=held[0].snapshots[-1] if held else None, snapshot_disks=tuple(held))
+                remaining.append(SnapshotDisk(item.disk, others))
+        return replace(
+            self, snapshot=remaining[0].snapshots[-1] if remaining else None, snapshot_disks=tuple(remaining)
+        )
 
     def replicates(self, disk: Disk) -> bool:
         """Return whether replication jobs try to copy a disk: ``replicate=0`` only counts if all snapshots have it."""
-        held = (item.disk.replicable for item in self.snapshot_disks or () if item.disk.volid == disk.volid)
+        replicated_in_snapshots = (
+            item.disk.replicable for item in self.snapshot_disks or () if item.disk.volid == disk.volid
+        )
         if self.type == "lxc" and any(item.volid == disk.volid for item in self.pending_disks):
-            return any(held)
-        return (disk.replicable or any(held)) and not is_foreign(disk.volid, self.vmid)
+            return any(replicated_in_snapshots)
+        return (disk.replicable or any(replicated_in_snapshots)) and not is_foreign(disk.volid, self.vmid)
 
     @property
     def bases(self) -> tuple[str, ...]:
@@ -325,6 +331,7 @@ def parse_guest_config(vmid: int, kind: str, node: str, row: Mapping[str, Any]) 
         mac=short_hash(nics[0].mac if nics else None),
         created=parse_int(meta, "ctime"),
     )
+    specific_fields = _vm_fields if kind == "qemu" else _container_fields
     return from_api_row(
         GuestConfig,
         row,
@@ -336,7 +343,7 @@ def parse_guest_config(vmid: int, kind: str, node: str, row: Mapping[str, Any]) 
         devices=tuple(found for found in devices if found is not None),
         identified="uid" in meta,
         marks=identity.marks,
-        **(_vm_fields if kind == "qemu" else _container_fields)(row, keys),
+        **specific_fields(row, keys),
     )
 
 
@@ -345,12 +352,11 @@ def _vm_fields(row: Mapping[str, Any], keys: Iterable[str]) -> dict[str, Any]:
     memory = parse_int(parse_properties(str(row.get("memory", 512)), "current"), "current", 512)
     balloon = parse_int(row, "balloon", memory)
     cpu = parse_properties(str(row.get("cpu") or DEFAULT_CPU), "cputype")
+    cpu_flags = tuple(part for part in cpu.get("flags", "").split(";") if part)
     return {
         "memory": memory * MIB,
         "balloon": balloon * MIB if 0 < balloon < memory else None,
-        "cpu": CpuType(
-            cpu.get("cputype", DEFAULT_CPU), tuple(part for part in cpu.get("flags", "").split(";") if part)
-        ),
+        "cpu": CpuType(cpu.get("cputype", DEFAULT_CPU), cpu_flags),
         "machine": parse_properties(str(row.get("machine") or ""), "type").get("type"),
         "agent": parse_bool(parse_properties(str(row.get("agent") or "0"), "enabled").get("enabled")),
         "confidential": next((key for key in ("amd-sev", "intel-tdx") if row.get(key)), None),
@@ -376,4 +382,5 @@ def _container_fields(row: Mapping[str, Any], keys: Iterable[str]) -> dict[str, 
 
 def config_path(node: str, guest_type: str, vmid: int) -> str:
     """Return the path of a guest's configuration file."""
-    return f"/etc/pve/nodes/{node}/{'qemu-server' if guest_type == 'qemu' else 'lxc'}/{vmid}.conf"
+    folder = "qemu-server" if guest_type == "qemu" else "lxc"
+    return f"/etc/pve/nodes/{node}/{folder}/{vmid}.conf"

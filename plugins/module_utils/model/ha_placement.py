@@ -39,7 +39,8 @@ def as_ha_rules(state: ClusterState, rule: PlacementRule) -> list[HaRule]:
     """Return the HA rules that express a placement rule for those of its guests that HA knows."""
     guests = filter(None, map(state.guest, rule.guests))
     sids = tuple(sorted(guest.sid for guest in guests if state.ha_resource(guest.sid) is not None))
-    name, rules = rule_id(rule.name), []
+    name = rule_id(rule.name)
+    rules: list[HaRule] = []
     if rule.keep and len(sids) > 1:
         rules.append(HaRule(name, RESOURCES, sids, positive=rule.keep == TOGETHER))
     if rule.nodes and sids:

@@ -61,9 +61,10 @@ def peak_rates(moves: Iterable[ObservedMove]) -> tuple[float, float]:
     Both are in bytes a second, and 0 if unknown.
     """
     alone = together = 0.0
-    for known in group_by_key((move.source, move) for move in moves if move.rate).values():
-        for move in known:
+    for of_node in group_by_key((move.source, move) for move in moves if move.rate).values():
+        for move in of_node:
             middle = move.start + move.seconds / 2
-            beside = [other.rate or 0.0 for other in known if other.start <= middle < other.start + other.seconds]
-            alone, together = max(alone, move.rate or 0.0), max(together, sum(beside))
+            concurrent = [other.rate or 0.0 for other in of_node if other.start <= middle < other.start + other.seconds]
+            alone = max(alone, move.rate or 0.0)
+            together = max(together, sum(concurrent))
     return alone, together

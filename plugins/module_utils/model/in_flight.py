@@ -119,4 +119,6 @@ class MovesInFlight:
 
 def describe_moves(moves: Collection[MoveInFlight]) -> str:
     """Return ``the move of 200 dns1``, or ``the moves of …``."""
-    return f"the move{'s' if len(moves) > 1 else ''} of {format_short_list([move.guest.label for move in moves])}"
+    noun = "moves" if len(moves) > 1 else "move"
+    labels = [move.guest.label for move in moves]
+    return f"the {noun} of {format_short_list(labels)}"

@@ -19,7 +19,8 @@ def pinned_kernel(listing: str) -> str:
 
     A pin for the next boot is listed last, and wins.
     """
-    return str(["", *_PINNED.findall(listing)][-1])
+    pins = _PINNED.findall(listing)
+    return str(pins[-1]) if pins else ""
 
 
 def listed_kernels(listing: str) -> list[str]:

@@ -181,7 +181,9 @@ class Roster:
                 if missing is None or (missing.unsure and int(missing.word) in keep):
                     words.append(renamed.name if renamed else word)
             left[key] = words
-        return (left if all(left.values()) else NOBODY), gone
+        if not all(left.values()):
+            return NOBODY, gone
+        return left, gone
 
     def _gone_guest_for_word(self, key: str, word: str) -> GoneGuest | None:
         """Return the missing guest that a VMID or name in a selection refers to, or None."""

@@ -75,7 +75,9 @@ def recorded_leftovers(records: Iterable[WorkRecord]) -> tuple[LeftBehind, ...]:
     for record in records:
         if record.kind == KIND:
             found += [LeftBehind(GUEST, debt.vmid, debt.node) for debt in set(record.stopped) - set(record.away)]
-        for flag in record.flags if note_kind(record) is NoteKind.LEFT_BEHIND else ():
+        if note_kind(record) is not NoteKind.LEFT_BEHIND:
+            continue
+        for flag in record.flags:
             match = _SUBJECT.fullmatch(flag.subject)
             if match and flag.kind == DATASET:
                 found += kept_datasets(match[1], [match[2]])

@@ -71,9 +71,9 @@ class Maintenance:
 
         The manager reads the mode of a node before it places anything, so its next round need not be waited for.
         """
-        there = self.mode == "maintenance" and self.switched_on and not self.queued
-        there = there and self.node_state in ("online", "maintenance")
-        return there and not self.leaving and not self.arriving
+        if self.mode != "maintenance" or not self.switched_on or self.queued:
+            return False
+        return self.node_state in ("online", "maintenance") and not self.leaving and not self.arriving
 
     @property
     def left(self) -> bool:
@@ -93,27 +93,29 @@ class Maintenance:
 
 def parse_maintenance(answer: Mapping[str, Any], node: str, rows: Iterable[Mapping[str, Any]] = ()) -> Maintenance:
     """Return a node's maintenance state from HA's ``manager_status`` and the rows of ``current``."""
-    status, manager = parse_ha_status(answer), answer.get("manager_status") or {}
+    status = parse_ha_status(answer)
+    manager = answer.get("manager_status") or {}
     services = [item for _sid, item in sorted(status.services.items())]
     elsewhere = [item for item in services if item.node != node]
     lrm = (answer.get("lrm_status") or {}).get(node) or {}
+    request = (manager.get("node_request") or {}).get(node) or {}
+    to_return = tuple(
+        sid
+        for sid, row in sorted((manager.get("service_status") or {}).items())
+        if row.get("maintenance_node") == node and row.get("node") != node
+    )
+    queued = any(row.get("id") == f"lrm:{node}" and parse_bool(row.get("maintenance-request-queued")) for row in rows)
     return Maintenance(
         node=node,
         known=node in status.nodes,
         managed=bool(services),
-        requested=bool(((manager.get("node_request") or {}).get(node) or {}).get("maintenance")),
+        requested=bool(request.get("maintenance")),
         node_state=status.node_state(node),
         mode=str(lrm.get("mode", "unknown")),
         services=tuple(item for item in services if item.node == node),
         arriving=tuple(item.sid for item in elsewhere if item.target == node and item.state in MOVING),
-        to_return=tuple(
-            sid
-            for sid, row in sorted((manager.get("service_status") or {}).items())
-            if row.get("maintenance_node") == node and row.get("node") != node
-        ),
+        to_return=to_return,
         elsewhere=tuple(elsewhere),
         disarmed=status.disarm_mode,
-        queued=any(
-            row.get("id") == f"lrm:{node}" and parse_bool(row.get("maintenance-request-queued")) for row in rows
-        ),
+        queued=queued,
     )

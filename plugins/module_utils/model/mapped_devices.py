@@ -53,12 +53,13 @@ def free_devices(state: ClusterState) -> dict[tuple[str, str], int]:
     VMs whose configuration was not read are not counted.
     """
     found = {}
-    for mapping in (item for item in state.mappings if item.kind == "pci"):
+    for mapping in state.mappings:
+        if mapping.kind != "pci":
+            continue
         for node in {device.node for device in mapping.devices}:
             running = (guest.vmid for guest in state.guests_on(node) if guest.running)
-            found[mapping.name, node] = (
-                mapped_device_count(mapping, node) - device_counts_by_vm(state, mapping, node, running).total()
-            )
+            taken = device_counts_by_vm(state, mapping, node, running).total()
+            found[mapping.name, node] = mapped_device_count(mapping, node) - taken
     return found
 
 
@@ -71,5 +72,6 @@ def _addresses_overlap(first: str, second: str) -> bool:
 
     Both may list several addresses. One without a function, such as ``41:00``, stands for all functions.
     """
-    ones, others = ([item.removeprefix("0000:") for item in text.split(";") if item] for text in (first, second))
+    ones = [item.removeprefix("0000:") for item in first.split(";") if item]
+    others = [item.removeprefix("0000:") for item in second.split(";") if item]
     return any(one.startswith(other) or other.startswith(one) for one in ones for other in others)

@@ -150,8 +150,8 @@ def addresses_in_network(network: str, items: Iterable[str]) -> list[str]:
     found = []
     for item in items:
         with ignoring(ValueError):
-            own = ipaddress.ip_network(item, strict=False)
-            if own.version == wanted.version and own.subnet_of(wanted):
+            candidate = ipaddress.ip_network(item, strict=False)
+            if candidate.version == wanted.version and candidate.subnet_of(wanted):
                 found.append(item)
     return found
 
@@ -196,9 +196,14 @@ def corosync_links(row: Mapping[str, Any], address: str) -> tuple[str, ...]:
     A link that is given by name counts as ``address``, which is the one that the name has in the cluster.
     """
     given = [str(row[f"ring{number}_addr"]) for number in range(_LINKS) if row.get(f"ring{number}_addr")]
-    return tuple(text if text.replace(".", "").isdigit() or ":" in text else address for text in given) or (
-        (address,) if row and address else ()
-    )
+    if not given:
+        return (address,) if row and address else ()
+    return tuple(text if _is_ip_address(text) else address for text in given)
+
+
+def _is_ip_address(text: str) -> bool:
+    """Return whether the text looks like an IPv4 or IPv6 address, and not like a host name."""
+    return text.replace(".", "").isdigit() or ":" in text
 
 
 def parse_vnet(row: Mapping[str, Any]) -> VNet:

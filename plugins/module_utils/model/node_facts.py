@@ -88,7 +88,9 @@ class NodeFacts:
 
 def status_fields(answer: Mapping[str, Any]) -> dict[str, Any]:
     """Return the fields of :class:`NodeFacts` that ``GET /nodes/{node}/status`` provides."""
-    memory, swap, cpu = (answer.get(key) or {} for key in ("memory", "swap", "cpuinfo"))
+    memory = answer.get("memory") or {}
+    swap = answer.get("swap") or {}
+    cpu = answer.get("cpuinfo") or {}
     version = str(answer.get("pveversion", "")).removeprefix("pve-manager/").partition("/")[0] or None
     kernel = (answer.get("current-kernel") or {}).get("release") or answer.get("kversion") or None
     return {
@@ -117,14 +119,15 @@ def package_fields(rows: Iterable[Mapping[str, Any]]) -> dict[str, Any]:
     known = sorted((str(row["Package"]), row) for row in rows if row.get("Package") and row.get("OldVersion"))
     kernels = [name for name, _row in known if kernels_in([name])]
     newest = max(kernels, key=lambda name: version_sort_key(kernels_in([name])[0]), default=None)
-    return {
-        "packages": {name: str(row["OldVersion"]) for name, row in known if name in PACKAGES or name == newest},
-        "updates": {
-            name: str(row["Version"])
-            for name, row in known
-            if (name in PACKAGES or _KERNEL.match(name)) and row.get("Version") not in (None, row["OldVersion"])
-        },
-    }
+    packages = {}
+    updates = {}
+    for name, row in known:
+        if name in PACKAGES or name == newest:
+            packages[name] = str(row["OldVersion"])
+        has_update = row.get("Version") not in (None, row["OldVersion"])
+        if has_update and (name in PACKAGES or _KERNEL.match(name)):
+            updates[name] = str(row["Version"])
+    return {"packages": packages, "updates": updates}
 
 
 def machine_fields(rows: Iterable[Mapping[str, Any]]) -> dict[str, Any]:

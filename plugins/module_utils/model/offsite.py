@@ -15,7 +15,6 @@ from .names import JobName, NodeName
 from .notes import NoteKind, note_kind
 from .record import WorkRecord, printable_line
 
-"""Of the reminder. Its data is ``{"NODE JOB": "100 101!"}``."""
 _DISK_MOVED = "!"
 """From format 4 on, this follows a guest whose disk had moved when the note was written."""
 

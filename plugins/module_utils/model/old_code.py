@@ -49,7 +49,8 @@ def parse_needrestart(text: str, *, microcode_is_new: bool = False) -> OldCode:
     """
     if not re.search(r"^NEEDRESTART-VER: ", text, re.M):
         return OldCode()
-    lines, reasons = text.splitlines(), []
+    lines = text.splitlines()
+    reasons = []
     if "NEEDRESTART-KSTA: 2" in lines:
         reasons.append("a new build of the running kernel")
     if "NEEDRESTART-UCSTA: 2" in lines and microcode_is_new:

@@ -75,17 +75,15 @@ class Precondition:
 def parse_precondition(answer: Mapping[str, Any]) -> Precondition:
     """Read ``GET …/qemu/{vmid}/migrate`` or ``GET …/lxc/{vmid}/migrate``."""
     refused = answer.get("not_allowed_nodes") or answer.get("not-allowed-nodes") or {}
+    if not isinstance(refused, Mapping):
+        refused = {}
+    mapped = answer.get("mapped-resource-info") or {}
     return Precondition(
         running=bool(int(answer.get("running", 0) or 0)),
-        hindrances={node: _parse_hindrance(row) for node, row in refused.items() if row}
-        if isinstance(refused, Mapping)
-        else {},
+        hindrances={node: _parse_hindrance(row) for node, row in refused.items() if row},
         local_disks=tuple(_parse_local_disk(row) for row in answer.get("local_disks") or ()),
         local_resources=tuple(str(key) for key in answer.get("local_resources") or ()),
-        mapped={
-            key: (str(row.get("name", "")), bool(row.get("live-migration")))
-            for key, row in (answer.get("mapped-resource-info") or {}).items()
-        },
+        mapped={key: (str(row.get("name", "")), bool(row.get("live-migration"))) for key, row in mapped.items()},
         dependents=tuple(str(sid) for sid in answer.get("dependent-ha-resources") or ()),
         conntrack=bool(int(answer.get("has-dbus-vmstate", 0) or 0)),
     )

@@ -40,8 +40,9 @@ def predict_precondition(state: ClusterState, guest: Guest) -> Precondition:
         for item in map(state.storage, sorted(config.storages))
         if item and (item.disabled or item.nodes is not None)
     ]
-    # Most guests can go anywhere.
-    for node in state.nodes if storages or devices or blocking or outdated else ():
+    # Most guests can go anywhere, so that no node has to be looked at.
+    nodes = state.nodes if storages or devices or blocking or outdated else ()
+    for node in nodes:
         if node.name == guest.node:
             continue
         missing = [
@@ -139,13 +140,10 @@ def _dependents(state: ClusterState, guest: Guest) -> tuple[str, ...]:
     """Return the guests that a positive resource affinity takes along."""
     if not state.managed(guest):
         return ()
-    together = {
-        sid
-        for rule in state.rules_of(guest.sid)
-        if rule.active and rule.type == "resource-affinity" and rule.positive
-        for sid in rule.sids
-        if not _is_ignored(state, sid)
-    }
+    together: set[str] = set()
+    for rule in state.rules_of(guest.sid):
+        if rule.active and rule.type == "resource-affinity" and rule.positive:
+            together.update(sid for sid in rule.sids if not _is_ignored(state, sid))
     return tuple(sorted(together - {guest.sid}))
 
 
@@ -180,14 +178,17 @@ def nodes_barred_by_affinity(state: ClusterState, guest: Guest) -> set[str]:
     resource = state.ha_resource(guest.sid)
     failback = resource is not None and resource.failback
     rules = [rule for rule in state.rules_of(guest.sid) if rule.active and rule.type == "node-affinity"]
-    online = [node.name for node in state.nodes if rules and state.ha and state.ha.node_state(node.name) == "online"]
-    return {
-        name
-        for name in online
-        for rule in rules
-        if ((rule.strict or not rule.positive) and (name in rule.nodes) is not rule.positive)
-        or (failback and any(rule.prefers(other, name) for other in online))
-    }
+    if not rules or state.ha is None:
+        return set()
+    online = [node.name for node in state.nodes if state.ha.node_state(node.name) == "online"]
+    barred = set()
+    for name in online:
+        for rule in rules:
+            is_binding = rule.strict or not rule.positive
+            is_excluded = is_binding and (name in rule.nodes) is not rule.positive
+            if is_excluded or (failback and any(rule.prefers(other, name) for other in online)):
+                barred.add(name)
+    return barred
 
 
 def _settled_node(state: ClusterState, sid: str) -> str | None:

@@ -31,7 +31,11 @@ def parse_properties(text: str, default: str = "") -> dict[str, str]:
 def parse_size(text: str | None) -> int | None:
     """Parse ``32G``, ``1.5 TiB`` or ``100MB/s`` into bytes; return None if it is missing or invalid."""
     match = _SIZE.match((text or "").strip())
-    return int(float(match[1].replace(",", ".")) * 1024 ** " KMGTPE".index(match[2].upper() or " ")) if match else None
+    if match is None:
+        return None
+    number = float(match[1].replace(",", "."))
+    exponent = " KMGTPE".index(match[2].upper() or " ")
+    return int(number * 1024**exponent)
 
 
 def parse_bool(value: Any, default: bool = False) -> bool:

@@ -31,7 +31,7 @@ _THOUSANDS = re.compile(r"(?<![\d.,])[1-9]\d{0,2}(?:,\d{3}|\.000)(?!\d)")
 
 def format_count(number: int, word: str) -> str:
     """Return a number with its noun in singular or plural: ``1 guest`` or ``3 guests``."""
-    return f"{number} {word}{'' if number == 1 else 's'}"
+    return f"{number} {word}" if number == 1 else f"{number} {word}s"
 
 
 def format_short_list(names: Sequence[str], most: int = 5) -> str:
@@ -64,10 +64,10 @@ def singular_or_plural(things: Sequence[Any], one: str = "is", several: str = "a
 
 def format_duration(seconds: float) -> str:
     """Format seconds as text such as ``9 min 12 s``."""
-    whole = round(seconds)
-    if whole < 60:
-        return f"{whole} s"
-    minutes, rest = divmod(whole, 60)
+    rounded = round(seconds)
+    if rounded < 60:
+        return f"{rounded} s"
+    minutes, rest = divmod(rounded, 60)
     if minutes < 60:
         return f"{minutes} min {rest} s" if minutes < 10 and rest else f"{minutes} min"
     hours, minutes = divmod(minutes, 60)
@@ -119,7 +119,9 @@ def _parse_rate(value: Any, unit: int, name: str) -> float:
     text = require_unambiguous(value)
     if bits := _BITS.fullmatch(text):
         rate = float(bits[1].replace(",", ".")) * 1000 ** " kmg".index(bits[2].lower()) / 8
-        text = f"{max(rate / 1024, bool(rate)):.0f}K"
+        # A tiny rate must not be rounded to 0, which means no limit.
+        kib = max(rate / 1024, 1) if rate else 0
+        text = f"{kib:.0f}K"
     elif re.search(r"[KMGT]b(?:/s)?$", text):
         raise ValueError(f"{text} is ambiguous: write MB/s for bytes, or Mbit/s for bits.")
     found = parse_size(text) if text[-1:].isalpha() else None

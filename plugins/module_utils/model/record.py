@@ -220,9 +220,17 @@ def summarize_unfinished_work(records: Iterable[WorkRecord]) -> tuple[WorkSummar
             paused=tuple(sorted(paused_guests(record))),
         )
         for record in records
-        if record.kind != REMINDER
-        if not (replace(record, away=()) if (record.kind, record.step) == ("drain", RESTORED) else record).settled
+        if _is_unfinished_work(record)
     )
+
+
+def _is_unfinished_work(record: WorkRecord) -> bool:
+    """Return whether a record is work with something left to do. The guests of a restored drain need not return."""
+    if record.kind == REMINDER:
+        return False
+    if record.kind == "drain" and record.step == RESTORED:
+        record = replace(record, away=())
+    return not record.settled
 
 
 def with_guest_times(record: WorkRecord, *, with_marks: bool = True) -> WorkRecord:
@@ -242,11 +250,13 @@ def with_guest_times(record: WorkRecord, *, with_marks: bool = True) -> WorkReco
 
 def cordoned_nodes(records: Iterable[WorkRecord]) -> dict[str, str]:
     """Return the nodes that take no guests, each with the kind of work. An unreadable drain may be in progress."""
-    return {
-        node: record.kind
-        for record in records
-        for node in ((record.subject,) if record.problem and record.kind == "drain" else record.cordoned)
-    }
+    kinds = {}
+    for record in records:
+        is_unreadable_drain = record.problem and record.kind == "drain"
+        nodes = (record.subject,) if is_unreadable_drain else record.cordoned
+        for node in nodes:
+            kinds[node] = record.kind
+    return kinds
 
 
 def with_cordons(nodes: Iterable[Node], kinds: Mapping[str, str]) -> tuple[Node, ...]:
@@ -342,21 +352,23 @@ def encode_record(record: WorkRecord) -> str:
 
 def decode_record(revision: Revision) -> WorkRecord:
     """Unpack the record in a revision; if it is damaged or too new, return one with ``problem`` set."""
-    unknown = WorkRecord(revision.kind, revision.subject, problem="it is damaged or was edited")
+    unreadable = WorkRecord(revision.kind, revision.subject, problem="it is damaged or was edited")
     body = _BODY.search(revision.text)
     if body is None:
-        return unknown
+        return unreadable
     if int(body[1]) > FORMAT:
-        return replace(unknown, format=int(body[1]), problem="a newer version of pve.mobility wrote it")
+        return replace(unreadable, format=int(body[1]), problem="a newer version of pve.mobility wrote it")
     try:
         unpacker = zlib.decompressobj()
         record = deserialize(WorkRecord, json.loads(unpacker.decompress(base64.b64decode(body[2]), MAX_UNPACKED_BYTES)))
         _validate(record)
         record = _with_restarts(record)
     except (ValueError, RecursionError, zlib.error):
-        return unknown
-    # The checksum is at the end.
-    return with_guest_times(record) if unpacker.eof and (record.kind, record.subject) == revision.key else unknown
+        return unreadable
+    # The checksum is only verified when the end of the data has been reached.
+    if not unpacker.eof or (record.kind, record.subject) != revision.key:
+        return unreadable
+    return with_guest_times(record)
 
 
 def _with_restarts(record: WorkRecord) -> WorkRecord:
@@ -377,14 +389,14 @@ def _validate(record: WorkRecord) -> None:
     names |= {guest.home for guest in guests if guest.home}
     texts = (record.step, record.who, *record.safeguards, *(flag.subject for flag in record.flags))
     processes = record.owner.processes if record.owner is not None else ()
-    wrong = [
-        *(name for name in (*names, record.subject or record.kind) if not _NAME.fullmatch(name)),
-        *(text for text in texts if text != printable_line(text)),
-        *(guest.vmid for guest in guests if not 0 < guest.vmid < 10**9),
-        *(process.pid for process in processes if not 0 < process.pid < 2**31),
-        *(time for time in (record.since, record.updated, record.lease_until) if not 0 <= time < 10**11),
-        *filter(None, [record.problem]),
-    ]
+    wrong: list[object] = []
+    wrong += [name for name in (*names, record.subject or record.kind) if not _NAME.fullmatch(name)]
+    wrong += [text for text in texts if text != printable_line(text)]
+    wrong += [guest.vmid for guest in guests if not 0 < guest.vmid < 10**9]
+    wrong += [process.pid for process in processes if not 0 < process.pid < 2**31]
+    wrong += [time for time in (record.since, record.updated, record.lease_until) if not 0 <= time < 10**11]
+    if record.problem:
+        wrong.append(record.problem)
     if wrong:
         raise Malformed(f"{wrong[0]!r} is not valid in a record of work")
 

@@ -50,7 +50,8 @@ class GuestCopy:
         """Return its identity as it is recorded."""
         macs = ",".join(sorted(nic.mac.upper() for nic in self.config.nics if nic.mac))
         hardware = parse_properties(str(self.raw.get("smbios1", ""))).get("uuid") or macs or self.config.name
-        return TransferMarks(hardware and f"{self.guest.type} {hardware}", frozenset({self.uid, self.genid}) - {""})
+        typed = f"{self.guest.type} {hardware}" if hardware else ""
+        return TransferMarks(typed, frozenset({self.uid, self.genid}) - {""})
 
     def belongs_to(self, transfer: Transfer) -> bool:
         """Return whether this is the guest of the given move, in either cluster."""
@@ -63,13 +64,21 @@ class GuestCopy:
 
     def removal(self) -> str:
         """Return the command that destroys the guest even if locked, with its ACL, pool entry and firewall."""
-        vmid, protected = self.guest.vmid, self.config.protection
+        vmid = self.guest.vmid
+        steps = []
         if self.guest.type == "lxc":
-            steps = [f"pct unlock {vmid}"] * bool(self.guest.lock) + [f"pct set {vmid} --protection 0"] * protected
+            if self.guest.lock:
+                steps.append(f"pct unlock {vmid}")
+            if self.config.protection:
+                steps.append(f"pct set {vmid} --protection 0")
             steps.append(f"pct destroy {vmid}")
         else:
-            steps = [f"qm stop {vmid}"] * self.guest.running + [f"qm set {vmid} --protection 0"] * protected
-            steps = [f"{step} --skiplock 1" for step in (*steps, f"qm destroy {vmid}")]
+            if self.guest.running:
+                steps.append(f"qm stop {vmid}")
+            if self.config.protection:
+                steps.append(f"qm set {vmid} --protection 0")
+            steps.append(f"qm destroy {vmid}")
+            steps = [f"{step} --skiplock 1" for step in steps]
         return " && ".join(steps)
 
 
@@ -92,13 +101,13 @@ class Belongings:
 
     def names(self) -> list[str]:
         """Return a short description of each item, such as ``replication to pve2``."""
-        return [
-            *["HA"] * (self.ha is not None),
-            *(f"HA rule {rule.id}" for rule in self.rules),
-            *(f"replication to {job.target}" for job in self.jobs),
-            *[f"pool {self.pool}"] * (self.pool is not None),
-            *(f"backup job {name}" for name in self.backups),
-        ]
+        names = ["HA"] if self.ha is not None else []
+        names += [f"HA rule {rule.id}" for rule in self.rules]
+        names += [f"replication to {job.target}" for job in self.jobs]
+        if self.pool is not None:
+            names.append(f"pool {self.pool}")
+        names += [f"backup job {name}" for name in self.backups]
+        return names
 
 
 @dataclass(frozen=True, slots=True)

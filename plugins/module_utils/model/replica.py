@@ -176,10 +176,12 @@ def judge_replica(state: ClusterState, job: ReplicationJob) -> Replica:
 
 def volumes_on_target(state: ClusterState, job: ReplicationJob) -> list[str]:
     """Return the IDs of the guest's replicated disks under whose names the target is known to have a volume."""
-    there = state.replica_evidence.datasets.get(job.target, {})
+    on_target = state.replica_evidence.datasets.get(job.target, {})
     disks = replicated_disks(state, job.guest)
     return [
-        disk.volid for disk in disks if dataset_of(state, disk.volid) in there or _is_listed(state, job.target, disk)
+        disk.volid
+        for disk in disks
+        if dataset_of(state, disk.volid) in on_target or _is_listed(state, job.target, disk)
     ]
 
 
@@ -192,10 +194,10 @@ def _join_disk_keys(disks: Sequence[Disk]) -> str:
 
 def _judge_datasets(state: ClusterState, job: ReplicationJob, disks: Sequence[Disk]) -> Replica:
     """Return the state of a replica, judged by the datasets and snapshots on the target."""
-    there = state.replica_evidence.datasets[job.target]
+    on_target = state.replica_evidence.datasets[job.target]
     config = state.config(job.guest)
     if config is None:
-        return _judge_datasets_of_unread_guest(job, there)
+        return _judge_datasets_of_unread_guest(job, on_target)
     times, missing = [], []
     for disk in disks:
         time = _time_of_copy(state, job, dataset_of(state, disk.volid))
@@ -204,14 +206,16 @@ def _judge_datasets(state: ClusterState, job: ReplicationJob, disks: Sequence[Di
         else:
             missing.append(disk)
     names = {disk.volid: dataset_of(state, disk.volid) for disk in config.all_disks if config.replicates(disk)}
-    blocking = [volid for volid, name in names.items() if name in there and _is_blocking(state, job, there[name])]
+    blocking = [
+        volid for volid, name in names.items() if name in on_target and _is_blocking(state, job, on_target[name])
+    ]
     return Replica(
         job=job,
         evidence=Evidence.DATASETS,
         synced_at=min(times, default=0 if disks else job.last_sync),
         missing=tuple(missing),
         blocking=tuple(blocking),
-        locked_by=tuple(locked_roots(filter(None, names.values()), there)),
+        locked_by=tuple(locked_roots(filter(None, names.values()), on_target)),
     )
 
 
@@ -248,7 +252,8 @@ def _base_snapshots(state: ClusterState, job: ReplicationJob, copy: Dataset) -> 
     it could be read.
     """
     config = state.config(job.guest)
-    of_guest = {name for item in (config.snapshot_disks or () if config else ()) for name in item.snapshots}
+    snapshot_disks = config.snapshot_disks if config else None
+    of_guest = {name for item in snapshot_disks or () for name in item.snapshots}
     bases = [snapshot for snapshot in copy.snapshots if snapshot.time or snapshot.name in of_guest]
     original = state.replica_evidence.datasets.get(job.source, {}).get(copy.name)
     if original is None:
@@ -317,7 +322,8 @@ def _is_logged(state: ClusterState, log: LoggedVolumes, disk: Disk) -> bool | No
 
     The log keeps the storage ID that the disk had then. If that ID is gone, it may have been the same dataset.
     """
-    name, aliases = volume_name(disk.volid), storage_aliases(state.storages, disk.storage or "")
+    name = volume_name(disk.volid)
+    aliases = storage_aliases(state.storages, disk.storage or "")
     storages = {volid.partition(":")[0] for volid in log.sent if volume_name(volid) == name}
     if storages & aliases:
         return True
@@ -330,7 +336,8 @@ def _is_logged(state: ClusterState, log: LoggedVolumes, disk: Disk) -> bool | No
 
 def _looks_wiped(state: ClusterState, job: ReplicationJob, disk: Disk) -> bool:
     """Return whether the storage of a disk is empty on the target, although it has data on the source."""
-    here, there = (state.storage_on(disk.storage or "", node) for node in (job.source, job.target))
-    if here is None or there is None or not there.active:
+    source = state.storage_on(disk.storage or "", job.source)
+    target = state.storage_on(disk.storage or "", job.target)
+    if source is None or target is None or not target.active:
         return False
-    return there.used < EMPTY_STORAGE and here.used > FILLED_STORAGE
+    return target.used < EMPTY_STORAGE and source.used > FILLED_STORAGE

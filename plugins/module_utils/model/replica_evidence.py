@@ -30,7 +30,8 @@ def logged_volumes(lines: Iterable[str], last_sync: int) -> LoggedVolumes:
 
     A node that the guest has left has an older log, so a line only counts with the snapshot of that copy.
     """
-    text, snapshot = "\n".join(lines), rf"__replicate_\S+_{last_sync}__"
+    text = "\n".join(lines)
+    snapshot = rf"__replicate_\S+_{last_sync}__"
     made = re.findall(rf"^create snapshot '{snapshot}' on (\S+)$", text, re.MULTILINE)
     if made:
         return LoggedVolumes(frozenset(made), complete=True)

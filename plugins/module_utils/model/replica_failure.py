@@ -93,13 +93,12 @@ def explain_failure(job: ReplicationJob, cause: str | None = None, locked_by: Se
 def predict_failure(job: ReplicationJob, blocking: Sequence[str], locked_by: Sequence[str]) -> JobFailure | None:
     """Return why the next run of a job will fail, by what its target has. None if nothing is in its way."""
     if locked_by:
-        kind, cause = "key", f"the key of {join_with_and(locked_by)} is not loaded on {job.target}"
+        kind = "key"
+        cause = f"the key of {join_with_and(locked_by)} is not loaded on {job.target}"
     elif blocking:
         verb = singular_or_plural(blocking, "has", "have")
-        kind, cause = (
-            NO_BASE,
-            f"{join_with_and(blocking)} on {job.target} {verb} no snapshot in common with the original",
-        )
+        kind = NO_BASE
+        cause = f"{join_with_and(blocking)} on {job.target} {verb} no snapshot in common with the original"
     else:
         return None
     return JobFailure(kind=kind, cause=cause, cure=_remedy(kind, job, cause, locked_by), blocking=tuple(blocking))

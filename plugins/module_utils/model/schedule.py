@@ -154,7 +154,10 @@ def _parse_event(words: list[str]) -> Event:
         rest = rest[1:]
     if rest:
         parts = rest[0].split(":")
-        hours, minutes, seconds = ["*", *parts, "0"] if len(parts) == 1 else [*parts, "0"][:3]
+        if len(parts) == 1:
+            # A number alone is the minute of every hour.
+            parts.insert(0, "*")
+        hours, minutes, seconds = [*parts, "0"][:3]
         found = replace(found, hours=_parse_values(hours, 0, 23), minutes=_parse_values(minutes, 0, 59))
         found = replace(found, seconds=_parse_values(seconds, 0, 59))
     if len(rest) > 1 or (rest and rest[0].count(":") > 2):
@@ -167,9 +170,19 @@ def _parse_weekdays(word: str) -> Values:
     found: set[int] = set()
     for part in word.split(","):
         first, _dots, last = part.partition("..")
-        start, end = ((_DAYS if len(name) == 3 else _FULL).index(name) for name in (first, last or first))
+        start = _weekday_number(first)
+        end = _weekday_number(last or first)
         found |= set(range(start, end + 1)) if end >= start else {*range(start, 7), *range(end + 1)}
     return frozenset(found)
+
+
+def _weekday_number(name: str) -> int:
+    """Return 0 for ``mon`` or ``monday``, and so on.
+
+    :raises ValueError: it is no weekday.
+    """
+    names = _DAYS if len(name) == 3 else _FULL
+    return names.index(name)
 
 
 def _parse_values(spec: str, least: int, most: int) -> Values:
@@ -183,8 +196,12 @@ def _parse_values(spec: str, least: int, most: int) -> Values:
         if match is None or match[3] == "0":
             raise ValueError(spec)
         start = least if match[1] == "*" else int(match[1])
-        single = match[1] != "*" and match[2] is None and match[3] is None
-        end = start if single else int(match[2]) if match[2] else most
+        if match[2]:
+            end = int(match[2])
+        elif match[1] == "*" or match[3]:
+            end = most
+        else:
+            end = start
         if start < least or end > most or start > end:
             raise ValueError(spec)
         found |= set(range(start, end + 1, int(match[3] or 1)))
@@ -203,14 +220,16 @@ def _longest_gap_of_event(event: Event, start: int) -> tuple[int, int] | None:
         for minute in event.minutes
         for second in event.seconds
     )
-    inside = max(((b - a, a) for a, b in itertools.pairwise(times)), default=(0, 0))
+    gaps = ((later - earlier, earlier) for earlier, later in itertools.pairwise(times))
+    # The longest gap between two runs of the same day.
+    daily_gap, daily_start = max(gaps, default=(0, 0))
     best: tuple[int, int] | None = None
     last: int | None = None
     for day in _matching_days(event, start):
         if last is not None and (best is None or day + times[0] - last > best[1]):
             best = (last, day + times[0] - last)
-        if best is None or inside[0] > best[1]:
-            best = (day + inside[1], inside[0]) if inside[0] else best
+        if daily_gap and (best is None or daily_gap > best[1]):
+            best = (day + daily_start, daily_gap)
         last = day + times[-1]
     return best
 
@@ -220,7 +239,12 @@ def _matching_days(event: Event, start: int) -> Iterator[int]:
 
     It covers 15 days for a daily event, and otherwise as many years as the event needs.
     """
-    span = 15 if event.every_day else 366 * (9 if event.years or event.days == {29} else 2)
+    if event.every_day:
+        span = 15
+    elif event.years or event.days == {29}:
+        span = 366 * 9
+    else:
+        span = 366 * 2
     first = dt.datetime.fromtimestamp(start, dt.timezone.utc).date()
     for number in range(span):
         day = first + dt.timedelta(days=number)

@@ -19,13 +19,16 @@ def likely_intended_names(written: str, known: Iterable[str]) -> list[str]:
 
     The test is strict: ``stage`` need not mean ``storage``.
     """
-    singles = {name.removesuffix("s"): name for name in known}
-    single = written.removesuffix("s")
-    swapped = [name for name in singles if sorted(name) == sorted(single)]
+    by_singular = {name.removesuffix("s"): name for name in known}
+    singular = written.removesuffix("s")
+    swapped = [name for name in by_singular if sorted(name) == sorted(singular)]
     # target_node is made of names that are known, and means one of them.
     words = [word.removesuffix("s") for word in written.split("_")]
-    close = difflib.get_close_matches(single, singles, cutoff=0.85)
-    return [singles[name] for name in (*swapped, *close, *(words if singles.keys() >= set(words) else ()))]
+    close = difflib.get_close_matches(singular, by_singular, cutoff=0.85)
+    names = [*swapped, *close]
+    if by_singular.keys() >= set(words):
+        names += words
+    return [by_singular[name] for name in names]
 
 
 def match_ignoring_case(written: str, known: Collection[str]) -> str:

@@ -314,7 +314,10 @@ class ClusterState:
         if guest is None or not guest.running:
             return Load()
         least = min(config.balloon or guest.maxmem, guest.maxmem) if config is not None else guest.maxmem
-        cpus = guest.maxcpu if guest.type == "qemu" else float(config.cores) if config is not None else 0.0
+        if guest.type == "qemu":
+            cpus = guest.maxcpu
+        else:
+            cpus = float(config.cores) if config is not None else 0.0
         return Load(guest.maxmem, least=least, used=min(guest.mem, guest.maxmem), cpus=cpus)
 
     def replicas_of(self, guest: Guest) -> frozenset[str]:
@@ -362,7 +365,7 @@ class ClusterState:
         for facts in self.node_facts:
             if facts.interfaces is None:
                 continue
-            here = {zone.name for zone in self.zones if zone.nodes is None or facts.name in zone.nodes}
-            own = {item.name for item in facts.interfaces if item.bridge}.union(facts.network.used_bridges)
-            found[facts.name] = frozenset(own | {item.name for item in self.vnets if item.zone in here})
+            zones = {zone.name for zone in self.zones if zone.nodes is None or facts.name in zone.nodes}
+            of_node = {item.name for item in facts.interfaces if item.bridge}.union(facts.network.used_bridges)
+            found[facts.name] = frozenset(of_node | {item.name for item in self.vnets if item.zone in zones})
         return found

@@ -18,7 +18,7 @@ from .zfs_space import Vdev, ZfsPlace, block_size
 DISK_CONTENT = {"qemu": "images", "lxc": "rootdir"}
 """Content type of the volumes of a guest, by its type."""
 DISKS = frozenset(DISK_CONTENT.values())
-_WHOLE = {"images": "images", "vm-vol": "images", "rootdir": "rootdir", "ct-vol": "rootdir"}
+_DISK_CONTENT_OF = {"images": "images", "vm-vol": "images", "rootdir": "rootdir", "ct-vol": "rootdir"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,7 +84,7 @@ def accepted_disk_content(content: Iterable[str]) -> frozenset[str]:
 
     Since 9.3, a part of a content type is enough (docs/proxmox-ve.md §17.7).
     """
-    return frozenset(_WHOLE[item] for item in content if item in _WHOLE)
+    return frozenset(_DISK_CONTENT_OF[item] for item in content if item in _DISK_CONTENT_OF)
 
 
 def storage_aliases(storages: Iterable[Storage], name: str) -> frozenset[str]:
@@ -95,9 +95,12 @@ def storage_aliases(storages: Iterable[Storage], name: str) -> frozenset[str]:
 
 def may_be_same_volume(storages: Iterable[Storage], one: str, other: str) -> bool:
     """Return whether two volume IDs may name one volume: storage whose definition is not known may be any."""
-    (storage, _colon, name), (second, _sep, same) = one.partition(":"), other.partition(":")
+    storage, _colon, name = one.partition(":")
+    other_storage, _colon, other_name = other.partition(":")
     known = tuple(storages)
-    return name == same and (second in storage_aliases(known, storage) or second not in {item.id for item in known})
+    if name != other_name:
+        return False
+    return other_storage in storage_aliases(known, storage) or other_storage not in {item.id for item in known}
 
 
 @dataclass(frozen=True, slots=True)

@@ -194,13 +194,13 @@ class VolumeUsers:
     @cached_property
     def _users(self) -> dict[tuple[str, str], list[tuple[GuestConfig, Disk]]]:
         """The guests that name a volume, also as the base of a linked clone, by storage ID and name."""
-        return group_by_key(
-            ((disk.storage, name), (config, disk))
-            for config in self.state.guest_configs
-            for disk in config.all_disks
-            for name in (volume_name(disk.volid), disk.base)
-            if disk.storage and name
-        )
+        users: dict[tuple[str, str], list[tuple[GuestConfig, Disk]]] = {}
+        for config in self.state.guest_configs:
+            for disk in config.all_disks:
+                for name in (volume_name(disk.volid), disk.base):
+                    if disk.storage and name:
+                        users.setdefault((disk.storage, name), []).append((config, disk))
+        return users
 
     @cached_property
     def _mounts(self) -> dict[str, list[tuple[GuestConfig, Disk]]]:

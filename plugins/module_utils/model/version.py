@@ -58,7 +58,8 @@ class Machine:
     type: str = field(default="i440fx", compare=False)
 
     def __str__(self) -> str:
-        return f"pc-{self.type}-{self.major}.{self.minor}{f'+pve{self.level}' if self.level else ''}"
+        level = f"+pve{self.level}" if self.level else ""
+        return f"pc-{self.type}-{self.major}.{self.minor}{level}"
 
     @classmethod
     def parse(cls, text: str | None) -> Machine | None:

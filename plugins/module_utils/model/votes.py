@@ -78,7 +78,8 @@ def parse_votes(
     device = None
     if qdevice:
         lms = qdevice.get("Algorithm") == "LMS"
-        device = QDevice(len(nodes) - 1 if lms else 1, qdevice.get("State") == "Connected", "lms" if lms else "ffsplit")
+        connected = qdevice.get("State") == "Connected"
+        device = QDevice(len(nodes) - 1, connected, "lms") if lms else QDevice(1, connected, "ffsplit")
     return Votes(dict(sorted(nodes.items())), device, known=rows is not None and qdevice is not None)
 
 
@@ -96,4 +97,7 @@ def spare_by_corosync(output: str, absent_ids: Collection[int], device: QDevice 
     granted = bool(remaining) and all(flags.startswith("A,V") for _number, flags in remaining)
     # The flags outlast a lost connection for some seconds.
     granted = granted and (device is None or device.connected)
-    return sum(number for number, _flags in remaining) + of_device * granted - int(needed[1])
+    votes = sum(number for number, _flags in remaining)
+    if granted:
+        votes += of_device
+    return votes - int(needed[1])

@@ -78,23 +78,25 @@ def _percent_taken(result: Mapping[str, Any]) -> dict[str, int]:
 
 def parse_zfs_facts(result: Mapping[str, Any]) -> ZfsFacts:
     """Read a result of ``zfs_info``."""
-    owners = {str(row["name"]): row.get("vmid") for row in result.get("datasets") or ()}
+    pools = result.get("pools") or ()
+    datasets = result.get("datasets") or ()
+    owners = {str(row["name"]): row.get("vmid") for row in datasets}
+    health = {str(row["name"]): str(row.get("health", "UNKNOWN")) for row in pools}
+    snapshots = tuple(
+        from_api_row(ForeignSnapshot, row, vmid=owners.get(str(row["dataset"])))
+        for row in result.get("snapshots") or ()
+    )
+    tools = {str(row["tool"]) for row in result.get("tools") or () if row.get("tool")}
+    mounted = (row for row in datasets if str(row.get("mountpoint")).startswith("/"))
     return ZfsFacts(
-        {str(row["name"]): str(row.get("health", "UNKNOWN")) for row in result.get("pools") or ()},
-        tuple(
-            from_api_row(ForeignSnapshot, row, vmid=owners.get(str(row["dataset"])))
-            for row in result.get("snapshots") or ()
-        ),
-        tuple(sorted({str(row["tool"]) for row in result.get("tools") or () if row.get("tool")})),
+        health,
+        snapshots,
+        tuple(sorted(tools)),
         zsync_jobs=frozenset((str(row["source"]), str(row["name"])) for row in result.get("pve_zsync_jobs") or ()),
         datasets=tuple(owners),
         receivers=reported_receivers(result),
         errors=pool_errors(result),
         taken=_percent_taken(result),
-        filled={str(row["name"]): int(row.get("capacity") or 0) for row in result.get("pools") or ()},
-        mountpoints={
-            str(row["name"]): str(row["mountpoint"])
-            for row in result.get("datasets") or ()
-            if str(row.get("mountpoint")).startswith("/")
-        },
+        filled={str(row["name"]): int(row.get("capacity") or 0) for row in pools},
+        mountpoints={str(row["name"]): str(row["mountpoint"]) for row in mounted},
     )

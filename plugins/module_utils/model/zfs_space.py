@@ -48,17 +48,23 @@ class Vdev:
 
     def sectors(self, block: int) -> int:
         """Return the sectors that a block takes with its parity and padding."""
-        data = -(-block // SECTOR)
-        rows = -(-data // self.data)
+        data = _divide_up(block, SECTOR)
+        rows = _divide_up(data, self.data)
         if self.whole_rows:
             return rows * (self.data + self.parity)
         sectors = data + rows * self.parity
-        return sectors + -sectors % (self.parity + 1)
+        padding = -sectors % (self.parity + 1)
+        return sectors + padding
 
 
 Layout = tuple[Vdev, ...]
 """The different kinds of vdevs in a pool; empty if that is unknown."""
 MIRROR: Layout = (Vdev(),)
+
+
+def _divide_up(number: int, divisor: int) -> int:
+    """Divide whole numbers, rounding up."""
+    return -(-number // divisor)
 
 
 def _parse_vdev(name: str, disks: int) -> Vdev:
@@ -205,7 +211,8 @@ class Shortage:
     def words(self, what: str) -> str:
         """Describe the shortage with its reasons, such as ``up to 9 GiB needed for scsi0``."""
         why = f" ({'; '.join(self.reasons)})" if self.reasons else ""
-        return f"{'' if self.certain else 'up to '}{format_size(self.needed)} needed for {what}{why}"
+        up_to = "" if self.certain else "up to "
+        return f"{up_to}{format_size(self.needed)} needed for {what}{why}"
 
 
 RAIDZ = "small blocks take more space on raidz"
@@ -222,7 +229,8 @@ def zfs_space(copy: VolumeCopy, target: ZfsPlace) -> SpaceNeed:
     # The settings of a storage say nothing about the volumes that it already had.
     smallest = min(block, OLD_BLOCK) if copy.stream and copy.block is None else block
     full = round(copy.size * space_overhead_factor(target.layout, block))
-    fullest = max(full, round(copy.size * space_overhead_factor(target.layout, SECTOR if copy.container else smallest)))
+    worst_block = SECTOR if copy.container else smallest
+    fullest = max(full, round(copy.size * space_overhead_factor(target.layout, worst_block)))
     least, most = 0, fullest
     if copy.used is not None:
         low, high = _space_ratios(source.layout, target.layout, block)
@@ -230,17 +238,20 @@ def zfs_space(copy: VolumeCopy, target: ZfsPlace) -> SpaceNeed:
         most = min(round(copy.used * high), max(fullest, copy.used))
         if copy.stream and copy.snapshots:
             most = max(most, full)
-    reasons = [RAIDZ] if most > max(copy.size if copy.used is None else copy.used, 1) * 1.02 else []
-    reasons = reasons if space_overhead_factor(target.layout, SECTOR) > 1 else []
+    data = copy.size if copy.used is None else copy.used
+    is_raidz = space_overhead_factor(target.layout, SECTOR) > 1
+    reasons = [RAIDZ] if is_raidz and most > max(data, 1) * 1.02 else []
     if not (copy.container or maker.thin):
         reserved = _reservation(copy.size, block, maker.layout)
         if copy.stream or copy.snapshots:
             most += reserved
             reasons.append(RESERVED)
         else:
-            most, reasons = reserved, [RAIDZ] if full > copy.size else []
+            most = reserved
+            reasons = [RAIDZ] if full > copy.size else []
         # A stream whose reservation does not fit arrives without it, and leaves a thin volume.
-        least = least if copy.stream else reserved
+        if not copy.stream:
+            least = reserved
     worst = most if target.layout else round(most * WORST_GROWTH)
     return SpaceNeed(least, most, full=full, worst=worst, reasons=tuple(reasons))
 
@@ -269,6 +280,6 @@ def _reservation(size: int, block: int, layout: Layout) -> int:
     """Return the ``refreservation`` of a thick volume: its data, and two copies of its tree of block pointers."""
     pointers, blocks = size // block, 7
     while pointers > 1:
-        pointers = -(-pointers // 1024)
+        pointers = _divide_up(pointers, 1024)
         blocks += pointers
     return round(size * space_overhead_factor(layout, block)) + 2 * blocks * RECORD

@@ -90,8 +90,8 @@ def parse_zfs_definition(options: Mapping[str, Any]) -> ZfsDefinition:
 
 def storage_preference_key(want: ZfsDefinition, dataset: str) -> tuple[bool, bool, str]:
     """Return a key that sorts target storages: on the same dataset first, then in the same pool."""
-    own = want.pool or ""
-    return own != dataset, own.partition("/")[0] != dataset.partition("/")[0], want.id
+    pool = want.pool or ""
+    return pool != dataset, pool.partition("/")[0] != dataset.partition("/")[0], want.id
 
 
 def block_bytes(text: str | None) -> int | None:
@@ -127,7 +127,8 @@ class StorageChange:
     @property
     def put(self) -> dict[str, str]:
         """The changed values to send to the API, without those that cannot change."""
-        before, after = self.before or {}, self.after or {}
+        before = self.before or {}
+        after = self.after or {}
         return {key: value for key, value in after.items() if before.get(key) != value and key != "pool"}
 
     @property
@@ -181,10 +182,10 @@ def values_of(row: Mapping[str, Any]) -> dict[str, str]:
 def _with_wanted_options(before: Mapping[str, str], want: ZfsDefinition) -> dict[str, str]:
     """Return a definition with the wanted options applied, keeping equivalent spellings."""
     after = dict(before)
-    if want.content is not None and _expand_content_types(want.content) != _expand_content_types(
-        parse_list(before.get("content"))
-    ):
-        after["content"] = ",".join(want.content)
+    if want.content is not None:
+        current = _expand_content_types(parse_list(before.get("content")))
+        if _expand_content_types(want.content) != current:
+            after["content"] = ",".join(want.content)
     if want.nodes is not None:
         after["nodes"] = ",".join(want.nodes)
     if want.sparse is not None and want.sparse != parse_bool(before.get("sparse")):
@@ -207,9 +208,9 @@ def _expand_content_types(content: Iterable[str]) -> set[str]:
 
 def _merge_bwlimits(after: dict[str, str], wished: Mapping[str, float | None]) -> None:
     """Merge the wanted bandwidth limits into ``after``, in place."""
-    there = parse_properties(after.get("bwlimit", ""), "default")
+    limits = parse_properties(after.get("bwlimit", ""), "default")
     if all(parse_bwlimits(after.get("bwlimit")).get(name) == value for name, value in wished.items()):
         return
-    there = {name: value for name, value in there.items() if name not in wished}
-    there |= {name: f"{value:.15g}" for name, value in wished.items() if value is not None}
-    after["bwlimit"] = ",".join(f"{name}={there[name]}" for name in sorted(there))
+    limits = {name: value for name, value in limits.items() if name not in wished}
+    limits |= {name: f"{value:.15g}" for name, value in wished.items() if value is not None}
+    after["bwlimit"] = ",".join(f"{name}={limits[name]}" for name in sorted(limits))
