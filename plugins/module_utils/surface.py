@@ -144,7 +144,8 @@ def normalize_options(options: dict[str, Any], spec: Mapping[str, Any]) -> dict[
         elif row.get("elements") == "path":
             options[name] = [os.path.abspath(item) for item in value]
         elif row.get("options"):
-            for item in value if isinstance(value, list) else [value]:
+            items = value if isinstance(value, list) else [value]
+            for item in items:
                 normalize_options(item, row["options"])
     return options
 
@@ -158,8 +159,8 @@ def with_policy(spec: Spec, options: dict[str, Any]) -> dict[str, Any]:
     """
     if "policy" not in spec or not options["policy"]:
         return options
-    own = {name: row for name, row in spec.items() if name != "policy" and name not in CONNECTION_SPEC}
-    names = {alias: name for name, row in own.items() for alias in (name, *row.get("aliases", ()))}
+    of_module = {name: row for name, row in spec.items() if name != "policy" and name not in CONNECTION_SPEC}
+    names = {alias: name for name, row in of_module.items() for alias in (name, *row.get("aliases", ()))}
     for name in options["policy"]:
         if name not in names:
             raise Invalid(
@@ -167,11 +168,13 @@ def with_policy(spec: Spec, options: dict[str, Any]) -> dict[str, Any]:
             )
     # Roles leave what is not set empty.
     given = {names[name]: value for name, value in options["policy"].items() if value not in (None, "")}
-    rows = {name: own[name] | {"aliases": []} for name in given}
+    rows = {name: of_module[name] | {"aliases": []} for name in given}
     given = normalize_arguments(rows, given)
-    checked = None if (wrong := describe_bad_value(rows, given)) else ArgumentSpecValidator(rows).validate(given)
-    if checked is None or checked.error_messages:
-        raise Invalid(f"policy: {wrong if checked is None else checked.error_messages[0]}")
+    if wrong := describe_bad_value(rows, given):
+        raise Invalid(f"policy: {wrong}")
+    checked = ArgumentSpecValidator(rows).validate(given)
+    if checked.error_messages:
+        raise Invalid(f"policy: {checked.error_messages[0]}")
     options.update(checked.validated_parameters)
     return options
 
@@ -190,16 +193,16 @@ def normalize_arguments(spec: Spec, arguments: Mapping[str, Any]) -> dict[str, A
                 if isinstance(found.get(typed), Mapping):
                     found[typed] = as_conditions(found[typed], typed)
         value = found.get(name)
-        if row is GUESTS and value is not None and not (isinstance(value, str) and value.startswith("{")):
+        is_json = isinstance(value, str) and value.startswith("{")
+        if row is GUESTS and value is not None and not is_json:
             selector = found[name] = parse_guests(value, name)
             if not selector and not isinstance(value, Mapping):
                 raise Invalid(f"{name} is empty. Omit it to select all guests, or add values.")
         elif value is not None and ("options" in row or "choices" in row):
-            found[name] = (
-                [_normalize_value(row, item) for item in value]
-                if isinstance(value, list)
-                else _normalize_value(row, value)
-            )
+            if isinstance(value, list):
+                found[name] = [_normalize_value(row, item) for item in value]
+            else:
+                found[name] = _normalize_value(row, value)
     return found
 
 
@@ -207,7 +210,9 @@ def _normalize_value(row: Mapping[str, Any], value: Any) -> Any:
     """Return a value in the letter case of the option's choices, also within nested options."""
     if isinstance(value, Mapping):
         return normalize_arguments(row.get("options", {}), value)
-    return match_ignoring_case(value, list(map(str, row.get("choices", ())))) if isinstance(value, str) else value
+    if isinstance(value, str):
+        return match_ignoring_case(value, list(map(str, row.get("choices", ()))))
+    return value
 
 
 def _parse_quantity(name: str, value: Any) -> Any:
@@ -224,7 +229,7 @@ def _parse_quantity(name: str, value: Any) -> Any:
 class Call:
     """One call of a module.
 
-    :ivar params: its options, settled.
+    :ivar params: its options, validated and normalized.
     :ivar check: check mode, in which nothing may be written.
     """
 
@@ -273,7 +278,7 @@ def run_module_work(
     result = _result_of_work(spec, work, Call(params=params, check=check, session=session, report=report))
     if is_tracing() and needs_trace(result) and result.get("failure", {}).get("kind") != "node_unreachable":
         with ignoring(MobilityError):
-            # The trace gets the answer.
+            # Asked only so that the trace shows the version.
             session.get("/version")
     return with_grant_command(result, session, module) if result.get("failed") else result
 
@@ -315,6 +320,7 @@ def _run_with_cluster_spelling(work: Work, call: Call) -> dict[str, Any]:
     storages = typed_storages(call.params)
 
     def respelled(now: Call, of_nodes: bool, of_storages: bool) -> Call:
+        """Return the call with the names of nodes, storages or both spelled as in the cluster."""
         params = now.params
         if of_nodes:
             params = respell_nodes(params, [row["node"] for row in now.session.get("/nodes")])
@@ -327,24 +333,25 @@ def _run_with_cluster_spelling(work: Work, call: Call) -> dict[str, Any]:
         again = respelled(now, "cluster has no node" in message, any(name in message for name in storages))
         return None if again.params == now.params else again
 
-    call = respelled(
-        call,
-        any(name != name.lower() or " " in name for name in typed_nodes(call.params)),
-        any(name != name.lower() for name in storages) or bool(storages and filters_by_storage(call.params)),
-    )
+    nodes_may_differ = any(name != name.lower() or " " in name for name in typed_nodes(call.params))
+    has_upper_case = any(name != name.lower() for name in storages)
+    storages_may_differ = has_upper_case or bool(storages and filters_by_storage(call.params))
+    call = respelled(call, nodes_may_differ, storages_may_differ)
     while True:
         try:
             result = work(call)
         except (Blocked, Invalid, NotFound) as error:
-            if (
-                call.session.written.made
-                or error.failure().get("changed")
-                or not (again := corrected(call, error.message))
-            ):
+            if call.session.written.made or error.failure().get("changed"):
+                raise
+            again = corrected(call, error.message)
+            if again is None:
                 raise
         else:
             # A module that works on several guests returns its failure.
-            if result.get("changed") or not result.get("failed") or not (again := corrected(call, result["msg"])):
+            if result.get("changed") or not result.get("failed"):
+                return result
+            again = corrected(call, result["msg"])
+            if again is None:
                 return result
         call = again
 
@@ -360,13 +367,16 @@ def describe_bad_value(spec: Spec, options: Any) -> str:
     That check lets some values through, crashes on others, or gives no hint.
     """
     for name, row in spec.items():
-        value, kind = options.get(name), row.get("elements") or row.get("type")
+        value = options.get(name)
+        if value is None:
+            continue
+        kind = row.get("elements") or row.get("type")
         choices = list(map(str, row.get("choices", ())))
-        if wrong := invalid_choice_message(
-            name, [text for text in _strings_in_value(row, value) if suggest_name(text, choices)], choices
-        ):
+        near_choices = [text for text in _strings_in_value(row, value) if suggest_name(text, choices)]
+        if wrong := invalid_choice_message(name, near_choices, choices):
             return wrong
-        for item in value if isinstance(value, list) else [] if value is None else [value]:
+        items = value if isinstance(value, list) else [value]
+        for item in items:
             if kind in ("int", "float") and str(item).strip("+-").lower() in ("inf", "infinity", "nan"):
                 return f"{name}: {item} is not a finite number."
             if "options" in row:
@@ -426,9 +436,9 @@ class _Module(AnsibleModule):
 
 def _untyped_option(row: Mapping[str, Any]) -> dict[str, Any]:
     """Return an option that takes any value. If a part of it is secret, all of it is."""
-    plain = {key: row[key] for key in {"aliases", "no_log"} & row.keys()} | {"type": "raw"}
+    untyped = {key: row[key] for key in {"aliases", "no_log"} & row.keys()} | {"type": "raw"}
     has_secret = any(inner.get("no_log") for inner in row.get("options", {}).values())
-    return plain | {"no_log": True} if has_secret else plain
+    return untyped | {"no_log": True} if has_secret else untyped
 
 
 def main(spec: Spec, work: Work) -> NoReturn:

@@ -18,7 +18,7 @@ from functools import partial
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import NodeUnreachable
-from ansible_collections.pve.mobility.plugins.module_utils.api.transport import Silent
+from ansible_collections.pve.mobility.plugins.module_utils.api.transport import NoHttpAnswer
 from ansible_collections.pve.mobility.plugins.module_utils.surface import run_module_work
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
 from ansible_collections.pve.mobility.plugins.modules import recover_node, status_info
@@ -130,7 +130,7 @@ class Night:
     def on_the_wire(self):
         self.tick()
         if self.loses_answer(0.005):
-            raise Silent("connection lost", True)
+            raise NoHttpAnswer("connection lost", True)
 
     def fail(self):
         lab, dice, cluster = self.lab, self.dice, self.cluster

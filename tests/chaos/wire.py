@@ -13,7 +13,7 @@ from typing import Any
 from unittest import mock
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.clock import Clock
-from ansible_collections.pve.mobility.plugins.module_utils.api.transport import Answer, Silent, Transport
+from ansible_collections.pve.mobility.plugins.module_utils.api.transport import Answer, NoHttpAnswer, Transport
 from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot import reader
 from tests.agreement.session import AtOnce
 from tests.conformance.client import Cut, Fate, Lab
@@ -47,11 +47,11 @@ def connected(lab: Lab, step: Callable[[], None] = lambda: None) -> Iterator[Non
         except Cut as cut:
             if cut.fate in (Fate.HANG, Fate.DRIP):
                 clock.sleep(transport.connection.timeout)
-                raise Silent("no complete answer in time", sent=True) from None
+                raise NoHttpAnswer("no complete answer in time", sent=True) from None
             sent = cut.fate is not Fate.REFUSED
-            raise Silent("connection lost" if sent else "connection refused", sent) from None
+            raise NoHttpAnswer("connection lost" if sent else "connection refused", sent) from None
         if lab.now - began > transport.connection.timeout:
-            raise Silent("no complete answer in time", sent=True)
+            raise NoHttpAnswer("no complete answer in time", sent=True)
         step()
         return Answer(answer.status, answer.reason, answer.body if isinstance(answer.body, dict) else {})
 

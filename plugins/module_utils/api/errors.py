@@ -187,8 +187,9 @@ def error_from_answer(
             if slow
             else "check that the node is up and that pveproxy and pvedaemon are running there"
         )
+        which = "node " + node if node else "the node"
         return NodeUnreachable(
-            f"{host} could not reach {'node ' + node if node else 'the node'} ({reason or status}, {where}): {fix}.",
+            f"{host} could not reach {which} ({reason or status}, {where}): {fix}.",
             node=node,
             **facts,
         )
@@ -196,10 +197,10 @@ def error_from_answer(
         return NotImplementedByRelease(f"This release of Proxmox VE does not support {method} {path}.", **facts)
     lowered = reason.lower()
     if match := _LOCK.search(reason):
-        twice = " Never unlock a guest that has moved to another cluster." if match[1] == "migrate" else ""
+        caution = " Never unlock a guest that has moved to another cluster." if match[1] == "migrate" else ""
         return Locked(
             f"{reason} ({where}): wait until the task that holds the lock has finished, or remove a stale lock with"
-            f" qm unlock / pct unlock on the guest's node.{twice}",
+            f" qm unlock / pct unlock on the guest's node.{caution}",
             lock=match[1],
             **facts,
         )
@@ -227,7 +228,8 @@ def error_from_answer(
         return NotFound(f"{reason} ({where}).", **facts)
     # Reading changes nothing, so a failure that says nothing known is one of the node: it restarts, or is overloaded.
     kind = TransientError if method == "GET" and status >= 500 else ApiError
-    return kind(f"{REPORTED}: {reason or f'HTTP {status}'} ({where}).", **facts)
+    cause = reason or f"HTTP {status}"
+    return kind(f"{REPORTED}: {cause} ({where}).", **facts)
 
 
 def _node_in_path(path: str) -> str | None:

@@ -106,14 +106,15 @@ class Progress:
         :param now: seconds on any clock; used for rates where the log gives none.
         """
         before = (self.phase, self.done)
-        own_rate = False
+        log_has_rate = False
         for line in lines:
-            own_rate = self._parse_line(strip_timestamp(line)) or own_rate
+            log_has_rate = self._parse_line(strip_timestamp(line)) or log_has_rate
         phase, done = before
         if phase is not self.phase:
             self._at = now
-            self.rate = self.rate if own_rate else 0.0
-        elif self.done > done and not own_rate:
+            if not log_has_rate:
+                self.rate = 0.0
+        elif self.done > done and not log_has_rate:
             if self._at is not None and now > self._at:
                 self.rate = (self.done - done) / (now - self._at)
             self._at = now
@@ -122,9 +123,9 @@ class Progress:
         """Update the progress from one line of the log, and return whether the line states the rate."""
         if match := _MIRROR.match(text):
             self._disks[match[1]] = (_parse_bytes(match[2]), _parse_bytes(match[3]))
-            self._set_phase(
-                Phase.DISKS, sum(d for d, _t in self._disks.values()), sum(t for _d, t in self._disks.values())
-            )
+            done = sum(done for done, _total in self._disks.values())
+            total = sum(total for _done, total in self._disks.values())
+            self._set_phase(Phase.DISKS, done, total)
             if match[4] and (elapsed := parse_seconds(match[4].strip())):
                 # All disks are copied at the same time, so the newest line has the time for all of them.
                 self.rate = self.done / elapsed
@@ -137,7 +138,8 @@ class Progress:
             self._memory = _parse_bytes(match[1])
             total = max(self.memory, self._memory) if self.memory else _parse_bytes(match[2])
             self._set_phase(Phase.MEMORY, self._memory, total)
-            self.dirty_rate = _parse_bytes(dirty[1]) if (dirty := _DIRTY.search(text)) else 0
+            dirty = _DIRTY.search(text)
+            self.dirty_rate = _parse_bytes(dirty[1]) if dirty else 0
             if match[3]:
                 self.rate = float(_parse_bytes(match[3]))
                 return True

@@ -24,19 +24,19 @@ from .connection import Connection
 from .errors import ApiError, MaybeSent, MobilityError, NodeUnreachable, TransientError, Unsupported, error_from_answer
 from .shapes import describe_defect
 from .trace import describe_parameters, is_tracing
-from .transport import Answer, Silent, Transport, not_proxmox_error, proxy_advice
+from .transport import Answer, NoHttpAnswer, Transport, not_proxmox_error, proxy_advice
 from .writes import Writes
 
 RESTART = 20.0
 """Seconds for which hosts that have answered may be silent, as when pveproxy restarts."""
 SLOW = ("/storage", "/cluster/resources", "/cluster/firewall/options", "/cluster/tasks")
-"""Answers that outlast a write: it does not change them, they show it late, or they are read for what others do."""
-KNOWS_NOBODY = 5.0
+"""Answers that stay cached after a write: it does not change them, they show it late, or they are about others."""
+TOKEN_RETRY_PAUSE_S = 5.0
 """Seconds after which a host is asked again that refuses a token which it has accepted before."""
 IDLE = 3.0
 """Seconds after which a connection is not used for a write: pveproxy closes it after 5, and a write may meet that."""
-INSIST = 60.0
-"""Seconds in which a look that fails is repeated: a node takes 25 to shut down, in which some answers fail."""
+RETRY_FOR_S = 60.0
+"""Seconds for which :meth:`Session.retry` repeats a call: a node takes 25 to shut down, in which some answers fail."""
 
 Value = TypeVar("Value")
 log = logging.getLogger(__name__)
@@ -59,7 +59,7 @@ class Session:
         self.host_of: Callable[[Session, str], Any] | None = None
         """Returns the shell of a node, where the task has an inventory."""
         self.encryption: dict[str, dict[str, bool]] = {}
-        """What those shells have said of their datasets, by node."""
+        """By node, whether each dataset is encrypted, as its shell has reported."""
         self.pool_health: dict[str, tuple[float, dict[str, str]]] = {}
         """By node: when the health of its ZFS pools was read, and that of each pool."""
         self.typed_names: set[str] = set()
@@ -67,7 +67,7 @@ class Session:
         self.new_rows: dict[int, dict[str, Any]] = {}
         """By VMID, what the nodes have said of guests that this list does not know by their names yet."""
         self.kernel_links: dict[tuple[str, str], tuple[float, tuple[KernelLink, ...]]] = {}
-        """By way of asking and node: when the network interfaces of its kernel were read, and those."""
+        """By method of reading and node: when the network interfaces of its kernel were read, and the interfaces."""
         self._summaries: dict[str, str] = {}
         self._answered = False
         self._answered_at = 0.0
@@ -135,7 +135,7 @@ class Session:
             try:
                 return look()
             except TransientError:
-                if self.clock.monotonic() - began > INSIST:
+                if self.clock.monotonic() - began > RETRY_FOR_S:
                     raise
                 self.switch_host_and_wait()
 
@@ -192,7 +192,7 @@ class Session:
                     raise
                 silent.append(f"{self.host} ({broken.reason or broken.status})")
                 self.rotate()
-            except Silent as silence:
+            except NoHttpAnswer as silence:
                 if silence.sent and method != "GET":
                     host = self.host
                     self.rotate()
@@ -224,7 +224,7 @@ class Session:
             # An old ticket, or pve-cluster restarts there, and the host knows no users for a moment: nothing was
             # carried out, so even a write may be sent again.
             if self.connection.uses_token:
-                self.clock.sleep(KNOWS_NOBODY)
+                self.clock.sleep(TOKEN_RETRY_PAUSE_S)
             self._transports[host] = Transport(self.connection, host)
             return self._send_to_current_host(method, path, params, renew=False)
         if method != "GET" and _is_write_outcome_unknown(answer):
@@ -252,7 +252,7 @@ class Session:
         began = self.clock.monotonic()
         try:
             answer = self._transports[host].request(method, path, params)
-        except (Silent, MobilityError) as error:
+        except (NoHttpAnswer, MobilityError) as error:
             log.info("%s: %s, after %d ms", request, error, self._milliseconds_since(began))
             raise
         level = logging.DEBUG if method == "GET" and answer.status < 400 else logging.INFO
@@ -298,7 +298,8 @@ def _is_write_outcome_unknown(answer: Answer) -> bool:
 
 def _error_for_answer(answer: Answer, method: str, path: str, host: str) -> ApiError:
     # The body comes first, because reverse proxies write their own status line.
-    reason, errors = str(answer.body.get("message") or "").strip() or answer.reason, answer.body.get("errors")
+    reason = str(answer.body.get("message") or "").strip() or answer.reason
+    errors = answer.body.get("errors")
     parameters = {str(name): str(text) for name, text in errors.items()} if isinstance(errors, dict) else None
     with contextlib.suppress(UnicodeError):
         # Reason phrases are UTF-8, but HTTP libraries read them as Latin-1.

@@ -75,7 +75,8 @@ def describe_defect(path: str, data: Any) -> str:
         return ""
     if not isinstance(data, kind):
         return "it is not a list" if kind is list else "it is not an object"
-    for row in data if kind is list else [data]:
+    rows = data if kind is list else [data]
+    for row in rows:
         if not isinstance(row, dict):
             return "a row is not an object"
         more = _RESOURCES.get(str(row.get("type")), ()) if path == "/cluster/resources" else ()

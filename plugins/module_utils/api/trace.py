@@ -101,4 +101,5 @@ def without_secrets(text: str) -> str:
 def describe_parameters(method: str, parameters: Mapping[str, Any]) -> str:
     """Return the parameters of a request for the log, such as `` target=pve2 comment=…``."""
     shown = parameters.keys() if method == "GET" else _SHOWN_PARAMETERS
-    return "".join(f" {name}={value if name in shown else '…'}" for name, value in parameters.items())
+    words = [f" {name}={value}" if name in shown else f" {name}=…" for name, value in parameters.items()]
+    return "".join(words)

@@ -48,7 +48,7 @@ class Answer(NamedTuple):
     body: Mapping[str, Any]
 
 
-class Silent(Exception):
+class NoHttpAnswer(Exception):
     """A host gave no answer; ``sent``: the request may have reached it."""
 
     def __init__(self, why: str, sent: bool) -> None:
@@ -82,7 +82,7 @@ class Transport:
     def request(self, method: str, path: str, params: Mapping[str, Any]) -> Answer:
         """Send one request and return the answer, after logging in if needed.
 
-        :raises Silent: no answer.
+        :raises NoHttpAnswer: no answer.
         :raises MobilityError: the login, the certificate or an option is wrong.
         """
         if not self._logged_in:
@@ -124,11 +124,11 @@ class Transport:
         form = {"username": user, "password": self.connection.password or _ticket_of_root()}
         try:
             status, _reason, body = self._exchange("POST", "/access/ticket", form)
-        except Silent as silence:
-            raise Silent(silence.why, sent=False) from None
+        except NoHttpAnswer as silence:
+            raise NoHttpAnswer(silence.why, sent=False) from None
         if status >= 500:
             # The login was answered, but not by a daemon that can check a password.
-            raise Silent(f"cannot check the login, HTTP {status}", sent=False)
+            raise NoHttpAnswer(f"cannot check the login, HTTP {status}", sent=False)
         if status in (400, 401, 403):
             raise PermissionDenied(
                 f"{self.host} refused the password of {user}: check api_user (with its realm) and api_password."
@@ -156,7 +156,7 @@ class Transport:
         outcome = _call_with_timeout(send, self.connection.timeout + 1)
         if isinstance(outcome, _Unusual):
             return outcome.answer
-        if isinstance(outcome, MobilityError | Silent):
+        if isinstance(outcome, MobilityError | NoHttpAnswer):
             raise outcome
         if isinstance(outcome, OSError | urllib3.exceptions.HTTPError):
             raise self._classify_error(outcome)
@@ -170,7 +170,8 @@ class Transport:
 
         A request counts as sent unless it is known not to have left.
         """
-        text, errors = repr(problem), requests.exceptions
+        text = repr(problem)
+        errors = requests.exceptions
         if isinstance(problem, errors.InvalidURL | errors.InvalidSchema | urllib3.exceptions.LocationValueError):
             return Invalid(f"No request can be sent to {self.host}. {proxy_advice(self.host) or 'Check api_host.'}")
         if isinstance(problem, errors.TooManyRedirects):
@@ -182,7 +183,7 @@ class Transport:
                 return _untrusted_certificate_error(self.host, text)
             if re.search(r"\[X509|PermissionError", text):
                 return Invalid(f"No certificate can be read from ca_path ({self.connection.verify}).")
-        return Silent(_describe_network_error(problem), sent=not _failed_while_connecting(problem))
+        return NoHttpAnswer(_describe_network_error(problem), sent=not _failed_while_connecting(problem))
 
 
 def _session_of(api: Any) -> Any:
@@ -239,7 +240,7 @@ def _check_response(host: str, response: Any, **_options: Any) -> None:
         if encrypted and is_same_host and (response.request.method == "GET" or status in (307, 308)):
             return
         if status == 303:
-            raise Silent("HTTP 303", sent=True)
+            raise NoHttpAnswer("HTTP 303", sent=True)
         if encrypted and not is_same_host:
             # It would get the ticket, or the password in the body of a login.
             raise Invalid(f"{host} redirects requests to {_normalize_netloc(target.netloc)}: set api_host to a node.")
@@ -263,14 +264,14 @@ def _call_with_timeout(send: Callable[[], Any], seconds: float) -> Any:
 
     Sockets only limit each read: a host could send a byte a second.
 
-    :raises Silent: it takes longer. Its thread is left behind.
+    :raises NoHttpAnswer: it takes longer. Its thread is left behind.
     """
     outcome: SimpleQueue[Any] = SimpleQueue()
 
     def run() -> None:
         try:
             outcome.put(send())
-        except (_Unusual, MobilityError, Silent, OSError, urllib3.exceptions.HTTPError) as problem:
+        except (_Unusual, MobilityError, NoHttpAnswer, OSError, urllib3.exceptions.HTTPError) as problem:
             outcome.put(problem)
         except (LookupError, RecursionError, TypeError, ValueError) as unreadable:
             outcome.put(unreadable)
@@ -279,7 +280,7 @@ def _call_with_timeout(send: Callable[[], Any], seconds: float) -> Any:
     try:
         return outcome.get(timeout=seconds)
     except Empty:
-        raise Silent("no complete answer in time", sent=True) from None
+        raise NoHttpAnswer("no complete answer in time", sent=True) from None
 
 
 def _failed_while_connecting(problem: BaseException | None) -> bool:
@@ -326,12 +327,12 @@ def _ticket_of_root() -> str:
     command = ["perl", "-MPVE::AccessControl", "-e", "print PVE::AccessControl::assemble_ticket('root@pam')"]
     try:
         # There is no AnsibleModule here, whose run_command could be used.
-        made = subprocess.run(command, capture_output=True, check=True, text=True)  # pylint: disable=ansible-bad-function
+        result = subprocess.run(command, capture_output=True, check=True, text=True)  # pylint: disable=ansible-bad-function
     except (OSError, subprocess.SubprocessError):
         raise Invalid(
             "Without api_host the module must run as root on a Proxmox VE node: set api_host (or PROXMOX_HOST)."
         ) from None
-    return made.stdout
+    return result.stdout
 
 
 def _describe_network_error(problem: Exception) -> str:
@@ -340,7 +341,7 @@ def _describe_network_error(problem: Exception) -> str:
     if isinstance(problem, requests.exceptions.ProxyError):
         refusal = re.search(r"Tunnel connection failed: (\d+[\w ]*)", text)
         return f"the proxy answers {refusal[1]}" if refusal else "no connection to the proxy"
-    for words, plain in (
+    for marker, description in (
         ("ConnectTimeoutError", "no connection in time"),
         ("ReadTimeoutError", "no answer in time"),
         ("Connection refused", "connection refused"),
@@ -350,8 +351,8 @@ def _describe_network_error(problem: Exception) -> str:
         ("Network is unreachable", "network unreachable"),
         ("WRONG_VERSION_NUMBER", "does not speak TLS"),
     ):
-        if words in text:
-            return plain
+        if marker in text:
+            return description
     return "connection lost"
 
 

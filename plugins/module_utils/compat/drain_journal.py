@@ -14,10 +14,11 @@ def current_events(events: Iterable[dict[str, Any]]) -> list[dict[str, Any]]:
     :raises KeyError, TypeError: an event is damaged.
     """
     failed: dict[int, dict[str, str]] = {}
-    return [
-        {"event": "change", "move": row["move"], "now": now} if (now := _fields_changed_by_event(row, failed)) else row
-        for row in events
-    ]
+    found = []
+    for row in events:
+        now = _fields_changed_by_event(row, failed)
+        found.append({"event": "change", "move": row["move"], "now": now} if now else row)
+    return found
 
 
 def _fields_changed_by_event(row: dict[str, Any], failed: dict[int, dict[str, str]]) -> dict[str, Any]:

@@ -15,8 +15,14 @@ _TAKES = {"move": ("guest", "target", "mode"), "drain": ("node", "targets"), "cl
 
 def scope_of(options: Mapping[str, Any]) -> tuple[str, list[str]]:
     """Return the scope, which by default follows from the other options, and a sentence for those that it ignores."""
-    implied = "move" if options["guest"] and options["target"] else "drain" if options["node"] else "cluster"
-    scope, ignored = options["scope"] or implied, []
+    if options["guest"] and options["target"]:
+        implied = "move"
+    elif options["node"]:
+        implied = "drain"
+    else:
+        implied = "cluster"
+    scope = options["scope"] or implied
+    ignored = []
     for other, names in _TAKES.items():
         given = [name for name in names if options[name] and (name, options[name]) != ("mode", "auto")]
         if given and other != scope:

@@ -26,11 +26,13 @@ def progress_from_state(state: Mapping[str, Any], given: UpgradeChoices) -> Upgr
 
     :param given: for the choices that the first release did not store.
     """
-    plan, nodes = state["plan"], {}
+    plan = state["plan"]
+    nodes = {}
     for step in plan["steps"]:
         if step["skipped"] or not step["node"]:
             continue
-        row, empties = state["nodes"].get(step["node"], {}), step["kind"] != "install"
+        row = state["nodes"].get(step["node"], {})
+        empties = step["kind"] != "install"
         node = {"before": step["before"] or "", "empties": empties}
         if row.get("state") == "done":
             node |= {"step": "done", "after": row.get("after", ""), "restarted_at": int(row.get("restarted_at", 0))}

@@ -26,17 +26,20 @@ def parse_yes_no_cell(text: str) -> bool:
 def parse_int_cell(text: str, least: int = 0, most: int = 999_999_999) -> int:
     """Parse ``4096``, ``4096.0`` or ``4,096`` into an integer within the limits.
 
-    Only ``4,000`` could be two whole numbers.
+    ``4,000`` is refused, because it may mean 4 or 4000.
     """
     if re.fullmatch(r"\d{1,3}[.,]000", text):
         raise ValueError(f"it is ambiguous, write {text[:-4]} or {text[:-4]}000")
     if match := _SCIENTIFIC.fullmatch(text):
-        if len(match[2]) < int(match[3]):
+        decimals, exponent = match[2], int(match[3])
+        if len(decimals) < exponent:
             raise ValueError("the spreadsheet may have rounded it, so write all its digits")
-        digits, rest = match[2][: int(match[3])], match[2][int(match[3]) :]
-        text = text if rest.strip("0") else match[1] + digits
+        fraction = decimals[exponent:]
+        if not fraction.strip("0"):
+            text = match[1] + decimals[:exponent]
     match = _WHOLE.fullmatch(text)
-    if match is None or not least <= (number := int(re.sub(r"\D", "", match[1]))) <= most:
+    number = int(re.sub(r"\D", "", match[1])) if match else None
+    if number is None or not least <= number <= most:
         raise ValueError(f"write a whole number from {least} to {most}")
     return number
 

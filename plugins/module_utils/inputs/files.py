@@ -65,8 +65,9 @@ def decode_text(content: bytes, what: str, *, fallback: str | None = None) -> st
 
     :param fallback: the encoding of content that is none of these, such as ``cp1252``.
     """
-    known = _detect_encoding(content)
-    for encoding in filter(None, [known] if known else ["utf-8", fallback]):
+    detected = _detect_encoding(content)
+    encodings: list[str | None] = [detected] if detected else ["utf-8", fallback]
+    for encoding in filter(None, encodings):
         try:
             text = content.decode(encoding)
         except UnicodeDecodeError:
@@ -134,10 +135,11 @@ def parse_json(text: str, what: str) -> Any:
         raise Invalid(too_deep) from None
     except json.JSONDecodeError as problem:
         cut = problem.pos >= len(text.rstrip()) or not text.rstrip().endswith(("}", "]"))
+        hint = " and may have been cut off" if cut and problem.pos else ""
+        what_is_wrong = problem.msg.removesuffix(" at").removesuffix(" starting")
         raise Invalid(
             f"The {what} is not valid JSON (line {problem.lineno}, column {problem.colno}:"
-            f" {problem.msg.removesuffix(' at').removesuffix(' starting')})"
-            f"{' and may have been cut off' if cut and problem.pos else ''}. Create it again."
+            f" {what_is_wrong}){hint}. Create it again."
         ) from None
     except ValueError:
         raise Invalid(f"The {what} has a number with thousands of digits: create it again.") from None
@@ -147,8 +149,12 @@ def parse_json(text: str, what: str) -> Any:
 
 
 def _nesting_depth(value: Any) -> int:
-    depth, level = 0, [value]
-    while level := [item for item in level if isinstance(item, (dict, list))]:
-        level = [inner for item in level for inner in (item.values() if isinstance(item, dict) else item)]
+    """Return how many levels of lists and dictionaries a value has."""
+    depth = 0
+    level = [value]
+    while containers := [item for item in level if isinstance(item, (dict, list))]:
+        level = []
+        for container in containers:
+            level.extend(container.values() if isinstance(container, dict) else container)
         depth += 1
     return depth

@@ -35,19 +35,10 @@ def parse_guests(typed: Any, option: str = "guests") -> dict[str, list[str]]:
 
     :raises Invalid: a key is unknown or has no value, or the meaning is ambiguous.
     """
-    given: list[tuple[str, list[str]]] = []
     if isinstance(typed, Mapping):
         given = [(str(word), _split_words(value)) for word, value in typed.items() if value is not None]
-    for word in () if isinstance(typed, Mapping) else _split_words(typed):
-        name, equals, value = word.partition("=")
-        if equals and given and given[0][0] == "listed":
-            raise Invalid(
-                f"{option}: it is not clear whether {word} adds to {given[0][1][0]} or narrows it. Give either IDs and"
-                " names, or conditions that must all hold, such as names=web* tags=prod."
-            )
-        if equals or not given:
-            given.append((name if equals else "listed", []))
-        given[-1][1].extend(filter(None, [value if equals else word]))
+    else:
+        given = _group_words_by_key(_split_words(typed), option)
     found: dict[str, list[str]] = {}
     for word, values in given:
         key = selector_key(word)
@@ -60,6 +51,28 @@ def parse_guests(typed: Any, option: str = "guests") -> dict[str, list[str]]:
     if "listed" not in found and any(_is_range(word) for word in found.get("vmids", ())):
         found["listed"] = found.pop("vmids")
     return found
+
+
+def _group_words_by_key(words: Iterable[str], option: str) -> list[tuple[str, list[str]]]:
+    """Return each key of a typed selector with the values that follow it. Words without a key are ``listed``.
+
+    :raises Invalid: a key follows such words.
+    """
+    groups: list[tuple[str, list[str]]] = []
+    for word in words:
+        name, equals, value = word.partition("=")
+        if not equals:
+            if not groups:
+                groups.append(("listed", []))
+            groups[-1][1].append(word)
+            continue
+        if groups and groups[0][0] == "listed":
+            raise Invalid(
+                f"{option}: it is not clear whether {word} adds to {groups[0][1][0]} or narrows it. Give either IDs and"
+                " names, or conditions that must all hold, such as names=web* tags=prod."
+            )
+        groups.append((name, [value] if value else []))
+    return groups
 
 
 def as_conditions(selector: Mapping[str, Any], option: str) -> list[str]:

@@ -17,7 +17,8 @@ def typed_nodes(options: Mapping[str, Any]) -> list[str]:
     """Return the names of nodes in the options of a module."""
     found = []
     for name, value in options.items():
-        for item in value if isinstance(value, list) else [value]:
+        items = value if isinstance(value, list) else [value]
+        for item in items:
             if name in _NESTED and isinstance(item, Mapping):
                 found += typed_nodes(item)
             elif name in _NODE_OPTIONS and isinstance(item, str):

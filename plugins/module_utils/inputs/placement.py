@@ -55,8 +55,9 @@ def _parse_rule(row: Any, number: int) -> WantedRule:
     keep = str(values.get("keep", "")).strip().lower()
     if keep not in ("", APART, TOGETHER, HOME):
         raise Invalid(f"{about}: keep must be {APART}, {TOGETHER} or {HOME}, not {keep}.")
-    nodes = values.get("nodes", [])
-    nodes = " ".join(map(str, nodes if isinstance(nodes, list | tuple) else [nodes])).replace(",", " ").split()
+    given = values.get("nodes", [])
+    items = given if isinstance(given, list | tuple) else [given]
+    nodes = " ".join(map(str, items)).replace(",", " ").split()
     if not keep and not nodes:
         raise Invalid(f"{about} asks for nothing. Add keep: {APART}, keep: {TOGETHER}, or nodes.")
     strict = yes_or_no(values.get("strict", False), f"{about}: strict")
@@ -94,15 +95,15 @@ def with_known_guests(rules: Any, pve_guests: Any, pve_identities: Any = None) -
     known = parse_known_guests(pve_guests)
     if not known or not isinstance(rules, list):
         return rules
-    completed, identities = [], parse_identities(known, pve_identities)
+    completed = []
+    identities = parse_identities(known, pve_identities)
     by_name = {name: vmid for vmid, name in known.items()}
     for row, rule in zip(rules, parse_placement(rules), strict=True):
-        vmids = [
-            int(word) if word.isdecimal() else by_name.get(word, 0) for words in rule.guests.values() for word in words
-        ]
+        words = [word for values in rule.guests.values() for word in values]
+        vmids = [int(word) if word.isdecimal() else by_name.get(word, 0) for word in words]
         lines = [f"{vmid} {known[vmid]}\n" for vmid in vmids if vmid in known]
-        own = {vmid: identities[vmid] for vmid in vmids if vmid in known and identities[vmid].has_marks}
-        marks = {_MARKS: identities_text(Occupants(own, {}), own)} if own else {}
+        marked = {vmid: identities[vmid] for vmid in vmids if vmid in known and identities[vmid].has_marks}
+        marks = {_MARKS: identities_text(Occupants(marked, {}), marked)} if marked else {}
         completed.append({**row, _KNOWN: "".join(lines), **marks} if lines else row)
     return completed
 
@@ -156,7 +157,7 @@ def build_placement(
     """
     # Some minutes after a node has gone off, the names of its guests are unknown.
     index = GuestIndex(guests, lenient=lenient or not all(guest.name for guest in guests))
-    own = []
+    resolved = []
     gone: list[tuple[str, GoneGuest]] = []
     roster = Roster(guests if wanted else ())
     for rule in wanted:
@@ -166,14 +167,17 @@ def build_placement(
         )
         gone += [(rule.name, guest) for guest in missing]
         if selection is not NOBODY:
-            own.append(_resolve_rule(replace(rule, guests=selection), index, nodes, lenient))
-    home = frozenset(vmid for rule in own if rule.keep == HOME for vmid in rule.guests)
-    own = [replace(rule, keep="") if rule.keep == HOME else rule for rule in own if rule.keep != HOME or rule.nodes]
+            resolved.append(_resolve_rule(replace(rule, guests=selection), index, nodes, lenient))
+    home = frozenset(vmid for rule in resolved if rule.keep == HOME for vmid in rule.guests)
+    # Of a rule that keeps guests at home, only its nodes are left to check, if it has any.
+    resolved = [rule for rule in resolved if rule.keep != HOME or rule.nodes]
+    resolved = [replace(rule, keep="") if rule.keep == HOME else rule for rule in resolved]
     if not lenient:
-        _refuse_contradictions(own, nodes)
-    real = [guest for guest in guests if with_tags and not guest.template]
-    rules = [*own, *_rules_from_tags(real, max_down, nodes)]
-    binding = [rule for rule in rules if len(rule.guests) > (0 if rule.nodes else 1)]
+        _refuse_contradictions(resolved, nodes)
+    non_templates = [guest for guest in guests if with_tags and not guest.template]
+    rules = [*resolved, *_rules_from_tags(non_templates, max_down, nodes)]
+    # A rule without nodes only has an effect on two guests or more.
+    binding = [rule for rule in rules if len(rule.guests) > 1 or (rule.guests and rule.nodes)]
     return Placement(tuple(_with_attainable_limit(rule, nodes) for rule in binding), tuple(gone), home)
 
 
@@ -202,9 +206,11 @@ def _rules_from_tags(
         for prefix, keep in _PROXLB.items():
             if tag.startswith(prefix):
                 yield PlacementRule(f"tag {tag}", frozenset(vmids), keep, tagged=True)
-        if tag.startswith(_PROXLB_PIN) and (node := match_ignoring_case(tag.removeprefix(_PROXLB_PIN), nodes)) in nodes:
-            for vmid in vmids:
-                pins.setdefault(vmid, set()).add(node)
+        if tag.startswith(_PROXLB_PIN):
+            node = match_ignoring_case(tag.removeprefix(_PROXLB_PIN), nodes)
+            if node in nodes:
+                for vmid in vmids:
+                    pins.setdefault(vmid, set()).add(node)
         if tag in max_down:
             # The failure of one node should not take down more of them than maintenance may.
             yield PlacementRule(
@@ -222,7 +228,8 @@ def _with_attainable_limit(rule: PlacementRule, nodes: Collection[str]) -> Place
     """
     if rule.keep != APART:
         return rule
-    return replace(rule, per_node=max(rule.per_node, math.ceil(len(rule.guests) / max(1, len(rule.nodes or nodes)))))
+    node_count = max(1, len(rule.nodes or nodes))
+    return replace(rule, per_node=max(rule.per_node, math.ceil(len(rule.guests) / node_count)))
 
 
 def _refuse_contradictions(rules: Sequence[PlacementRule], nodes: Collection[str]) -> None:
@@ -239,9 +246,8 @@ def _refuse_contradictions(rules: Sequence[PlacementRule], nodes: Collection[str
         if vmid not in seen:
             unit = placement.partners(vmid)
             seen |= unit
-            _refuse_unit_contradictions(
-                unit, list(dict.fromkeys(rule for member in sorted(unit) for rule in placement.of(member)))
-            )
+            of_unit = dict.fromkeys(rule for member in sorted(unit) for rule in placement.of(member))
+            _refuse_unit_contradictions(unit, list(of_unit))
 
 
 def _refuse_unit_contradictions(unit: set[int], rules: Sequence[PlacementRule]) -> None:
@@ -252,7 +258,8 @@ def _refuse_unit_contradictions(unit: set[int], rules: Sequence[PlacementRule]) 
     """
     together = [rule for rule in rules if rule.keep == TOGETHER]
     for rule in rules:
-        if rule.keep == APART and len(both := sorted(rule.guests & unit)) > 1:
+        both = sorted(rule.guests & unit) if rule.keep == APART else []
+        if len(both) > 1:
             raise _contradiction_error([rule, *together], f"{both[0]} and {both[1]} are kept apart and together")
     limiting = [rule for rule in rules if rule.nodes]
     for last in range(len(limiting)):

@@ -58,9 +58,12 @@ class UserTable:
 
         :param column: from 0.
         """
-        heading = "" if column is None else "".join(self.headings[column : column + 1])[:40]
-        cell = "" if column is None else f", column {column + 1}" + (f" ({heading})" if heading else "")
-        return f"{self.name}, line {line}{cell}"
+        place = f"{self.name}, line {line}"
+        if column is None:
+            return place
+        place += f", column {column + 1}"
+        heading = self.headings[column] if column < len(self.headings) else ""
+        return f"{place} ({heading[:40]})" if heading else place
 
     def rows(self) -> Lines:
         """Yield the data rows with their line numbers; this works only once.
@@ -90,7 +93,8 @@ def read_table(
     :param known: keys of all columns, to tell the headings from titles.
     :param sheets: preferred in a workbook.
     """
-    name, content = str(absolute_path(path)), read_bytes(path, "table", max_bytes=MAX_TABLE_BYTES)
+    name = str(absolute_path(path))
+    content = read_bytes(path, "table", max_bytes=MAX_TABLE_BYTES)
     if content.startswith(_OLD_EXCEL):
         raise Invalid(f"The table {name} is an old or encrypted Excel file: save it as xlsx or CSV, without password.")
     workbook = content.startswith(_ZIP)
@@ -129,7 +133,7 @@ def read_table(
 def _peek(lines: Lines) -> tuple[list[tuple[int, list[str]]], Lines]:
     """Return the first rows as a list, and an iterator over the others.
 
-    An error waits its turn, because the separator may be the wrong one.
+    An error is only raised when the iterator is read, because the separator may be the wrong one.
     """
     top = []
 
@@ -168,7 +172,8 @@ def _split_by_each_separator(text: str, name: str) -> Iterator[tuple[str, Lines]
         raise _too_many_rows_error(name)
     lines = io.StringIO(text, newline=None).readlines()
     stated = re.match(r'"?sep=([^\w\r\n"])', text, re.IGNORECASE)
-    for separator in stated[1] if stated else [item for item in _SEPARATORS if item == "," or item in text]:
+    separators = [stated[1]] if stated else [item for item in _SEPARATORS if item == "," or item in text]
+    for separator in separators:
         yield name, _parse_csv(lines, separator, name)
 
 

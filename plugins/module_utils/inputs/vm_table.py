@@ -113,15 +113,16 @@ def read_vm_table(path: str, networks: Any = None) -> VmList:
     known = {*_KEYS, *_NO_VM, *_CARDS, "powerstate"}
     table = read_table(path, needed=("source", "sources", *_VM_NAME), known=known, sheets=("vinfo", "tabvinfo"))
     columns, ignored = _identify_columns(table)
-    found, skipped = VmList(), []
+    found = VmList()
+    skipped = []
     at = next(at for at, column in columns.items() if column[0] == "source")
     unnamed = [place for place, heading in enumerate(table.headings) if not heading]
     for line, cells in table.rows():
-        if _TOTAL.fullmatch(clean_cell("".join(cells[at : at + 1]))):
+        if _TOTAL.fullmatch(_cell_at(cells, at)):
             found.notes.append(f"{table.place(line)} is left out as a total.")
             continue
         row = _parse_row(table, line, cells, columns)
-        for place in [place for place in unnamed if place < len(cells) and clean_cell(cells[place])]:
+        for place in [place for place in unnamed if _cell_at(cells, place)]:
             unnamed.remove(place)
             ignored.append(f"column {place + 1} without a heading")
         if "source" not in row:
@@ -132,7 +133,8 @@ def read_vm_table(path: str, networks: Any = None) -> VmList:
         else:
             found.rows.append((table.place(line), _with_networks(row, networks, table.place(line))))
     if not found.rows:
-        raise Invalid(f"The table {table.name} has no VMs{', only templates' if skipped else ''}: add a row for each.")
+        only_templates = ", only templates" if skipped else ""
+        raise Invalid(f"The table {table.name} has no VMs{only_templates}: add a row for each.")
     if ignored:
         found.notes.append(f"{table.name}: unknown columns are ignored: {format_short_list(ignored, 20)}.")
     if skipped:
@@ -176,16 +178,22 @@ def _likely_intended_options(key: str, *, rvtools: bool) -> set[str]:
     """Return the options that a heading was probably meant to set. Ignoring it would change the VM."""
     if "vlan" in key or key == "tag":
         return {"vlan"}
-    return (
-        {_KEYS[name] for name in likely_intended_names(key, _KEYS)[:1]} if 4 < len(key) < 30 and not rvtools else set()
-    )
+    if rvtools or not 4 < len(key) < 30:
+        return set()
+    names = likely_intended_names(key, _KEYS)
+    return {_KEYS[names[0]]} if names else set()
+
+
+def _cell_at(cells: list[str], column: int) -> str:
+    """Return the cleaned text of a cell; empty if the row is too short to have it."""
+    return clean_cell(cells[column]) if column < len(cells) else ""
 
 
 def _parse_row(table: UserTable, line: int, cells: list[str], columns: Mapping[int, _Column]) -> dict[str, Any]:
     """Parse the cells of one row into options, skipping empty ones."""
     row: dict[str, Any] = {}
     for at, (option, reader) in columns.items():
-        text, following = (clean_cell("".join(cells[place : place + 1])) for place in (at, at + 1))
+        text, following = _cell_at(cells, at), _cell_at(cells, at + 1)
         if not text:
             continue
         cut_list = reader is parse_list_cell and following and len(cells) > len(table.headings)
@@ -204,7 +212,8 @@ def _with_networks(row: dict[str, Any], default: Any, place: str) -> dict[str, A
     """Turn the columns ``Network #1``… and ``vlan`` into options."""
     groups = [row.pop(name, "") for name in _CARDS]
     if any(groups):
-        row.setdefault("port_groups", groups[: max(at for at, group in enumerate(groups, 1) if group)])
+        last_used = max(number for number, group in enumerate(groups, 1) if group)
+        row.setdefault("port_groups", groups[:last_used])
     if "vlan" in row:
         bridge = row.get("networks", default)
         if not isinstance(bridge, str):

@@ -96,7 +96,8 @@ def read_sheets(content: bytes, name: str, preferred: Collection[str]) -> Iterat
         reader.read_strings()
         reader.read_worksheets()
     for sheet in reader.wb.worksheets:
-        title, xml = f"{name}, sheet {sheet.title}", parts[sheet.title]
+        title = f"{name}, sheet {sheet.title}"
+        xml = parts[sheet.title]
         merged = {
             (int(top), column_index_from_string(at.decode()) - 1): int(end) for at, top, end in _MERGED.findall(xml)
         }
@@ -118,7 +119,8 @@ def _sheet_rows(sheet: Any, xml: bytes, name: str, merged: dict[tuple[int, int],
             line, values = next((row for row in rows if row[1] or row[0] > SHEET_LINES), (0, ()))
         if not line:
             break
-        if (cells_left := cells_left - len(values)) < 0:
+        cells_left -= len(values)
+        if cells_left < 0:
             raise Invalid(f"{name} has more than the limit of {MAX_COLUMNS} columns. Remove unused ones.")
         cells = ["" if value is None else str(value) for value in values]
         if merged:

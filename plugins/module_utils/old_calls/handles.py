@@ -34,7 +34,8 @@ def await_move(call: Call) -> dict[str, Any]:
 def attach_with_disks(call: Call) -> dict[str, Any]:
     """Return the result of ``follow``. A disk is followed by its task, and reported among the guests."""
     params = call.params
-    guests, upids = list(params["guests"] or ()), list(params["tasks"] or ())
+    guests = list(params["guests"] or ())
+    upids = list(params["tasks"] or ())
     disks = {}
     for place, item in enumerate(guests):
         if isinstance(item, Mapping) and item.get("work") == "disks":

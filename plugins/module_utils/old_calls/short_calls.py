@@ -70,7 +70,8 @@ def _run_with_handle(kind: str, work: Work, call: Call) -> dict[str, Any]:
 
     Only ``move_disk`` and ``replication_job`` return such a handle.
     """
-    params, handle = call.params, {"work": kind, "asked_at": call.session.clock.monotonic()}
+    params = call.params
+    handle = {"work": kind, "asked_at": call.session.clock.monotonic()}
     try:
         result = work(call)
     except TimedOut as error:
@@ -93,7 +94,8 @@ def _run_with_handle(kind: str, work: Work, call: Call) -> dict[str, Any]:
 
 def _is_awaited(job: Mapping[str, Any], params: Mapping[str, Any]) -> bool:
     """Return whether the options ask for a removal, run or copy of this job that is still to come."""
-    superfluous = params["state"] == "present" and job["target"] not in (params["replicas"] or [job["target"]])
+    wanted = params["replicas"] if params["state"] == "present" else None
+    superfluous = wanted and job["target"] not in wanted
     incomplete = not job["last_sync"] or job["complete"] is False
     awaits_copy = (params["wait_for_sync"] and incomplete) or (params["repair"] and (incomplete or job["cause"]))
     return bool(job["removing"] or superfluous or params["sync_now"] or awaits_copy)
@@ -101,14 +103,16 @@ def _is_awaited(job: Mapping[str, Any], params: Mapping[str, Any]) -> bool:
 
 def _short_call(kind: str, work: Work, call: Call) -> dict[str, Any]:
     """Run the work for a limited time, and return its result, or a handle with which to continue."""
-    params, now = {**call.params, "wait": True}, call.session.clock.monotonic()
+    params = {**call.params, "wait": True}
+    now = call.session.clock.monotonic()
     handle = {"asked_at": now, **(params.get("follow") or {"work": kind})}
     if handle.get("work") != kind or not isinstance(handle["asked_at"], int | float):
         raise Invalid("follow is not the value that this module has returned. Omit it: the same task resumes the work.")
     if kind in ("disks", "drain"):
         _refuse_failed(call, handle.get("moving", ()))
     elapsed = round(max(0.0, now - handle["asked_at"]))
-    params["timeout"] = params["timeout"] and max(1, params["timeout"] - elapsed)
+    if params["timeout"]:
+        params["timeout"] = max(1, params["timeout"] - elapsed)
     if params.get("start_for") is not None:
         params["start_for"] = max(0, params["start_for"] - elapsed)
     planned = work(replace(call, params=params, check=True, report=SILENT))

@@ -128,7 +128,9 @@ class Claims:
 
     def _await_turn(self, descriptor: int) -> None:
         """Wait for the lock of the turn, or until its holder seems to be suspended."""
-        notice, holder, since = WaitNotice(self._clock, self._clock.monotonic()), "", self._clock.monotonic()
+        notice = WaitNotice(self._clock, self._clock.monotonic())
+        holder = ""
+        since = self._clock.monotonic()
         while not _try_lock(descriptor):
             now = self._clock.monotonic()
             if holder != self._read_last_holder():

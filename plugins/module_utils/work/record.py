@@ -62,7 +62,8 @@ class Records:
     def __init__(self, session: Session, *, place: str | None = None, folder: Path | None = None) -> None:
         self.session = session
         chosen = place or os.environ.get(PLACE_VARIABLE)
-        self.place, self.is_chosen = chosen or "cluster", bool(chosen)
+        self.place = chosen or "cluster"
+        self.is_chosen = bool(chosen)
         self._remedy = _SET_PLACE
         if self.place not in ("cluster", "file"):
             raise Invalid(f"record ({PLACE_VARIABLE}) must be cluster or file, not {self.place!r}.")
@@ -189,18 +190,19 @@ class Records:
         for _attempt in range(3):
             store, head = self.session.retry(lambda: self._locate(kind, subject))
             previous = _decode_live_record(head)
-            own = previous is not None and previous.owner == owner
-            self.require_available(previous, take_over=take_over or own, discard=discard)
+            is_ours = previous is not None and previous.owner == owner
+            self.require_available(previous, take_over=take_over or is_ours, discard=discard)
             record = previous if previous is not None and not previous.problem else WorkRecord(kind, subject)
             lease = Lease(self, store, owner, record=record, head=head, previous=previous, lease_s=lease_s)
             if previous is None and (remedy := self.remedy_to_record_in_cluster()):
-                lease.store, lease.head = self._files[0], None if store is self.pools else head
-                lease.warnings = (
-                    (
-                        f"The {record.title} is only recorded on this machine, in {self._files[0].base.parent}: other"
-                        f" controllers and AWX jobs cannot see or finish it. To record it in the cluster, {remedy}."
-                    ),
+                lease.store = self._files[0]
+                if store is self.pools:
+                    lease.head = None
+                warning = (
+                    f"The {record.title} is only recorded on this machine, in {self._files[0].base.parent}: other"
+                    f" controllers and AWX jobs cannot see or finish it. To record it in the cluster, {remedy}."
                 )
+                lease.warnings = (warning,)
             elif previous is not None and store is self.pools:
                 lease.warnings = self._check_resume_in_cluster(record)
             if lease.write(replace(record, through_eight=self.pools.through_eight), lease_s):
@@ -365,7 +367,8 @@ class Lease:
         comments = session.retry(self.store.read)
         found = _revisions_of(comments, record.kind, record.subject)
         # A deleted name can be created again: then there is a higher one, or the one before is gone.
-        if found[-1:] != [mine] or (self.head is not None and self.head not in found):
+        is_newest = bool(found) and found[-1] == mine
+        if not is_newest or (self.head is not None and self.head not in found):
             if comments.get(mine.pool) == mine.text:
                 self.store.delete(mine.pool)
             return False

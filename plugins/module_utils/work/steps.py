@@ -77,9 +77,13 @@ class ClusterSteps:
         """
         log = tasks.TaskLog(Upid.parse(task))
         notice = WaitNotice(self.session.clock, self.session.clock.monotonic())
-        while (status := (yield from self.ask(tasks.status, self.session, log.upid))).running:
+        while True:
+            status = yield from self.ask(tasks.status, self.session, log.upid)
+            if not status.running:
+                break
             if heard is not None:
-                heard((yield from self.ask(log.read_on, self.session)))
+                lines = yield from self.ask(log.read_on, self.session)
+                heard(lines)
             else:
                 notice.waiting_for(f"task {log.upid.type} {log.upid.id} on {log.upid.node}")
             yield 1.0

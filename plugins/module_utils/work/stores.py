@@ -151,7 +151,9 @@ class FileStore:
         with self._translating_os_errors():
             # Finding the folder of this cluster costs a request.
             has_records = os.access(self.base, os.R_OK) and any(self.base.glob("*/*-r*"))
-            for path in self.folder.glob("*-r*") if has_records else ():
+            if not has_records:
+                return {}
+            for path in self.folder.glob("*-r*"):
                 try:
                     found[f"{PARENT_POOL}/{path.name}"] = path.read_text("utf-8", "replace")
                 except FileNotFoundError:
