@@ -211,13 +211,11 @@ def check_disk_encryption(move: DiskMove) -> Iterator[Finding]:
 
 def check_other_volume_users(move: DiskMove) -> Iterator[Finding]:
     """Report a volume that belongs to another VMID, or that another disk of the guest uses."""
-    disk, guest = move.disk, move.guest
-    deletes = move.delete and not move.renamed
+    disk, guest, deletes = move.disk, move.guest, move.delete and not move.renamed
     if is_foreign(disk.volid, guest.vmid) and disk.kind is not DiskKind.CLOUDINIT:
-        deletion = ", and the original would be deleted" if deletes else ""
         yield FOREIGN.found(
             f"{disk.key} of {guest.label} is {disk.volid}, which belongs to VMID {owner_of(disk.volid)}: its owner"
-            f" will not know the new volume ID{deletion}",
+            f" will not know the new volume ID{', and the original would be deleted' if deletes else ''}",
             severity=None if deletes else Severity.WARN,
             storage=disk.storage,
             volid=disk.volid,

@@ -88,10 +88,10 @@ def check_rule_type(change: RuleChange) -> Iterator[Finding]:
 def check_one_node_rule_each(change: RuleChange) -> Iterator[Finding]:
     """Report resources of the rule that another node affinity rule already contains."""
     for sid in change.rule.sids:
-        node_rules = change.node_rules_of([sid])
-        if others := [rule.id for rule in node_rules if rule.id != change.rule.id]:
+        places = change.node_rules_of([sid])
+        if others := [rule.id for rule in places if rule.id != change.rule.id]:
             message = f"{others[0]} already says where {sid} may run, and HA takes only one such rule"
-            yield from change.conflict(node_rules, message, f"take {sid} out of {others[0]} first")
+            yield from change.conflict(places, message, f"take {sid} out of {others[0]} first")
 
 
 def check_rule_sizes(change: RuleChange) -> Iterator[Finding]:
@@ -121,24 +121,24 @@ def check_together_and_apart(change: RuleChange) -> Iterator[Finding]:
 def check_equal_priorities(change: RuleChange) -> Iterator[Finding]:
     """Report guests of a resource affinity rule whose nodes have different priorities."""
     for rule in change.affinities:
-        node_rules = change.node_rules_of(rule.sids)
-        if ranked := [node_rule for node_rule in node_rules if len(set(node_rule.nodes.values())) > 1]:
+        places = change.node_rules_of(rule.sids)
+        if ranked := [place for place in places if len(set(place.nodes.values())) > 1]:
             message = (
                 f"guests of {rule.id} cannot have nodes with different priorities, as in {_format_rule_ids(ranked)}"
             )
-            yield from change.conflict([rule, *node_rules], message, "give all their nodes the same priority")
+            yield from change.conflict([rule, *places], message, "give all their nodes the same priority")
 
 
 def check_one_node_rule_together(change: RuleChange) -> Iterator[Finding]:
     """Report guests that stay together, but are in different node affinity rules."""
     for sids, together in change.bundles:
-        node_rules = change.node_rules_of(sids)
-        if len(node_rules) > 1:
+        places = change.node_rules_of(sids)
+        if len(places) > 1:
             message = (
                 f"the guests of {_format_rule_ids(together)} stay together, but get their nodes from"
-                f" {_format_rule_ids(node_rules)}"
+                f" {_format_rule_ids(places)}"
             )
-            yield from change.conflict([*together, *node_rules], message, "give them the same nodes, in one rule")
+            yield from change.conflict([*together, *places], message, "give them the same nodes, in one rule")
 
 
 def check_room_to_stay_apart(change: RuleChange) -> Iterator[Finding]:
@@ -147,15 +147,15 @@ def check_room_to_stay_apart(change: RuleChange) -> Iterator[Finding]:
     Nodes that are only preferred count like those of a strict rule. Nodes to avoid are left to Proxmox VE.
     """
     for rule in change.apart:
-        node_rules = change.node_rules_of(rule.sids)
+        places = change.node_rules_of(rule.sids)
         placed = [sid for sid in rule.sids if change.node_rules_of([sid])]
-        nodes = {node for node_rule in node_rules for node in node_rule.nodes}
-        if all(node_rule.positive for node_rule in node_rules) and len(nodes) < len(placed):
+        nodes = {node for place in places for node in place.nodes}
+        if all(place.positive for place in places) and len(nodes) < len(placed):
             message = (
                 f"{rule.id} keeps {format_short_list(placed)} apart, with only {format_count(len(nodes), 'node')} in"
-                f" {_format_rule_ids(node_rules)}"
+                f" {_format_rule_ids(places)}"
             )
-            yield from change.conflict([rule, *node_rules], message, "give them more nodes")
+            yield from change.conflict([rule, *places], message, "give them more nodes")
 
 
 def _format_rule_ids(rules: Iterable[HaRule]) -> str:
