@@ -165,7 +165,7 @@ class ClusterState:
     :ivar failed_moves: only read for moves.
     :ivar encrypted: answers on demand, because each node costs a login by SSH. A saved snapshot does not know it.
     :ivar replica_evidence: what :func:`replica.judge_replica` judges. A saved snapshot does not have it.
-    :ivar running: of VMs whose machine version may matter, see ``execution/collect.py``.
+    :ivar running: of VMs whose machine version may matter, see ``execution/snapshot/collect.py``.
     """
 
     schema: int = SCHEMA
