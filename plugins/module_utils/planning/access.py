@@ -97,8 +97,10 @@ class Account:
 
         The user root@pam gets none: it has every privilege anyway.
         """
-        user = () if self.user == "root@pam" else (self.user,)
-        return (*user, *((self.token_id,) if self.privsep else ()))
+        holders = [] if self.user == "root@pam" else [self.user]
+        if self.privsep:
+            holders.append(self.token_id)
+        return tuple(holders)
 
     def owns(self, role: str) -> bool:
         """Return whether a role is one that the collection manages under this account's prefix."""
@@ -168,8 +170,8 @@ def held_features(wanted: Account, access: Access) -> dict[str, frozenset[Need]]
 
     A token of an earlier release may lack a privilege that a feature can do without.
     """
-    own = [entry for entry in access.entries if entry.who in wanted.holders and wanted.owns(entry.role)]
-    granted = {(entry.path, privilege) for entry in own for privilege in access.roles.get(entry.role, ())}
+    managed_entries = [entry for entry in access.entries if entry.who in wanted.holders and wanted.owns(entry.role)]
+    granted = {(entry.path, privilege) for entry in managed_entries for privilege in access.roles.get(entry.role, ())}
     found = {}
     for feature in (name for name in FEATURES if name not in GROUPS):
         needs = set(needs_of(FEATURES[feature]))
@@ -205,7 +207,9 @@ def prefix_in_use(wanted: Account, seen: Access) -> str:
     """Return the prefix of the account's roles if all are of this collection and share one; else the wanted one."""
     parts = [entry.role.rpartition("-") for entry in seen.entries if entry.who in wanted.holders]
     prefixes = {prefix if suffix in SUFFIXES else "" for prefix, _dash, suffix in parts}
-    return (prefixes.pop() or wanted.prefix) if len(prefixes) == 1 else wanted.prefix
+    if len(prefixes) != 1:
+        return wanted.prefix
+    return prefixes.pop() or wanted.prefix
 
 
 def foreign_grants(wanted: Account, seen: Access) -> list[RoleGrant]:
@@ -223,8 +227,8 @@ def no_longer_named(wanted: Account, seen: Access) -> list[str]:
     for item in seen.entries:
         kind = item.role.rpartition("-")[2]
         still_limited = any(grant.role.endswith(f"-{kind}") for grant in wanted.grants)
-        own = item.who in wanted.holders and wanted.owns(item.role)
-        if own and kind in SINGLE.values() and still_limited and item.path not in named:
+        is_managed = item.who in wanted.holders and wanted.owns(item.role)
+        if is_managed and kind in SINGLE.values() and still_limited and item.path not in named:
             lost.add(item.path)
     return sorted(lost)
 
@@ -260,30 +264,30 @@ def plan_access(wanted: Account, seen: Access) -> list[AccessStep]:
 
     They are ordered so that the account never has more rights than before or after.
     """
-    then = access_after(wanted, seen)
-    remove_token = seen.token is not None and (then.token is None or wanted.renew)
+    after = access_after(wanted, seen)
+    remove_token = seen.token is not None and (after.token is None or wanted.renew)
     # A token takes its entries with it.
     entries = {item for item in seen.entries if not (remove_token and item.who == wanted.token_id)}
-    added = [_acl_step(item) for item in sorted(then.entries - entries)]
-    steps = [_acl_step(item, remove=True) for item in sorted(entries - then.entries)]
-    steps += _role_steps(seen.roles, then.roles)
-    if then.user and not seen.user:
+    added = [_acl_step(item) for item in sorted(after.entries - entries)]
+    steps = [_acl_step(item, remove=True) for item in sorted(entries - after.entries)]
+    steps += _role_steps(seen.roles, after.roles)
+    if after.user and not seen.user:
         params = {"userid": wanted.user, "enable": True}
         steps.append(AccessStep(f"create the user {wanted.user}", method="POST", path="/access/users", params=params))
     steps += [step for step in added if "users" in step.params]
     path = f"/access/users/{wanted.user}/token/{wanted.token}"
     if remove_token:
         steps.append(AccessStep(f"remove the token {wanted.token_id}", "DELETE", path))
-    if then.token is not None:
-        params = {"privsep": then.token.privsep, "expire": then.token.expire, "comment": then.token.comment}
+    if after.token is not None:
+        params = {"privsep": after.token.privsep, "expire": after.token.expire, "comment": after.token.comment}
         if seen.token is None or remove_token:
             steps.append(
                 AccessStep(f"create the token {wanted.token_id}", method="POST", path=path, params=params, secret=True)
             )
-        elif seen.token != then.token:
+        elif seen.token != after.token:
             steps.append(AccessStep(f"change the token {wanted.token_id}", method="PUT", path=path, params=params))
     steps += [step for step in added if "tokens" in step.params]
-    unused = sorted(seen.roles.keys() - then.roles.keys())
+    unused = sorted(seen.roles.keys() - after.roles.keys())
     return [*steps, *(AccessStep(f"remove the role {role}", "DELETE", f"/access/roles/{role}") for role in unused)]
 
 
@@ -319,14 +323,16 @@ def format_account(wanted: Account, access: Access) -> str:
     """Return the account for a diff, one line for the user, the token, each role and each entry."""
     rows = [f"user {wanted.user}"] if access.user else []
     if access.token is not None:
-        own = "privilege separation" if access.token.privsep else "no privilege separation"
+        separation = "privilege separation" if access.token.privsep else "no privilege separation"
         end = f"expires {_format_expiry(access.token.expire)}" if access.token.expire else "never expires"
         comment = f", {access.token.comment}" if access.token.comment else ""
-        rows.append(f"token {wanted.token_id}: {own}, {end}{comment}")
+        rows.append(f"token {wanted.token_id}: {separation}, {end}{comment}")
     roles = sorted(item for item in access.roles.items() if wanted.owns(item[0]))
     rows += [f"role {name}: {', '.join(sorted(privileges))}" for name, privileges in roles]
     held = sorted(item for item in access.entries if item.who in (wanted.user, wanted.token_id))
-    rows += [f"acl {item.path}: {item.who} {item.role}{'' if item.propagate else ', not below'}" for item in held]
+    for item in held:
+        limit = "" if item.propagate else ", not below"
+        rows.append(f"acl {item.path}: {item.who} {item.role}{limit}")
     return "".join(f"{row}\n" for row in rows)
 
 

@@ -70,7 +70,8 @@ def judge_drain(state: ClusterState, node: str, policy: Policy) -> JudgedPlan:
     waits = [found for guest in state.guests_on(node) for found in tasks.check_awaited_task(state, guest)]
     state = tasks.after_temporary_tasks(state)
     judged = _plan_and_judge(state, node, policy)
-    plan, rules = judged.plan, rules_in_the_way(state, judged.plan)
+    plan = judged.plan
+    rules = rules_in_the_way(state, plan)
     if rules and policy.relax_ha_rules:
         judged = _plan_and_judge(without_rules(state, rules), node, with_rules_as_preferences(policy, state, rules))
         plan = with_relaxing_moves(judged.plan, state, rules)
@@ -84,7 +85,9 @@ def _plan_and_judge(state: ClusterState, node: str, policy: Policy) -> JudgedPla
     """Place and schedule the moves that empty a node, and return the plan with its findings."""
     source, options = find_node(state, node), policy.judge
     targets = [find_node(state, name) for name in policy.to] if policy.to is not None else state.nodes
-    around = judge_cluster_scope(state, options, {node, *(item.name for item in targets)}, state.guests_on(node))
+    cluster_findings = judge_cluster_scope(
+        state, options, {node, *(item.name for item in targets)}, state.guests_on(node)
+    )
     rates = Rates.of(state, options.thresholds)
     # Guests had better go where they can return from, and not to a node that somebody has emptied.
     placing = TargetSearch(
@@ -96,50 +99,53 @@ def _plan_and_judge(state: ClusterState, node: str, policy: Policy) -> JudgedPla
         worse=nodes_without_return(state, node) | {work.subject for work in state.work if work.emptied},
     )
     placing.place()
-    found = schedule_moves(
+    timed = schedule_moves(
         placing.placed.values(), rates, policy.limits, budgets=budgets_of(state.guests, policy.max_down)
     )
-    if not found.moves:
+    if not timed.moves:
         # Nothing is sent.
-        around = [item for item in around if not item.id.startswith("network-")]
-    problems = findings_as_sentences(options.blocking(around))
+        cluster_findings = [item for item in cluster_findings if not item.id.startswith("network-")]
+    problems = findings_as_sentences(options.blocking(cluster_findings))
     if placing.held and not source.online:
         why = UNREPORTED if source.status == "unknown" else dead_node_remedy(node)
         problems.append(f"{node} is {source.status}: {why}.")
-    findings = [finding for item in placing.placed.values() for finding in item.judged.findings] + around
+    findings = [finding for item in placing.placed.values() for finding in item.judged.findings] + cluster_findings
     held = []
     for item in placing.held.values():
         causes = _why_guest_stays(placing, item)
         blocking = options.blocking(causes)
-        stay = stay_of(
-            item, 1, policy.pinned, item.why.most_common_cause(cause for cause in blocking if cause.id != PINNED.id)
-        )
+        cause = item.why.most_common_cause(finding for finding in blocking if finding.id != PINNED.id)
+        stay = stay_of(item, 1, policy.pinned, cause)
         held.append(stay)
         findings += causes
         if blocking and stay.fate is Fate.HOLDS and policy.pinned is not Pinned.SKIP:
             problems.append(f"{stay.label} cannot leave {node}: {stay.why}; {stay.remedy}.")
-    problems += budget_problems(state.guests, policy, found.moves, held)
+    problems += budget_problems(state.guests, policy, timed.moves, held)
     problems += [
         f"{move.label} is excluded, but an HA rule moves it with its partners; exclude all of them, or none."
-        for move in found.moves
+        for move in timed.moves
         if move.guest in policy.exclude
     ]
-    leaving = sorted(move.guest for move in found.moves if move.source == node)
-    least = cheapest_moves(placing.movers, (placing.placed[vmid].judged.facts for vmid in leaving), rates).values()
-    bounds = Bounds(len(least), sum(item.bytes for item in least), seconds_at_least(least, rates, policy.limits))
+    leaving = sorted(move.guest for move in timed.moves if move.source == node)
+    cheapest = cheapest_moves(placing.movers, (placing.placed[vmid].judged.facts for vmid in leaving), rates).values()
+    bounds = Bounds(
+        len(cheapest), sum(item.bytes for item in cheapest), seconds_at_least(cheapest, rates, policy.limits)
+    )
     step = Step(
         number=1,
         node=node,
         kind=StepKind.DRAIN,
-        moves=tuple(move.id for move in found.moves),
-        seconds=found.end,
+        moves=tuple(move.id for move in timed.moves),
+        seconds=timed.end,
         at_least=bounds.seconds,
-        bytes=sum(move.bytes for move in found.moves),
-        maintenance=any(move.how is How.MAINTENANCE for move in found.moves) or bool(state.ha_resources),
+        bytes=sum(move.bytes for move in timed.moves),
+        maintenance=any(move.how is How.MAINTENANCE for move in timed.moves) or bool(state.ha_resources),
         before=version_of(state, node),
     )
-    proof = verify_plan(state, found.moves, (step,), policy, held, releases_only=True)
+    proof = verify_plan(state, timed.moves, (step,), policy, held, releases_only=True)
     broken = [UNPROVEN.found(sentence.rstrip("."), node=node) for sentence in proof.broken]
+    if options.blocking(broken):
+        problems += proof.broken
     plan = Plan(
         "drain",
         fingerprint(state),
@@ -148,7 +154,7 @@ def _plan_and_judge(state: ClusterState, node: str, policy: Policy) -> JudgedPla
         made_at=state.collected_at,
         nodes=(node,),
         steps=(step,),
-        moves=found.moves,
+        moves=timed.moves,
         stays=tuple(sorted([*placing.stays(step.number), *held], key=lambda item: item.guest)),
         bounds=bounds,
         proof=proof,
@@ -156,11 +162,11 @@ def _plan_and_judge(state: ClusterState, node: str, policy: Policy) -> JudgedPla
         rate=rates.rate,
         observed=rates.observed,
         bytes=step.bytes,
-        blind_bytes=found.blind_bytes,
-        seconds=found.end,
-        moving_seconds=found.end,
+        blind_bytes=timed.blind_bytes,
+        seconds=timed.end,
+        moving_seconds=timed.end,
         pinned=policy.pinned.value,
-        problems=(*problems, *(proof.broken if options.blocking(broken) else ())),
+        problems=tuple(problems),
     )
     facts = {vmid: item.judged.facts for vmid, item in placing.placed.items()}
     return JudgedPlan(plan, facts, (*findings, *broken))
@@ -195,7 +201,9 @@ def stay_of(held: HeldGuest, step: int, pinned: Pinned, cause: Finding | None = 
     if pinned is not Pinned.STOP:
         fate = Fate.HOLDS
     elif guest.condition is Condition.PAUSED:
-        fate, why, remedy = Fate.HOLDS, f"{why}, and it is paused: a stop would lose its memory", "resume it"
+        fate = Fate.HOLDS
+        why = f"{why}, and it is paused: a stop would lose its memory"
+        remedy = "resume it"
     elif guest.lock and is_running(guest):
         fate, why = Fate.HOLDS, f"it has a {guest.lock} lock, so it can neither move nor be shut down"
         found = (item for reasons in held.why.reasons.values() for item in reasons if item.id == locks.LOCKED.id)

@@ -59,7 +59,9 @@ def parse_networks(value: Any) -> dict[str, str]:
 
     :raises Invalid: it is something else.
     """
-    rows = value if isinstance(value, Mapping) else {"": value} if value else {}
+    if not value:
+        return {}
+    rows = value if isinstance(value, Mapping) else {"": value}
     found = {}
     for name, port in rows.items():
         if isinstance(port, Mapping):
@@ -69,7 +71,8 @@ def parse_networks(value: Any) -> dict[str, str]:
             port = f"{port.get('bridge') or ''}{vlan}"
         if not re.fullmatch(r"[\w.-]+(,tag=\d+)?", str(port)):
             raise Invalid(f"networks: {name or port} needs a bridge, for example vmbr0, or vmbr0,tag=20 with a VLAN.")
-        if not 1 <= int(str(port).partition("=")[2][:9] or 1) <= 4094:
+        vlan_id = int(str(port).partition("=")[2][:9] or 1)
+        if not 1 <= vlan_id <= 4094:
             raise Invalid(f"networks: the VLAN in {port} must be 1 to 4094.")
         found["" if name == "default" else str(name)] = str(port)
     return found
@@ -103,25 +106,24 @@ def plan_new_vm(vm: ForeignVm, wish: ImportWish, places: Mapping[str, StoragePla
         if not storage:
             raise Invalid(f"storage names none for {disk.key} of {vm.name}.")
         disks.append(NewDisk(key, disk, storage, format=_disk_format(places.get(storage), wish)))
-    first = disks[0].storage if disks else wish.storages.get("", "")
+    first_storage = disks[0].storage if disks else wish.storages.get("", "")
     if settings.get("bios") == "ovmf":
-        settings["efidisk0"] = f"{first}:1,efitype=4m"
+        settings["efidisk0"] = f"{first_storage}:1,efitype=4m"
     if settings["ostype"] == "win11":
-        settings["tpmstate0"] = f"{first}:1,version=v2.0"
+        settings["tpmstate0"] = f"{first_storage}:1,version=v2.0"
     if vm.cdrom and all(disk.key != "ide2" for disk in disks):
         settings["ide2"] = "none,media=cdrom"
     cards = []
     for number, card in enumerate(vm.cards):
         network = wish.port_groups[number] if number < len(wish.port_groups) else None
-        alike = [name for name in wish.networks if network and name.casefold() == network.casefold()]
-        names = (*(alike if len(alike) == 1 else [network] if network else []), card.key, "")
-        port = next((wish.networks[name] for name in names if name in wish.networks), None)
+        port = _port_for_card(wish.networks, card.key, network)
         bridge, _tag, vlan = (port or "").partition(",tag=")
         cards.append(NewCard(card.key, network or None, bridge or None, vlan=int(vlan) if vlan else None))
         if port:
             settings[card.key] = f"{_card_model(card, virtio, windows)},bridge={port}"
-    name = ".".join(filter(None, (part.strip("-") for part in _NO_NAME.sub("-", wish.name or vm.name).split("."))))
-    if not name or name != (wish.name or name):
+    labels = _NO_NAME.sub("-", wish.name or vm.name).split(".")
+    name = ".".join(filter(None, (label.strip("-") for label in labels)))
+    if not name or (wish.name and name != wish.name):
         raise Invalid(
             f"'{wish.name or vm.name}' is not a valid VM name: set name to letters, digits, hyphens and dots, such"
             f" as {name or 'web1'}."
@@ -129,25 +131,41 @@ def plan_new_vm(vm: ForeignVm, wish: ImportWish, places: Mapping[str, StoragePla
     return NewVm(name=name, settings=settings | {"name": name}, disks=tuple(disks), cards=tuple(cards), virtio=virtio)
 
 
+def _port_for_card(networks: Mapping[str, str], card: str, port_group: str | None) -> str | None:
+    """Return the bridge and VLAN for a card: by its port group, else by its key, else the default.
+
+    The case of a port group does not matter, unless several names differ only in case.
+    """
+    names = [card, ""]
+    if port_group:
+        alike = [name for name in networks if name.casefold() == port_group.casefold()]
+        names.insert(0, alike[0] if len(alike) == 1 else port_group)
+    return next((networks[name] for name in names if name in networks), None)
+
+
 def _disk_keys(vm: ForeignVm, settings: Mapping[str, str], *, virtio: bool) -> tuple[list[str], str | None]:
     """Return the new key of each disk, and the SCSI controller. The guest must have the driver when it boots.
 
     VMware has no VirtIO: where Proxmox VE names it, it is a default, not what the guest had.
     """
-    numbers, ostype, had = range(len(vm.disks)), settings["ostype"], settings.get("scsihw")
+    numbers = range(len(vm.disks))
+    ostype = settings["ostype"]
+    old_controller = settings.get("scsihw")
     if virtio:
         return [f"scsi{number}" for number in numbers], "virtio-scsi-single"
-    linux, keys = ostype.startswith("l"), [disk.key for disk in vm.disks]
+    linux = ostype.startswith("l")
+    keys = [disk.key for disk in vm.disks]
     if not ostype.startswith("w"):
         if not any(key.startswith("scsi") for key in keys):
             return keys, None
         # UEFI cannot boot from LSI.
-        if had == "pvscsi" or (had == "lsi" and linux and settings.get("bios") != "ovmf"):
-            return keys, had
+        if old_controller == "pvscsi" or (old_controller == "lsi" and linux and settings.get("bios") != "ovmf"):
+            return keys, old_controller
     if linux and len(keys) > _SATA_PORTS:
         # Linux loads further drivers once it has its first disk.
-        return [f"sata{at}" if at < _SATA_PORTS else f"scsi{at - _SATA_PORTS}" for at in numbers], "pvscsi"
-    return [f"{'ide' if ostype in _NO_SATA else 'sata'}{number}" for number in numbers], None
+        return [f"sata{index}" if index < _SATA_PORTS else f"scsi{index - _SATA_PORTS}" for index in numbers], "pvscsi"
+    bus = "ide" if ostype in _NO_SATA else "sata"
+    return [f"{bus}{number}" for number in numbers], None
 
 
 def changed_settings(vm: NewVm, config: Mapping[str, Any]) -> dict[str, str]:
@@ -175,11 +193,7 @@ def describe_hardware(vm: NewVm | None) -> dict[str, Any]:
     buses = dict.fromkeys(disk.key.rstrip("0123456789") for disk in vm.disks)
     controllers = [vm.settings["scsihw"] if bus == "scsi" else bus for bus in buses]
     titles = " and ".join(_CONTROLLERS.get(name, name.upper()) for name in controllers)
-    cards = [
-        f"{card.key}{f' ({card.network})' if card.network else ''} on {card.bridge or 'no bridge'}"
-        f" {f'VLAN {card.vlan}' if card.vlan else 'without VLAN'}"
-        for card in vm.cards
-    ]
+    cards = [_describe_card(card) for card in vm.cards]
     parts = [
         format_count(parse_int(vm.settings, "cores", 1) * parse_int(vm.settings, "sockets", 1), "core"),
         f"{format_size(memory * MIB)} memory",
@@ -198,6 +212,13 @@ def describe_hardware(vm: NewVm | None) -> dict[str, Any]:
     }
 
 
+def _describe_card(card: NewCard) -> str:
+    """Return a network card in words, such as ``net0 (Office) on vmbr0 VLAN 20``."""
+    port_group = f" ({card.network})" if card.network else ""
+    vlan = f"VLAN {card.vlan}" if card.vlan else "without VLAN"
+    return f"{card.key}{port_group} on {card.bridge or 'no bridge'} {vlan}"
+
+
 def _disk_format(place: StoragePlace | None, wish: ImportWish) -> str | None:
     """Return the format for an imported disk: the user's, or else qcow2 where disks are files.
 
@@ -210,7 +231,12 @@ def _disk_format(place: StoragePlace | None, wish: ImportWish) -> str | None:
 
 def _card_model(card: ForeignCard, virtio: bool, windows: bool) -> str:
     """Return the model of a card, with its MAC address, by which DHCP servers and licences know it."""
-    model = "virtio" if virtio else "e1000" if windows or card.model not in _MODELS else card.model
+    if virtio:
+        model = "virtio"
+    elif windows or card.model not in _MODELS:
+        model = "e1000"
+    else:
+        model = card.model
     return f"{model}={card.mac}" if card.mac else model
 
 
@@ -246,8 +272,10 @@ def describe_import_result(row: Mapping[str, Any]) -> str:
         case "imported" if row["stopped"]:
             return f"imported{where} by an earlier run, and stopped since"
         case "imported":
-            return f"imported{where}, " + (f"not proven to boot: {row['problem']}" if row["problem"] else "not started")
+            boot = f"not proven to boot: {row['problem']}" if row["problem"] else "not started"
+            return f"imported{where}, {boot}"
         case "failed":
             return f"not imported: {row['problem']}"
     known = all(disk["size"] for disk in row["disks"])
-    return f"would be imported{where}, {format_size(row['size']) if known else 'size unknown'}"
+    size = format_size(row["size"]) if known else "size unknown"
+    return f"would be imported{where}, {size}"

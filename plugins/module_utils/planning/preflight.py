@@ -93,11 +93,11 @@ def check_move(
         return PreflightVerdict(f"{guest.label} is already on {target.name}", (), accept=options.accept)
     movers = MoveBuilder(state, options)
     judged = movers.judge(movers.move(guest, target, find_mode(guest, mode, guest.running)))
-    around = judge_cluster_scope(state, options, {guest.node, target.name}, [guest])
+    cluster_findings = judge_cluster_scope(state, options, {guest.node, target.name}, [guest])
     estimate = estimate_move(judged.facts, Rates.of(state, options.thresholds))
     return PreflightVerdict(
         title,
-        findings=_sort_findings([*judged.findings, *around]),
+        findings=_sort_findings([*judged.findings, *cluster_findings]),
         proposals=(TargetProposal(guest, target.name if not judged.blocking else None, estimate),),
         estimate=estimate,
         accept=options.accept,
@@ -113,7 +113,8 @@ def check_drain(
     :param to: the only nodes that may take guests; None for all.
     """
     judged = judge_drain(state, node, Policy(options, to=to))
-    plan, rates = judged.plan, Rates.of(state, options.thresholds)
+    plan = judged.plan
+    rates = Rates.of(state, options.thresholds)
     targets = {move.guest: move for move in plan.moves}
     proposals = []
     for guest in filter(None, map(state.guest, sorted({*targets, *(stay.guest for stay in plan.stays)}))):

@@ -121,7 +121,7 @@ def test_an_unclear_end_is_refused(typed):
     ],
 )
 def test_how_far_a_window_reaches(window, started, expected):
-    assert [step.node for step in window.reach(STEPS, started, 0)[0]] == list(expected)
+    assert [step.node for step in window.reachable_steps(STEPS, started, 0)[0]] == list(expected)
 
 
 def test_the_record_keeps_everything():

@@ -32,7 +32,7 @@ def test_it_finds_a_division_if_there_is_one():
         groups = [frozenset(dice.sample(NODES, dice.choice((2, 2, 3)))) for _group in range(7)]
         partition = Partition(NODES, groups, lambda _nodes: True, first_size=3, grows=False)
         for number in (2, 3):
-            found = partition.within(number)
+            found = partition.find_rounds(number)
             assert bool(found) == any(is_valid(rounds, groups, 3, False) for rounds in divisions(number)), seed
             if found:
                 assert is_valid(found, groups, 3, False) and sorted(itertools.chain(*found)) == NODES
@@ -42,5 +42,5 @@ def test_it_finds_a_division_if_there_is_one():
 
 def test_rounds_grow_only_by_the_nodes_that_are_finished_and_obey_other_limits():
     partition = Partition(NODES, [], lambda _nodes: True, first_size=2, grows=True)
-    assert (partition.within(1), [len(nodes) for nodes in partition.within(2)]) == (None, [2, 4])
-    assert Partition(NODES, [], lambda nodes: len(nodes) < 3, first_size=6, grows=True).within(2) is None
+    assert (partition.find_rounds(1), [len(nodes) for nodes in partition.find_rounds(2)]) == (None, [2, 4])
+    assert Partition(NODES, [], lambda nodes: len(nodes) < 3, first_size=6, grows=True).find_rounds(2) is None

@@ -87,7 +87,8 @@ class DrainRun:
         self.other_runs = OtherRuns(self.session, self.nodes)
         self.started = self.session.clock.monotonic()
         self.interrupted = bool(work.record.data) and not work.borrowed
-        self.last_writes, self.look = last_writes, ClosingLook({})
+        self.last_writes = last_writes
+        self.look = ClosingLook({})
         self._started: set[int] = set()
         self._moved_before = {item.vmid for item in work.record.away} | set(work.record.ran)
 
@@ -109,7 +110,8 @@ class DrainRun:
         move, policy, warnings = read_proofs(
             self.session, request.move, request.policy, guests=guests, moving=moving, check=check
         )
-        self.request, self.view.policy = replace(request, move=move, policy=policy), policy
+        self.request = replace(request, move=move, policy=policy)
+        self.view.policy = policy
         return warnings
 
     def _resume_or_start(self, check: bool) -> dict[str, Any]:
@@ -183,22 +185,24 @@ class DrainRun:
 
         :raises Conflict: the interrupted drain had another plan or other options, and is not taken over.
         """
-        request, earlier = self.request, state.plan if state is not None else None
+        request = self.request
+        earlier = state.plan if state is not None else None
         other_plan = (
             earlier is not None and request.plan is not None and request.plan.fingerprint != earlier.fingerprint
         )
         # A given plan has its own targets.
-        now = request.binding_options if request.node and request.plan is None else {}
+        given = request.binding_options if request.node and request.plan is None else {}
         options = open_moves(self.work.record).options
-        before = [f"{name}: {value}" for name, value in options.items() if value != now.get(name, value)]
-        if (other_plan or before) and not request.take_over:
+        differing_options = [f"{name}: {value}" for name, value in options.items() if value != given.get(name, value)]
+        if (other_plan or differing_options) and not request.take_over:
+            difference = "another plan" if other_plan else "other options"
+            details = ", ".join([f"on {self.work.subject}", *differing_options])
             raise Conflict(
-                f"There is unfinished work with {'another plan' if other_plan else 'other options'}"
-                f" ({', '.join([f'on {self.work.subject}', *before])}). Finish that work first, plan again with"
-                " take_over=true, or give it up with state=abandoned.",
+                f"There is unfinished work with {difference} ({details})."
+                " Finish that work first, plan again with take_over=true, or give it up with state=abandoned.",
                 journal=str(self.path),
             )
-        return not other_plan and not before
+        return not other_plan and not differing_options
 
     def wait_for_moves_in_progress(self) -> None:
         """Wait for moves that are running already, and start containers that an earlier run left off.
@@ -207,7 +211,8 @@ class DrainRun:
 
         :raises Conflict: others keep starting moves.
         """
-        work, others, earlier = self.work, self.other_runs, EarlierMoves(self.session)
+        work, others = self.work, self.other_runs
+        earlier = EarlierMoves(self.session)
 
         def quiet() -> bool:
             others.look(() if self.interrupted else work.journal.own_tasks, "", frozenset(), self.view.guests)
@@ -264,7 +269,7 @@ class DrainRun:
     def _begin(self, prepared: PreparedDrain) -> RunState:
         """Start the journal, record the guests that will move, and return the state of the run.
 
-        Debts are recorded before they are made.
+        What will have to be undone is recorded before it is done.
         """
         work, moves = self.work, prepared.plan.moves_of(prepared.step)
         lease = work.own()
@@ -282,8 +287,9 @@ class DrainRun:
                 () if restored else lease.record.away, work.leaving(moves, prepared.snapshot)
             )
         if not work.borrowed:
+            direction = "away" if self.nodes else "back"
             changes |= {
-                "step": f"moving {format_count(len(moves), 'guest')} {'away' if self.nodes else 'back'}",
+                "step": f"moving {format_count(len(moves), 'guest')} {direction}",
                 "cordoned": self.nodes,
                 "safeguards": self._safeguards_to_record(),
                 "data": serialize(OpenMoves(state.id, state.options if self.nodes else {})),
@@ -298,7 +304,9 @@ class DrainRun:
         """
         work = self.work
         step = DrainStep(work, self.request, state, view=self.view, other_runs=self.other_runs, report=self.report)
-        repairs, flags, error = Repairs(), [], None
+        repairs = Repairs()
+        flags: list[RecordFlag] = []
+        error = None
         try:
             step.run(self.started)
             repairs = self._finish_writes(state)

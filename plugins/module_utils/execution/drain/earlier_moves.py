@@ -36,9 +36,11 @@ class EarlierMoves:
         :param tasks: their UPIDs.
         """
         new = {int(Upid.parse(task).id) for task in tasks} - self._followers.keys()
-        for guest in (guest for guest in guests() if guest.vmid in new) if new else ():
+        new_guests = [guest for guest in guests() if guest.vmid in new] if new else []
+        for guest in new_guests:
             with ignoring(MobilityError):
-                if (moving := find_move(self.session, guest)[1]) and moving.target:
+                moving = find_move(self.session, guest)[1]
+                if moving and moving.target:
                     self._followers[guest.vmid] = MoveFollower(self.session, moving, cancels=False)
         rows: list[Row] = []
         for follower in self._followers.values():

@@ -122,11 +122,8 @@ def prepare_drain(work: DrainRecord, request: DrainRequest, report: Report) -> P
         for stay in plan.stays
         if stay.guest in stopping and is_controller(stay.name)
     ]
-    shown = group_by_key((item.id, item) for item in findings if item.id not in request.policy.judge.accept)
-    report.findings(
-        first.as_dict() | {"message": first.message + and_more(len({item.message for item in more} - {first.message}))}
-        for first, *more in (shown.values() if step.moves or stopping else ())
-    )
+    shown = [item for item in findings if item.id not in request.policy.judge.accept]
+    report.findings(_one_row_per_id(shown if step.moves or stopping else []))
     return PreparedDrain(
         snapshot=state,
         plan=plan,
@@ -135,6 +132,13 @@ def prepare_drain(work: DrainRecord, request: DrainRequest, report: Report) -> P
         warnings=_target_warnings(plan, step, state, request.policy.judge.placement),
         findings=[item.as_dict() for item in findings],
     )
+
+
+def _one_row_per_id(findings: Iterable[Finding]) -> Iterator[dict[str, Any]]:
+    """Yield the first finding of each ID as a row, with the number of other messages that have the ID."""
+    for first, *others in group_by_key((item.id, item) for item in findings).values():
+        other_messages = {item.message for item in others} - {first.message}
+        yield first.as_dict() | {"message": first.message + and_more(len(other_messages))}
 
 
 def _failback_problems(state: ClusterState, moves: Iterable[Move]) -> Iterator[str]:
@@ -151,7 +155,8 @@ def _failback_problems(state: ClusterState, moves: Iterable[Move]) -> Iterator[s
 
 def _planned_findings(state: ClusterState, request: DrainRequest, moves: Iterable[Move]) -> list[Finding]:
     """Return the warnings of a saved plan that still apply. The plan only has their IDs."""
-    movers, found = MoveBuilder(state, request.policy.judge), []
+    movers = MoveBuilder(state, request.policy.judge)
+    found: list[Finding] = []
     for move in moves:
         guest, target = state.guest(move.guest), state.node(move.target)
         if move.warnings and guest is not None and target is not None:
@@ -166,8 +171,8 @@ def _plan(work: DrainRecord, request: DrainRequest) -> tuple[ClusterState, Judge
     states = planning_snapshots(work, lambda guest: guest.node == request.node)
     state = next(states)
     judged = judge_drain(state, request.node, policy)
-    if not _is_conclusive(judged.plan, state) and (whole := next(states, None)):
-        return whole, judge_drain(whole, request.node, policy)
+    if not _is_conclusive(judged.plan, state) and (complete_state := next(states, None)):
+        return complete_state, judge_drain(complete_state, request.node, policy)
     return state, judged
 
 
@@ -175,7 +180,8 @@ def planning_snapshots(work: DrainRecord, may_move: Callable[[Guest], bool]) -> 
     """Yield snapshots to plan with. In a large cluster, the first lacks the configurations of guests that stay."""
     seen = read_resources(work.session)
     few_configs = frozenset(guest.vmid for guest in seen.guests if may_move(guest))
-    for configs in (few_configs, None) if len(seen.guests) > MANY_GUESTS else (None,):
+    attempts = (few_configs, None) if len(seen.guests) > MANY_GUESTS else (None,)
+    for configs in attempts:
         parts = SnapshotParts(EVERYTHING | {"history"}, configs=configs, history=EARLIER_MOVES)
         state = collect_snapshot(work.session, parts, seen)
         if any(task.type == "vzmigrate" for task in state.tasks):
@@ -225,10 +231,10 @@ def _require_privileges(
         uses.append("drain.target_storage")
     require_privileges(rights, uses, "to move the guests", vmid=[move.guest for move in moves], storage=targets)
     managed = {guest.vmid for guest in state.guests if guest.managed}
-    plain = [vmid for vmid in stopping if vmid not in managed]
-    require_privileges(rights, ["drain.stop"] if plain else (), "to stop guests that cannot move", vmid=plain)
+    unmanaged = [vmid for vmid in stopping if vmid not in managed]
+    require_privileges(rights, ["drain.stop"] if unmanaged else (), "to stop guests that cannot move", vmid=unmanaged)
     require_privileges(
-        rights, ["drain.stop_ha"] if len(plain) < len(stopping) else (), "to stop guests that cannot move"
+        rights, ["drain.stop_ha"] if len(unmanaged) < len(stopping) else (), "to stop guests that cannot move"
     )
 
 

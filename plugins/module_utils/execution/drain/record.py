@@ -70,7 +70,9 @@ class DrainRecord(ExitStack):
         self, session: Session, request: DrainRequest, lease: Lease | None = None, *, discard: bool = False
     ) -> None:
         super().__init__()
-        self.session, self.lease, self.borrowed = session, lease, lease is not None
+        self.session = session
+        self.lease = lease
+        self.borrowed = lease is not None
         self.proofs = request.move.proofs
         self._take_over, self._discard = request.take_over, discard
         self.path = request.journal or default_journal(session, request)
@@ -102,7 +104,9 @@ class DrainRecord(ExitStack):
 
     @property
     def warnings(self) -> list[str]:
-        return [*self._notes, *(self.lease.warnings if self.lease is not None and not self.borrowed else ())]
+        if self.lease is None or self.borrowed:
+            return list(self._notes)
+        return [*self._notes, *self.lease.warnings]
 
     def own(self) -> Lease:
         """Return the lease, acquiring it on the first call.
@@ -233,9 +237,8 @@ def unrecorded_drains(session: Session, recorded: Iterable[WorkRecord]) -> list[
         with ignoring(Conflict, Invalid):
             if node not in known and not node.endswith("-back"):
                 record = DrainRecord(session, DrainRequest(node)).record
-                found += (
-                    [replace(record, step="only in a journal of this machine")] if record.away or record.stopped else []
-                )
+                if record.away or record.stopped:
+                    found.append(replace(record, step="only in a journal of this machine"))
     return found
 
 
@@ -267,8 +270,8 @@ def default_journal(session: Session, request: DrainRequest) -> Path:
     """Return the path in the user's state folder: one journal for each cluster and node."""
     rows = session.get("/cluster/status") or ()
     name = next((str(row["name"]) for row in rows if row.get("type") == "cluster"), "")
-    name = validated_name(
-        "cluster", name or next((str(row["name"]) for row in rows if row.get("type") == "node"), "cluster")
-    )
+    if not name:
+        name = next((str(row["name"]) for row in rows if row.get("type") == "node"), "cluster")
+    name = validated_name("cluster", name)
     work = request.node or f"step-{request.step}"
     return state_folder() / name / f"drain-{work}.jsonl"

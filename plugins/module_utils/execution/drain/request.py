@@ -71,7 +71,9 @@ class DrainRequest:
     def emptied(self) -> tuple[str, ...]:
         """The nodes to empty; none if guests go home."""
         node = self.step_of(self.plan).node if self.plan is not None else self.node
-        return self.nodes or ((node,) if node else ())
+        if self.nodes:
+            return self.nodes
+        return (node,) if node else ()
 
     @property
     def binding_options(self) -> dict[str, str]:

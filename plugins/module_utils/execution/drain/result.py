@@ -105,11 +105,14 @@ def drain_result(verdict: DrainVerdict, state: RunState, seconds: float) -> dict
 
 def _failed_attempt_rows(state: RunState) -> list[Row]:
     """Return a row for each target to which a move has failed, with the cause."""
-    return [
-        {"vmid": move.guest, "name": move.name, "source": move.source, "target": target, "why": cause(why)}
-        for move, failed in ((entry.move, entry.failed) for entry in state.entries.values())
-        for target, why in failed.items()
-    ]
+    rows: list[Row] = []
+    for entry in state.entries.values():
+        move = entry.move
+        for target, why in entry.failed.items():
+            rows.append(
+                {"vmid": move.guest, "name": move.name, "source": move.source, "target": target, "why": cause(why)}
+            )
+    return rows
 
 
 def planned_guest_rows(session: Session, result: Mapping[str, Any]) -> list[dict[str, Any]]:
@@ -127,12 +130,16 @@ def closing_line(result: Mapping[str, Any]) -> str:
     if not result["node"]:
         return f"{moved} back {took}"
     running = [label_of(row) for row in result["left"] if row["vmid"] in result["running"]]
-    state = "is empty" if result["empty"] else f"still runs {format_short_list(running)}" if running else "is not empty"
     if result["empty"] is None:
         state = "may still run guests that this account cannot see"
-    return f"{result['node']} {state}: {moved} {took}" + (
-        f", {len(result['stopped'])} shut down" if result["stopped"] else ""
-    )
+    elif result["empty"]:
+        state = "is empty"
+    elif running:
+        state = f"still runs {format_short_list(running)}"
+    else:
+        state = "is not empty"
+    stopped = f", {len(result['stopped'])} shut down" if result["stopped"] else ""
+    return f"{result['node']} {state}: {moved} {took}{stopped}"
 
 
 def explain_refusal(plan: Plan, step: int, report: Report, *, in_upgrade: bool = False) -> str:

@@ -53,7 +53,8 @@ class DrainStep:
         report: Report,
     ) -> None:
         self.work, self.request, self.state, self.view = work, request, state, view
-        self.session, self.lease = work.session, work.own()
+        self.session = work.session
+        self.lease = work.own()
         self.started = self.session.clock.monotonic()
         view.nodes = tuple(sorted({entry.move.source for entry in state.entries.values()} | set(state.nodes)))
         if state.plan is not None and state.nodes:
@@ -126,7 +127,7 @@ class DrainStep:
         :param started: clock at the start of the task.
         """
         timeout = self.request.timeout
-        # What moves does not need this run: it can wait for a while until the cluster answers again.
+        # Running moves do not need this run, so it can wait for a while until the cluster answers again.
         with closing(self.moves):
             if not poll_until_over(
                 self, self.session.clock, started + timeout if timeout else None, self.moves.report, PATIENCE
@@ -139,7 +140,8 @@ class DrainStep:
         These are guests that the plan does not know, that have come back, or that are to be shut down.
         """
         state, policy = self.state, self.request.policy
-        if not state.nodes or state.rounds >= ROUNDS + (not state.judged):
+        most_rounds = ROUNDS if state.judged else ROUNDS + 1
+        if not state.nodes or state.rounds >= most_rounds:
             return False
         self.view.forget()
         known = {stay.guest for stay in state.stays if state.judged or stay.fate is not Fate.STOP}

@@ -145,7 +145,7 @@ def _request_power_off(session: Session, guest: Guest, timeout: int) -> None:
 
     For a guest under HA the request goes to the HA manager, which would undo anything else.
     """
-    # What becomes of it is looked at anyhow.
+    # The status of the guest is read afterwards, so it does not matter whether the request has arrived.
     with ignoring(MaybeSent):
         if guest.managed:
             session.put(f"/cluster/ha/resources/{guest.sid}", {"state": "stopped"})

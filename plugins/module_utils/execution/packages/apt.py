@@ -47,7 +47,7 @@ class InstalledPackages:
     """The packages that dpkg lists on a node.
 
     :ivar unfinished: packages that are half unpacked or not configured.
-    :ivar half_unpacked: the former.
+    :ivar half_unpacked: only those that are half unpacked.
     """
 
     versions: Mapping[str, str]
@@ -58,13 +58,22 @@ class InstalledPackages:
     @classmethod
     def parse(cls, text: str) -> InstalledPackages:
         """Read the output of :data:`LIST_PACKAGES`."""
-        rows = [row for row in re.findall(r"^(\w\w.)\|(\S+)\|(\S*)$", text, re.M) if row[0][1] not in "nc"]
-        return cls(
-            {name: version for _status, name, version in rows},
-            tuple(name for status, name, _version in rows if status[0] == "h"),
-            tuple(name for status, name, _version in rows if status[1:] != "i "),
-            half_unpacked=tuple(name for status, name, _version in rows if status[:2] == "iH" or status[2] == "R"),
-        )
+        versions = {}
+        held, unfinished, half_unpacked = [], [], []
+        for status, name, version in re.findall(r"^(\w\w.)\|(\S+)\|(\S*)$", text, re.M):
+            # The three letters of dpkg: the desired action, the state of the package, and an error flag.
+            desired, state, error = status
+            if state in "nc":
+                # It is not installed, or only its configuration files are left.
+                continue
+            versions[name] = version
+            if desired == "h":
+                held.append(name)
+            if state != "i" or error != " ":
+                unfinished.append(name)
+            if (desired == "i" and state == "H") or error == "R":
+                half_unpacked.append(name)
+        return cls(versions, tuple(held), tuple(unfinished), half_unpacked=tuple(half_unpacked))
 
     @property
     def version(self) -> str:
@@ -261,8 +270,8 @@ def write_preferences(host: Host, path: str, preferences: str) -> tuple[str, str
 
     It takes the place of the node's own, so it includes that.
     """
-    own = host.run(("cat", "/etc/apt/preferences"))[0]
-    text = preferences if own.rc else preferences + own.text
+    node_preferences = host.run(("cat", "/etc/apt/preferences"))[0]
+    text = preferences if node_preferences.rc else preferences + node_preferences.text
     # One argument holds at most 128 KiB, and is quoted several times on its way.
     for start in range(0, len(text), _CHUNK):
         arrow = ">>" if start else ">"
@@ -275,10 +284,8 @@ def summarize_apt_errors(output: Output) -> str:
     errors = re.findall(
         r"^(?:E: (?!Some (?:index )?files)|dpkg: (?:error|unrecoverable)| \S+ : ).*(?:\n .*)?", output.text, re.M
     )
-    text = (
-        format_short_clauses(list(dict.fromkeys(" ".join(error.split()).rstrip(".") for error in errors)), 2)
-        or output.reason
-    )
+    clauses = dict.fromkeys(" ".join(error.split()).rstrip(".") for error in errors)
+    text = format_short_clauses(list(clauses), 2) or output.reason
     return re.sub(r"://[^/\s]+@", "://", text)
 
 

@@ -75,9 +75,8 @@ class Candidates:
             relations = dict(_parse_relations(apt.describe(added)))
             found.versions |= added
             found.relations |= relations
-            names = {
-                name for of_one in relations.values() for name in _dependency_names(of_one) if component_of(name)
-            } - seen
+            dependencies = {name for of_version in relations.values() for name in _dependency_names(of_version)}
+            names = {name for name in dependencies if component_of(name)} - seen
         found.certain = found.versions.keys() & installed.versions.keys()
         found._prune()
         return found

@@ -64,8 +64,8 @@ def _given_by_goal(session: Session, apt: Apt, selection: Selection, goal: str) 
         )
     if manager == present:
         return {MANAGER: manager}
-    if twin := _versions_of_matching_node(session, apt, manager):
-        return twin
+    if matching_versions := _versions_of_matching_node(session, apt, manager):
+        return matching_versions
     if manager.partition(".")[0] != present.partition(".")[0]:
         raise Blocked(
             f"The package sources of {apt.node} lead to Proxmox VE {latest}, and do not say which packages belong to"
@@ -99,10 +99,10 @@ def _limit_to_goal(candidates: Candidates, manager: str) -> None:
         # What a package that may not come at all would need must not decide anything.
         name = min(waiting & candidates.certain or waiting)
         waiting.remove(name)
-        least = oldest_version(candidates.of(name))
+        oldest = oldest_version(candidates.of(name))
         if component_of(name) == "Proxmox VE" or name in _CHOOSE_THE_KERNEL:
-            candidates.limit(name, [least])
+            candidates.limit(name, [oldest])
         else:
             candidates.limit(
-                name, [version for version in candidates.of(name) if version_series(version) == version_series(least)]
+                name, [version for version in candidates.of(name) if version_series(version) == version_series(oldest)]
             )

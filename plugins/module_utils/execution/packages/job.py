@@ -99,7 +99,8 @@ class InstallJob:
         )
         self.over = alive.rc != 0
         self.status = int(status.text) if status.text.strip().isdigit() else None
-        now, line = self._apt.clock.monotonic(), last.reason[:120]
+        now = self._apt.clock.monotonic()
+        line = last.reason[:120]
         if not self.over and not last.rc and now - self._shown[0] >= PROGRESS_EVERY and line != self._shown[1]:
             self._shown = now, line
             self._report.say(f"  {self._apt.node}  installing packages, last line of the log: {line}")
@@ -130,12 +131,11 @@ class InstallJob:
             return
         tail, space = self._host.run(("tail", "-n", "5000", self.log), (*DF, FOLDER))
         text = tail.text.rpartition(_ATTEMPT)[2]
-        why = (
-            "it was killed, or the node restarted"
-            if self.status is None
-            else summarize_apt_errors(Output(self.status, text))
-        )
-        # Then the cause may not have reached the log.
+        if self.status is None:
+            why = "it was killed, or the node restarted"
+        else:
+            why = summarize_apt_errors(Output(self.status, text))
+        # If a disk is full, the cause may not have reached the log.
         why += "".join(f"; {mount} is full" for mount, free in free_bytes(space.text) if free < _FULL_BYTES)
         raise TaskFailed(
             f"The installation failed on {node}: {why}. See {self.log} there, and fix the cause.",

@@ -160,7 +160,9 @@ def preempt_enterprise_source(apt: Apt) -> None:
 
 def _replace_files(apt: Apt, files: Mapping[str, str], backup: bool = False) -> None:
     """Replace files in one command, and none before all are written."""
-    steps = [f"cp -p {path} {path}{suffix}" for path in files for suffix in (".bak", "~") if backup]
+    steps: list[str] = []
+    if backup:
+        steps += [f"cp -p {path} {path}{suffix}" for path in files for suffix in (".bak", "~")]
     steps += [f"printf %s {quote(text)} > {path}~" for path, text in files.items()]
     steps += [f"mv {path}~ {path}" for path in files]
     if steps:

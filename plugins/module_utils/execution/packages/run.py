@@ -78,7 +78,8 @@ def run(
         # An installation that is running already may be restarting SSH or the network just now.
         return wait(lambda: node.run(check), session.clock, None, POLL, request.node) or {}
     except MobilityError as error:
-        error.details["notes"] = node.notes = [*node.notes, *error.details.get("notes", ())]
+        node.notes = [*node.notes, *error.details.get("notes", ())]
+        error.details["notes"] = node.notes
         session.written.made |= node.changed
         # An earlier call may have started the installation.
         error.is_refusal &= request.state == "checked"
@@ -135,7 +136,8 @@ class NodePackages:
                 f"Packages on {request.node} are not completely installed: {format_short_list(installed.unfinished)}."
                 " See dpkg --audit there."
             )
-        self.notes += self.job.boot_notes() if before else []
+        if before:
+            self.notes += self.job.boot_notes()
         if request.state == "installed" and before and is_step_to_nine(before.version, installed.version):
             self.notes += checklist_before_restart(apt, request.accept_checks)
         result = self._result(before or installed, installed.changes_since(before or installed), installed.version)
@@ -185,7 +187,8 @@ class NodePackages:
                 self._require_goal(nine.version)
                 if pending.changes and pending.version.startswith("8."):
                     # The updates of 8 are installed first, and their kernel stays.
-                    both, growth = pending.changes + nine.changes, pending.growth_bytes + nine.growth_bytes
+                    both = pending.changes + nine.changes
+                    growth = pending.growth_bytes + nine.growth_bytes
                     require_space(self.apt, replace(nine, changes=both, download_bytes=0, growth_bytes=growth))
                 return nine
         return PendingUpgrade(pending.changes, "9.0", download_bytes=0, growth_bytes=0)
@@ -278,7 +281,8 @@ class NodePackages:
 
     def _install(self) -> None:
         """Attach to an installation that is running or has ended, or else start one."""
-        job, waits = self.job, self.request.state == "installed"
+        job = self.job
+        waits = self.request.state == "installed"
         job.poll()
         if not job.over and not waits:
             return
@@ -381,14 +385,20 @@ class NodePackages:
         old_ceph = self._ceph_needs_restart(before, changes)
         reasons = ["a new release of Debian"] if new_debian else []
         reasons += kernel_reasons(code.kernel, next_kernel)
-        reasons += ["Ceph"] if old_ceph else []
+        if old_ceph:
+            reasons.append("Ceph")
         reasons += [*boot_packages(new), *code.old.restart_for]
         reboot = new_debian or request.reboot == "always" or (request.reboot == "auto" and bool(reasons))
         if foreseen and old_ceph and not reboot:
             self.notes.append(
                 "Ceph's daemons will keep their old version until you restart them, because reboot is never."
             )
-        no_restart = "reboot is never" if reasons else f"its {'pinned' if pinned else 'newest'} kernel is running"
+        if reasons:
+            no_restart = "reboot is never"
+        elif pinned:
+            no_restart = "its pinned kernel is running"
+        else:
+            no_restart = "its newest kernel is running"
         upgrade = bool(changes or before.unfinished or before.version != version)
         return {
             "changed": self.changed,
@@ -416,15 +426,16 @@ class NodePackages:
 
         The user's own tasks may still build them, so only the check before the restart refuses.
         """
-        status, node = self.apt.host.run(dkms.STATUS)[0], self.request.node
+        node = self.request.node
+        status = self.apt.host.run(dkms.STATUS)[0]
         if status.rc or dkms.has_headers(next_kernel, packages):
             return
         built = dkms.modules_for(next_kernel, status, node)
         if missing := [name for name in dkms.modules_for(running, status, node) if name not in built]:
             self.notes.append(
                 f"DKMS cannot build {format_short_list(missing)} for kernel {next_kernel} without its headers, so the"
-                " upgrade would stop before the restart. Install headers first (apt-get install"
-                " proxmox-default-headers)."
+                " upgrade would stop before the restart. Install headers first"
+                " (apt-get install proxmox-default-headers)."
             )
 
     def _ceph_needs_restart(self, before: InstalledPackages, changes: list[PackageChange]) -> bool:

@@ -55,7 +55,8 @@ class Selection:
     @classmethod
     def read(cls, apt: Apt, installed: InstalledPackages, wanted: Versions) -> Selection:
         """Read which versions the node has and which its repositories offer."""
-        present, wanted = read_versions(apt, installed), without_headers(wanted)
+        present = read_versions(apt, installed)
+        wanted = without_headers(wanted)
         names = {*present, *wanted, *apt.kernel_packages()} - {KERNEL}
         return cls(apt.node, wanted, present, held=installed.held, offered=apt.offered(names))
 

@@ -73,11 +73,9 @@ def _next_batch(run: UpgradeRun, began: int) -> Batch | None:
 def allow_before(run: UpgradeRun, began: int) -> dict[str, Any]:
     """Return whether the user's tasks before the next batch are to run, and their guests."""
     batch = _next_batch(run, began)
-    return (
-        drain_hooks.prepare_before_drain(run, batch.node, guest_actions_of_step(batch.plan, 1))
-        if batch
-        else {"due": False}
-    )
+    if not batch:
+        return {"due": False}
+    return drain_hooks.prepare_before_drain(run, batch.node, guest_actions_of_step(batch.plan, 1))
 
 
 def move_next(run: UpgradeRun, began: int) -> None:

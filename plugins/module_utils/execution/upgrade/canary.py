@@ -28,7 +28,7 @@ def suggest_test_moves(run: UpgradeRun) -> list[str]:
 
     These are the last sentences of a run whose window has closed.
     """
-    done = run.progress.at(NodeStep.DONE)
+    done = run.progress.nodes_at(NodeStep.DONE)
     try:
         return _test_move_advice(run, done) if done else []
     except MobilityError as error:
@@ -57,13 +57,14 @@ def _test_move_advice(run: UpgradeRun, done: list[str]) -> list[str]:
         return [*sentences, f"No guest was found that moves there without a warning. To see why: {command} --check"]
     how = "live" if chosen[0].type == "qemu" else f"which restarts {singular_or_plural(chosen, 'it', 'them')}"
     command = _MIGRATE.format(guests=",".join(str(guest.vmid) for guest in chosen), node=node)
-    return [*sentences, f"To move {join_with_and([guest.label for guest in chosen])} there ({how}): {command}"]
+    labels = join_with_and([guest.label for guest in chosen])
+    return [*sentences, f"To move {labels} there ({how}): {command}"]
 
 
 def _is_tested(run: UpgradeRun, seen: Resources, done: list[str], kind: str) -> bool:
     """Return whether a guest of this kind, or a VM, runs the new code on a finished node."""
-    there = [
+    testers = [
         guest for guest in seen.guests if guest.node in done and is_running(guest) and guest.type in (kind, "qemu")
     ]
-    with_old_qemu = old_vms(run.task, {guest.node for guest in there})
-    return any(guest.vmid not in with_old_qemu.get(guest.node, ()) for guest in there)
+    with_old_qemu = old_vms(run.task, {guest.node for guest in testers})
+    return any(guest.vmid not in with_old_qemu.get(guest.node, ()) for guest in testers)

@@ -25,7 +25,8 @@ MOST_SERVICES = 20
 
 def old_vms(task: UpgradeTask, nodes: Collection[str]) -> dict[str, list[int]]:
     """Return the VMs that run an older QEMU than their node has. Nodes that cannot be asked are left out."""
-    shell, found = usable_host(task.host, task.session) if nodes else None, {}
+    shell = usable_host(task.host, task.session) if nodes else None
+    found = {}
     for name in sorted(nodes, key=natural_sort_key):
         with ignoring(MobilityError):
             outputs = shell.run_on(task.session, name, *old_code.LIST_OLD_VMS) if shell else []
@@ -54,10 +55,8 @@ def old_services(names: Sequence[str]) -> str:
     parts = []
     if harmless:
         command = shlex.join(["systemctl", "restart", *harmless[:MOST_SERVICES]])
-        parts.append(
-            f"in the {singular_or_plural(harmless, 'service', 'services')} {format_short_list(harmless, MOST_SERVICES)}"
-            f" ({command})"
-        )
+        noun = singular_or_plural(harmless, "service", "services")
+        parts.append(f"in the {noun} {format_short_list(harmless, MOST_SERVICES)} ({command})")
     if disruptive:
         parts.append(
             f"in {format_short_list(disruptive, 8)}, for which the node has to be restarted (restart_only=true)"
@@ -92,10 +91,13 @@ def describe_old_code(run: UpgradeRun) -> list[str]:
     hosts = online & {guest.node for guest in seen.guests if guest.type == "qemu" and guest.running}
     by_node = old_vms(run.task, hosts)
     for name, vmids in by_node.items():
-        if labels := [guest.label if (guest := seen.guest(vmid)) else str(vmid) for vmid in vmids]:
-            found.append(
-                f"{', '.join(labels)} {singular_or_plural(labels, 'runs', 'run')} an older QEMU than {name} has."
-            )
+        labels = []
+        for vmid in vmids:
+            guest = seen.guest(vmid)
+            labels.append(guest.label if guest else str(vmid))
+        if labels:
+            verb = singular_or_plural(labels, "runs", "run")
+            found.append(f"{', '.join(labels)} {verb} an older QEMU than {name} has.")
     if silent := sorted(hosts - by_node.keys(), key=natural_sort_key):
         found.append(f"It is unknown which VMs on {format_short_list(silent)} run an older QEMU.")
     return found

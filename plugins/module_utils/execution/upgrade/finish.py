@@ -49,7 +49,7 @@ def complete(run: UpgradeRun, began: int) -> None:
         run.session.clock.sleep(guests.LAG_S)
     homes.save_homes(run)
     if progress.marked:
-        run.guard()
+        run.require_lease()
         lock_pool.unlock(run.task)
     progress.complete = True
     run.save()
@@ -77,8 +77,10 @@ def explain_stop(run: UpgradeRun, error: MobilityError) -> None:
             if node.out_of_service:
                 held = "; ".join(service.pending_undo_commands(run, name)) or "no guests are moved to it"
                 parts.append(f"{name} stays out of service: {held}.")
+            elif node.failure and node.modified:
+                parts.append(f"{name} is in service.")
             elif node.failure:
-                parts.append(f"{name} is in service{'' if node.modified else ' again; nothing was installed on it'}.")
+                parts.append(f"{name} is in service again; nothing was installed on it.")
     error.message = "\n".join([*parts, f"The upgrade has stopped. Run this again to resume it. {ABANDON}"])
     run.journal["stopped"] = " ".join(error.message.splitlines())
     with ignoring(MobilityError):
@@ -100,7 +102,12 @@ def close(task: UpgradeTask, began: int) -> dict[str, Any]:
         run = UpgradeRun(task, Lease(task.records, task.records.pools, task.owner, record=record), progress_of(record))
     progress, journal = run.progress, run.journal
     for name, node in progress.nodes.items():
-        state = "failed" if node.failure else "open" if node.open else node.step.value
+        if node.failure:
+            state = "failed"
+        elif node.open:
+            state = "open"
+        else:
+            state = node.step.value
         if node.step is NodeStep.DONE and not journal["nodes"].get(name, {}).get("times"):
             run.note(name, notes=["An earlier run has upgraded it. See the report of that run for the details."])
         rebooted = bool(node.restarted_at) and node.step is not NodeStep.RESTART
@@ -151,14 +158,11 @@ def abandon(task: UpgradeTask) -> dict[str, Any]:
         f"{guest.label} ran before and is {guest.status} on {guest.node}." for guest in guests.unexpectedly_down(run)
     ]
     where = {guest.vmid: guest.node for guest in task.resources().guests}
-    if away := [
-        f"{row.vmid} ({row.node})" for row in run.lease.record.away if where.get(row.vmid, row.node) != row.node
-    ]:
-        left.append(
-            f"Not moved back to the node in parentheses: {format_count(len(away), 'guest')},"
-            f" {format_short_list(away, 30)}."
-        )
-    if waiting := run.progress.at(NodeStep.WAITING):
+    moved = (row for row in run.lease.record.away if where.get(row.vmid, row.node) != row.node)
+    if away := [f"{row.vmid} ({row.node})" for row in moved]:
+        count = format_count(len(away), "guest")
+        left.append(f"Not moved back to the node in parentheses: {count}, {format_short_list(away, 30)}.")
+    if waiting := run.progress.nodes_at(NodeStep.WAITING):
         left.append(f"Not upgraded: {', '.join(waiting)}.")
     due = {name: rows for name in run.progress.owed if (rows := drain_hooks.guests_due_after_drain(run, name))}
     for name, rows in due.items():
@@ -203,9 +207,10 @@ def _release_or_advise(run: UpgradeRun, name: str) -> list[str]:
         run.task.report.say(f"{name} is in service again.")
         return []
     # Neither brings a guest to the node.
-    for undo in (service.restore_onboot, service.clear_noout) if probe_node(run.task, name).booted_at else ():
-        with ignoring(MobilityError):
-            undo(run, name)
+    if probe_node(run.task, name).booted_at:
+        for undo in (service.restore_onboot, service.clear_noout):
+            with ignoring(MobilityError):
+                undo(run, name)
     held = service.pending_undo_commands(run, name)
     return [
         f"{name} was not returned to service. {why} Check it (dpkg --audit, pveversion -v) before it gets guests.",
@@ -246,7 +251,7 @@ def _abandon_unknown(task: UpgradeTask) -> dict[str, Any]:
 
 def _report_given_up(task: UpgradeTask, left: list[str]) -> dict[str, Any]:
     """Print that the upgrade was given up and what is left to do, and return that as the result."""
-    headline = f"The upgrade {'would be' if task.check else 'was'} given up."
+    headline = "The upgrade would be given up." if task.check else "The upgrade was given up."
     task.report.say(headline)
     for text in left:
         task.report.say(f"  {text}", "yellow")

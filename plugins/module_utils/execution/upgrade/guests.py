@@ -57,9 +57,8 @@ def require_running(run: UpgradeRun) -> None:
         return
     clock = run.session.clock
     clock.sleep(LAG_S)
-    if wait(
-        lambda: not unexpectedly_down(run), clock, clock.monotonic() + START_S, LAG_S, "guests that ran before to run"
-    ):
+    deadline = clock.monotonic() + START_S
+    if wait(lambda: not unexpectedly_down(run), clock, deadline, LAG_S, "guests that ran before to run"):
         return
     if down := [f"{guest.label} ({guest.status} on {guest.node})" for guest in unexpectedly_down(run)]:
         raise TaskFailed(

@@ -53,14 +53,13 @@ def left_elsewhere(record: WorkRecord, seen: Resources) -> WorkRecord:
         log_ignored(error)
         return record
     where = {guest.vmid: guest.node for guest in seen.guests}
-    away = tuple(
-        RecordedGuest(vmid, home, since=record.updated)
-        for home, places in homes.items()
-        for node, vmids in places.items()
-        for vmid in vmids
-        if seen.node(home) and where.get(vmid) == node
-    )
-    return replace(record, away=away)
+    away: list[RecordedGuest] = []
+    for home, places in homes.items():
+        if not seen.node(home):
+            continue
+        for node, vmids in places.items():
+            away += [RecordedGuest(vmid, home, since=record.updated) for vmid in vmids if where.get(vmid) == node]
+    return replace(record, away=tuple(away))
 
 
 def save_homes(run: UpgradeRun) -> None:
@@ -68,7 +67,8 @@ def save_homes(run: UpgradeRun) -> None:
 
     Nothing has to be undone for it, so ``status`` does not list it.
     """
-    task, where = run.task, {guest.vmid: guest.node for guest in run.task.resources().guests}
+    task = run.task
+    where = {guest.vmid: guest.node for guest in task.resources().guests}
     by_home = group_by_key((home, vmid) for vmid, home in homes_of_absent_guests(run, where).items())
     homes = {home: group_by_key((where[vmid], vmid) for vmid in vmids) for home, vmids in by_home.items()}
     if isinstance(run.lease.store, FileStore):

@@ -31,9 +31,10 @@ def refuse_locked(path: Path) -> None:
     :raises Conflict: there is such a run.
     """
     with ignoring(OSError, OverflowError, ValueError, KeyError, TypeError):
-        other, own = json.loads(Path(f"{path}.lock").read_text(encoding="utf-8")), run_identity()
+        other = json.loads(Path(f"{path}.lock").read_text(encoding="utf-8"))
+        this_run = run_identity()
         owner = replace(playbook_owner(), run="", processes=(OwnerProcess(other["pid"], other["began"]),))
-        if other != own and other["host"] == own["host"] and not is_dead(owner):
+        if other != this_run and other["host"] == this_run["host"] and not is_dead(owner):
             raise Conflict(
                 f"Another run is working with the journal {path} (process {other['pid']} on this machine). Wait until"
                 " it has finished."

@@ -72,7 +72,8 @@ def unlock(task: UpgradeTask) -> None:
 
 def _run_pool_command(task: UpgradeTask, *command: str) -> Output:
     """Run the command on a node that knows the privileges of all roles, if there is one: see ``work/user_cfg.py``."""
-    session, here = task.session, task.host.prove(task.session, None)
+    session = task.session
+    host_node = task.host.prove(session, None)
     find = find_pve8_node if monitoring_roles(task) else find_pve9_node
-    node = session.retry(lambda: find(session, preferred=here)) or here
+    node = session.retry(lambda: find(session, preferred=host_node)) or host_node
     return task.host.run_on(session, node, command)[0]

@@ -136,13 +136,14 @@ def _plan_homing(run: UpgradeRun) -> list[Batch]:
 
     Those that cannot return are reported.
     """
-    nodes, seen = run.progress.nodes, {guest.vmid: guest.node for guest in run.task.resources().guests}
-    homes = {
-        guest.vmid: guest.node
-        for guest in run.lease.record.away
-        if seen.get(guest.vmid, guest.node) != guest.node
-        and (guest.node not in nodes or nodes[guest.node].step is NodeStep.DONE)
-    }
+    nodes = run.progress.nodes
+    where = {guest.vmid: guest.node for guest in run.task.resources().guests}
+    homes = {}
+    for guest in run.lease.record.away:
+        is_away = where.get(guest.vmid, guest.node) != guest.node
+        home_is_ready = guest.node not in nodes or nodes[guest.node].step is NodeStep.DONE
+        if is_away and home_is_ready:
+            homes[guest.vmid] = guest.node
     if not homes:
         return []
     state, policy = _read_state_when_idle(run, homes)
@@ -166,7 +167,9 @@ def plan_new_qemu(run: UpgradeRun) -> list[Batch]:
         return []
     state, policy = _read_state_when_idle(run, returning | {vmid: name for name, vms in old.items() for vmid in vms})
     needs = {name: NodeNeeds(upgrade=False, reboot=False, old_vms=frozenset(vms)) for name, vms in old.items()}
-    plan, node, batches = plan_renewal(state, replace(policy, needs=needs), returning), "", []
+    plan = plan_renewal(state, replace(policy, needs=needs), returning)
+    node = ""
+    batches = []
     for step in plan.steps:
         if step.renews:
             node = step.renews
@@ -220,30 +223,32 @@ def plan_placement(run: UpgradeRun) -> list[Batch]:
 
 def _homing_row_name(run: UpgradeRun, offset: int) -> str:
     """Return the name of a row of the report for moves after the finished nodes."""
-    return f"homing {len(run.progress.at(NodeStep.DONE)) + offset}"
+    return f"homing {len(run.progress.nodes_at(NodeStep.DONE)) + offset}"
 
 
 def warn_of_unrestored_guests(run: UpgradeRun) -> None:
     """Warn of guests that the upgrade has moved, and that lack their protection or break a placement rule."""
-    rows, protection, placement = run.journal["nodes"], _homing_row_name(run, 2), _homing_row_name(run, 3)
+    rows = run.journal["nodes"]
+    protection_row = _homing_row_name(run, 2)
+    placement_row = _homing_row_name(run, 3)
     seen = run.task.resources()
     rules = resolve_placement(run.request.policy(run.progress.choices, {}), seen.guests, seen.nodes).judge.placement
     moved = {move["vmid"] for row in rows.values() for move in row["moves"]}
     moved |= {guest.vmid for guest in run.lease.record.away}
     broken = [rule for rule in rules.broken(seen.guests) if not rule.guests.isdisjoint(moved)]
-    if protection not in rows and not broken:
+    if protection_row not in rows and not broken:
         return
     state = collect_snapshot(run.session, SnapshotParts(EVERYTHING))
-    if protection in rows:
+    if protection_row in rows:
         homes = _guests_that_must_return(run)
-        still = [item for item in report_unprotected(state, homes) if item.guest in homes]
-        _warn(run, protection, [f"{item.with_remedy}." for item in still])
+        unprotected = [item for item in report_unprotected(state, homes) if item.guest in homes]
+        _warn(run, protection_row, [f"{item.with_remedy}." for item in unprotected])
     if broken:
         texts = [
             f"The placement rule '{rule.name}' does not hold: {describe_violation(rule, state)}." for rule in broken
         ]
         # The report only shows the rows of steps that took place.
-        _warn(run, placement if placement in rows else list(rows)[-1], texts)
+        _warn(run, placement_row if placement_row in rows else list(rows)[-1], texts)
 
 
 def _warn(run: UpgradeRun, name: str, notes: list[str]) -> None:
@@ -305,7 +310,9 @@ def _drain(
     # In a drain, order is about guests.
     options = run.request.options_for(run.progress.choices) | {"step": 1, "order": None}
     request = from_options(options)
-    to = request.policy.to and tuple(name for name in request.policy.to if name not in names)
+    to = request.policy.to
+    if to:
+        to = tuple(name for name in to if name not in names)
     request = replace(
         request,
         node=names[0] if len(names) == 1 else "",
@@ -340,10 +347,11 @@ def _note_drain_result(run: UpgradeRun, names: Sequence[str], result: Mapping[st
 
     The first node also gets the guests that made room elsewhere.
     """
-    where = {guest.vmid: guest.node for guest in run.task.resources().guests} if names[1:] else {}
+    where = {guest.vmid: guest.node for guest in run.task.resources().guests} if len(names) > 1 else {}
     for key in result.keys() & {"moves", "misses", "stopped", "left"}:
         rows: dict[str, list[Any]] = {name: [] for name in names}
         for row in result[key]:
-            rows.get(row.get("source") or where.get(row["vmid"], ""), rows[names[0]]).append(row)
+            node = row.get("source") or where.get(row["vmid"], "")
+            rows[node if node in rows else names[0]].append(row)
         for name in names:
             run.note(name, **{key: rows[name]})

@@ -92,8 +92,11 @@ def finish_installation(run: UpgradeRun, name: str) -> None:
         # Nobody has agreed to move its guests. It works as it is, and the next upgrade plans with the restart.
         run.warn(name, "It needs a restart that the plan has not foreseen. Run the upgrade again when it has ended.")
         restarts = False
-    node.kernel, node.outstanding = (result["next_kernel"] or "") if restarts else "", ""
-    if not restarts:
+    node.outstanding = ""
+    if restarts:
+        node.kernel = result["next_kernel"] or ""
+    else:
+        node.kernel = ""
         note_outstanding(run, name, result)
     run.advance([name], NodeStep.RESTART if restarts else NodeStep.VERIFY, "upgrade")
 
@@ -121,7 +124,7 @@ def start_restart(run: UpgradeRun, name: str) -> None:
     """Request the node's restart if it is due, without waiting, so that those of a round overlap."""
     built_in = "restart" not in run.request.hooks
     if built_in and run.progress.nodes[name].step is NodeStep.RESTART and _restart_is_due(run, name):
-        run.guard()
+        run.require_lease()
         restart_node(run.session, name, run.host)
 
 
@@ -130,7 +133,8 @@ def _restart_is_due(run: UpgradeRun, name: str) -> bool:
 
     This is checked again at the last moment, because another node may have failed since the round was checked.
     """
-    node, seen = run.progress.nodes[name], probe_node(run.task, name)
+    node = run.progress.nodes[name]
+    seen = probe_node(run.task, name)
     if seen.booted_at is not None and next_step(node, seen) is NodeStep.VERIFY:
         return False
     wait_for_backups(run.task, [name])
@@ -138,7 +142,7 @@ def _restart_is_due(run: UpgradeRun, name: str) -> bool:
     require_modules(run, name)
     require_no_guests(run.session, name)
     require_no_guest_processes(run.session, name, run.host)
-    run.say(name, f"restarts{f' with kernel {node.kernel}' if node.kernel else ''}")
+    run.say(name, f"restarts with kernel {node.kernel}" if node.kernel else "restarts")
     return True
 
 
@@ -181,7 +185,7 @@ def wait_until_back(run: UpgradeRun, name: str) -> None:
         )
     require_health_restored(run, name)
     newest = node.versions.get(KERNEL, back["kernel"])
-    if node.restarted_at and newest != back["kernel"] and progress.at(NodeStep.WAITING):
+    if node.restarted_at and newest != back["kernel"] and progress.nodes_at(NodeStep.WAITING):
         run.warn(
             name, f"It has not tried kernel {newest}. The nodes that are left boot that one, unless you pin theirs."
         )

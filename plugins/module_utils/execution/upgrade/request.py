@@ -79,8 +79,8 @@ class UpgradeRequest:
         return {**self.options, **serialize(choices)}
 
     def policy(self, choices: UpgradeChoices, needs: Mapping[str, Any]) -> UpgradePolicy:
-        usual = UpgradePolicy()
-        estimates = {"restart_seconds": usual.restart, "install_seconds": usual.install}
+        defaults = UpgradePolicy()
+        estimates = {"restart_seconds": defaults.restart, "install_seconds": defaults.install}
         return upgrade_policy(self.options_for(choices) | estimates | {"goal": choices.goal or None, "needs": needs})
 
     def reboot_of(self, node: str, choices: UpgradeChoices) -> Reboot:
@@ -128,7 +128,7 @@ def from_variables(variables: Mapping[str, Any], explicit: Collection[str] = ())
                 f"accept_checks: unknown check {name}. Use {', '.join(known)}, pve8to9:WORD, or a check of Ceph in"
                 f" upper case.{suggest_name(name, known)}"
             )
-    hooks = tuple(name for name, usual in _BUILT_IN_TASKS.items() if options[name] not in ("", usual))
+    hooks = tuple(name for name, built_in in _BUILT_IN_TASKS.items() if options[name] not in ("", built_in))
     request = build_request(
         UpgradeRequest,
         options,

@@ -65,10 +65,13 @@ def drain_round(run: UpgradeRun) -> None:
 
     If the user's tasks have failed for one node, no guest of any node moves.
     """
-    progress, plan = run.progress, drain_hooks.plan_of_round(run)
+    progress = run.progress
+    plan = drain_hooks.plan_of_round(run)
     if unprepared := [name for name in progress.failed if progress.nodes[name].step is NodeStep.DRAIN]:
-        run.fail(progress.at(NodeStep.DRAIN), f"it was not emptied, because {format_short_list(unprepared)} has failed")
-    if names := progress.at(NodeStep.DRAIN):
+        run.fail(
+            progress.nodes_at(NodeStep.DRAIN), f"it was not emptied, because {format_short_list(unprepared)} has failed"
+        )
+    if names := progress.nodes_at(NodeStep.DRAIN):
         with run.failing(*names):
             emptied = [name for name in names if progress.nodes[name].empties]
             for name in emptied:
@@ -86,8 +89,10 @@ def drain_round(run: UpgradeRun) -> None:
 
 def _choose_round(run: UpgradeRun, plan: Plan, began: int) -> list[Step]:
     """Return the planned round, or as much of it as may be away together now. Empty when the window has closed."""
-    task, waiting = run.task, run.progress.at(NodeStep.WAITING)
-    window, started = window_of(task, began), len(run.journal["started"])
+    task = run.task
+    waiting = run.progress.nodes_at(NodeStep.WAITING)
+    window = window_of(task, began)
+    started = len(run.journal["started"])
     if not waiting or window.closed(started, task.records.now()):
         return []
     steps = next_round(plan.steps, waiting, window.nodes_left(started))
@@ -126,7 +131,8 @@ def _start_round(run: UpgradeRun, steps: list[Step]) -> None:
     """Note the state of the guests and nodes before a new round, and advance its nodes to the drain."""
     if not steps:
         return
-    names, now = [step.node for step in steps], run.task.records.now()
+    names = [step.node for step in steps]
+    now = run.task.records.now()
     for step in steps:
         run.note(step.node, round=now, planned_s=step.seconds + step.work)
     if run.progress.round_began:
@@ -144,14 +150,15 @@ def _start_round(run: UpgradeRun, steps: list[Step]) -> None:
 
 def _resume_round(run: UpgradeRun) -> None:
     """Find the step at which each open node continues, and repeat the checks before a drain."""
-    task, progress, now = run.task, run.progress, run.task.records.now()
+    task, progress = run.task, run.progress
+    now = task.records.now()
     _announce(run, "Finishing", progress.open)
     for name in progress.open:
         node = progress.nodes[name]
         node.step = next_step(node, probe_node(task, name))
         run.note(name, at=now, round=now)
     run.save()
-    if names := progress.at(NodeStep.DRAIN):
+    if names := progress.nodes_at(NodeStep.DRAIN):
         with run.failing(*names):
             for name in names:
                 require_healthy_as_before(run, name, [], timeout=run.request.back_timeout)
@@ -165,7 +172,7 @@ def _resume_round(run: UpgradeRun) -> None:
 def _announce(run: UpgradeRun, verb: str, names: list[str]) -> None:
     """Print the heading of a round, and note its nodes as started by this run."""
     run.journal["started"] += names
-    done = len(run.progress.at(NodeStep.DONE))
+    done = len(run.progress.nodes_at(NodeStep.DONE))
     place = f"node {done + 1}" if len(names) == 1 else f"nodes {done + 1} to {done + len(names)}"
     run.task.report.say(f"\n{verb} {', '.join(names)} ({place} of {len(run.progress.nodes)})")
 
@@ -175,7 +182,8 @@ def _step_for_hooks(run: UpgradeRun, name: str, plan: Plan | None) -> dict[str, 
     node = run.progress.nodes[name]
     kind = StepKind.UPGRADE if node.empties else StepKind.INSTALL
     resumed = Step(list(run.progress.nodes).index(name) + 1, name, kind, before=node.before)
-    step = next((step for step in (plan.steps if plan else ()) if step.node == name), resumed)
+    planned = plan.steps if plan else ()
+    step = next((step for step in planned if step.node == name), resumed)
     return {**serialize(step), "major": run.progress.is_major(name)}
 
 
@@ -185,17 +193,18 @@ def allow_restarts(run: UpgradeRun) -> None:
     Installing took minutes, in which another node may have failed.
     """
     progress = run.progress
-    for name in progress.at(NodeStep.RESTART):
+    for name in progress.nodes_at(NodeStep.RESTART):
         with run.failing(name):
             wait_for_backups(run.task, [name])
             # If the plan has not foreseen this restart, the next run empties the node.
-            foreseen, progress.nodes[name].empties = progress.nodes[name].empties, True
+            foreseen = progress.nodes[name].empties
+            progress.nodes[name].empties = True
             run.session.retry(partial(require_no_guests, run.session, name))
             # The operator may have ended maintenance mode after an earlier run failed.
             if not foreseen or service.set_maintenance(run, name, True, check=True):
                 service.take_out_of_service(run, [name])
             service.handle_onboot(run, name)
-    if names := progress.at(NodeStep.RESTART):
+    if names := progress.nodes_at(NodeStep.RESTART):
         with run.failing(*names):
             require_dispensable(run.task, progress.open, _RESTART_CHECKS)
             now = run.task.records.now()
@@ -210,7 +219,7 @@ def release(run: UpgradeRun) -> None:
     This is the part of :func:`end` that precedes the user's tasks after the drain.
     """
     _return_to_service(run)
-    if names := run.progress.at(NodeStep.SETTLE):
+    if names := run.progress.nodes_at(NodeStep.SETTLE):
         with run.failing(*names):
             guests.require_running(run)
 
@@ -218,9 +227,9 @@ def release(run: UpgradeRun) -> None:
 def _return_to_service(run: UpgradeRun) -> None:
     progress = run.progress
     _verify_nodes(run)
-    if names := progress.at(NodeStep.RELEASE):
+    if names := progress.nodes_at(NodeStep.RELEASE):
         with run.failing(*names):
-            run.guard()
+            run.require_lease()
             retry_replication(run.task, names)
             service.return_to_service(run, names)
             run.advance(names, NodeStep.SETTLE, "checks")
@@ -238,7 +247,7 @@ def end(run: UpgradeRun) -> None:
     progress = run.progress
     if drain_hooks.AFTER not in run.request.hooks:
         _return_to_service(run)
-    if names := progress.at(NodeStep.SETTLE):
+    if names := progress.nodes_at(NodeStep.SETTLE):
         with run.failing(*names):
             _verify_and_mark_done(run, names)
     if progress.failed:
@@ -246,16 +255,19 @@ def end(run: UpgradeRun) -> None:
         causes = group_by_key(
             (rows.get(name, {}).get("why", "it failed").rstrip("."), name) for name in progress.failed
         )
-        texts = [
-            f"{why}."
-            if re.match(rf"(The installation failed on )?{re.escape(format_short_list(names))}\b", why)
-            else f"{format_short_list(names)}: {why}."
-            for why, names in causes.items()
-        ]
+        texts = [_describe_failure(names, why) for why, names in causes.items()]
         error = TaskFailed("\n".join(texts), nodes=progress.failed)
         error.kind = progress.nodes[progress.failed[0]].failure
         raise error
     batches.move_all(run, batches.AFTER_ROUND)
+
+
+def _describe_failure(names: list[str], why: str) -> str:
+    """Return a sentence about nodes that have failed for one reason. It names them, unless the reason does."""
+    listed = format_short_list(names)
+    if re.match(rf"(The installation failed on )?{re.escape(listed)}\b", why):
+        return f"{why}."
+    return f"{listed}: {why}."
 
 
 def _verify_nodes(run: UpgradeRun) -> None:
@@ -265,11 +277,11 @@ def _verify_nodes(run: UpgradeRun) -> None:
     """
     progress, clock = run.progress, run.session.clock
     until = clock.monotonic() + run.request.settle_timeout
-    for name in progress.at(NodeStep.VERIFY):
+    for name in progress.nodes_at(NodeStep.VERIFY):
         with run.failing(name):
             timeout = max(0, round(until - clock.monotonic()))
             require_healthy_as_before(run, name, ["quorum", "ceph"], without=progress.failed, timeout=timeout)
-    run.advance(progress.at(NodeStep.VERIFY), NodeStep.RELEASE, "checks")
+    run.advance(progress.nodes_at(NodeStep.VERIFY), NodeStep.RELEASE, "checks")
 
 
 def _verify_and_mark_done(run: UpgradeRun, names: list[str]) -> None:

@@ -124,9 +124,9 @@ class UpgradeRun:
             found = read_journal(self.task.journal_path)
         plan = Plan("upgrade", "", goal=self.progress.target or None)
         new = {"id": self.progress.id, "plan": plan.as_dict(), "nodes": {}, "started": [], "stopped": ""}
-        return (
-            new | (found if str(found.get("id")) == self.progress.id else {}) | {"version": VERSION, "finished": False}
-        )
+        if str(found.get("id")) != self.progress.id:
+            found = {}
+        return new | found | {"version": VERSION, "finished": False}
 
     def save(self, **changes: Any) -> None:
         """Write the record if it has changed, and the journal.
@@ -156,8 +156,9 @@ class UpgradeRun:
         """
         for text in review_own_record(self.lease):
             self.task.report.say(text, "yellow")
-            for name in (self.progress.open or list(self.progress.nodes))[:1]:
-                self.note(name, notes=[text])
+            names = self.progress.open or list(self.progress.nodes)
+            if names:
+                self.note(names[0], notes=[text])
 
     def replaced_vmids(self, vmids: Collection[int]) -> set[int]:
         """Return those of the IDs that may have got another guest since the round began."""
@@ -167,7 +168,7 @@ class UpgradeRun:
         occupants = read_occupants(self.session, self.task.resources(), ((vmid, known) for vmid in vmids))
         return {vmid for vmid in vmids if occupants.sameness(vmid, known) is not Sameness.SAME}
 
-    def guard(self) -> None:
+    def require_lease(self) -> None:
         """Check that this run still owns the upgrade.
 
         Call this before each action that no :meth:`save` precedes.
@@ -229,7 +230,9 @@ class _RenewingClock(Clock):
     def __init__(self, clock: Clock, lease: Lease) -> None:
         super().__init__(clock.speed)
         self.announce = clock.announce
-        self._clock, self._lease, self._renewing = clock, lease, False
+        self._clock = clock
+        self._lease = lease
+        self._renewing = False
 
     def monotonic(self) -> float:
         return self._clock.monotonic()
@@ -266,22 +269,25 @@ def place_of_failure(run: UpgradeRun) -> str:
     doing = []
     for name in progress.failed or progress.open:
         words = _DOING.get(progress.nodes[name].step, "preparing")
-        doing.append((rows.get(name, {}).get("failed_while", words) if progress.failed else words, name))
+        if progress.failed:
+            words = rows.get(name, {}).get("failed_while", words)
+        doing.append((words, name))
     if doing:
         return "while " + " and ".join(
             f"{words} {format_short_list(names)}" for words, names in group_by_key(doing).items()
         )
-    if waiting := progress.at(NodeStep.WAITING):
+    if waiting := progress.nodes_at(NodeStep.WAITING):
         return f"before the upgrade of {format_short_list(waiting)}"
     return "after the last node"
 
 
 def describe(progress: UpgradeProgress) -> str:
     """Return a summary of the progress, such as ``1 of 5 nodes done, installing on pve2``."""
-    doing = group_by_key(
-        (f"{'failed while ' if node.failure else ''}{_DOING[node.step]}", name)
-        for name, node in progress.nodes.items()
-        if node.open
-    )
-    done = f"{len(progress.at(NodeStep.DONE))} of {format_count(len(progress.nodes), 'node')} done"
+    activities = []
+    for name, node in progress.nodes.items():
+        if node.open:
+            prefix = "failed while " if node.failure else ""
+            activities.append((prefix + _DOING[node.step], name))
+    doing = group_by_key(activities)
+    done = f"{len(progress.nodes_at(NodeStep.DONE))} of {format_count(len(progress.nodes), 'node')} done"
     return ", ".join([done, *(f"{words} {format_short_list(names)}" for words, names in doing.items())])

@@ -27,7 +27,7 @@ from .serving import proofs_after
 
 def set_maintenance(run: UpgradeRun, name: str, active: bool, *, wait: bool = True, check: bool = False) -> bool:
     """Switch HA maintenance mode, and return whether that was needed."""
-    run.guard()
+    run.require_lease()
     request = maintenance.MaintenanceRequest(
         name,
         active,
@@ -111,7 +111,8 @@ def _start_guests(run: UpgradeRun, names: Sequence[str]) -> str:
     except TaskFailed as error:
         failure, failed = error.message, error.details["guests"]
     accepted = GUESTS_CHECK in run.request.accept_checks
-    for guest in filter(None, map(run.task.resources().guest, due)) if due else ():
+    guests = list(filter(None, map(run.task.resources().guest, due))) if due else []
+    for guest in guests:
         name = due[guest.vmid]
         if guest.vmid not in failed:
             run.note(name, stopped=[guest_row(guest, "started again")])
@@ -137,7 +138,7 @@ def clear_noout(run: UpgradeRun, name: str) -> None:
     node = run.progress.nodes[name]
     needed = {flag for other in run.progress.nodes.values() if other is not node for flag in other.noout}
     if flags := [flag for flag in node.noout if flag not in needed]:
-        run.guard()
+        run.require_lease()
         try:
             noout.clear_noout(run.session, flags, run.host)
         except MobilityError:
@@ -177,7 +178,8 @@ def restore_onboot(run: UpgradeRun, name: str) -> None:
     """Turn onboot on again for the node's guests, except those that may be new guests with the same ID."""
     node = run.progress.nodes[name]
     if node.onboot:
-        seen, replaced = run.task.resources(), run.replaced_vmids(node.onboot)
+        seen = run.task.resources()
+        replaced = run.replaced_vmids(node.onboot)
         for guest in filter(None, map(seen.guest, sorted(node.onboot))):
             if guest.vmid not in replaced:
                 _set_onboot(run, guest, True)
@@ -189,7 +191,7 @@ def restore_onboot(run: UpgradeRun, name: str) -> None:
 def _set_onboot(run: UpgradeRun, guest: Guest, value: bool) -> None:
     if guest.lock == "backup":
         wait_for_backups(run.task, [guest.node])
-    run.guard()
+    run.require_lease()
     # The lock of a hibernated VM protects its hardware and disks, and only root may skip it.
     hibernated = guest.condition is Condition.HIBERNATED
     if not hibernated:
@@ -203,17 +205,20 @@ def _set_onboot(run: UpgradeRun, guest: Guest, value: bool) -> None:
 
 def pending_undo_commands(run: UpgradeRun, name: str) -> dict[str, str]:
     """Return what has yet to be undone for a node, each with the commands that do it there."""
-    node, seen = run.progress.nodes[name], run.task.resources()
+    node = run.progress.nodes[name]
+    seen = run.task.resources()
     held = {}
     if node.maintenance:
         held["HA maintenance mode stays on"] = f"ha-manager crm-command node-maintenance disable {name}"
     held |= _noout_undo_commands(node.noout)
     stopped = filter(None, (seen.guest(item.vmid) for item in run.lease.record.stopped if item.node == name))
     if off := [guest for guest in stopped if guest.status != "running"]:
-        text = f"{join_with_and([guest.label for guest in off])} {singular_or_plural(off)} shut down"
+        labels = join_with_and([guest.label for guest in off])
+        text = f"{labels} {singular_or_plural(off)} shut down"
         held[text] = "; ".join(f"{_cli_tool(guest)} start {guest.vmid}" for guest in off)
     if guests := list(filter(None, map(seen.guest, sorted(node.onboot)))):
-        text = f"onboot is turned off for {format_short_list([guest.label for guest in guests])}"
+        labels = format_short_list([guest.label for guest in guests])
+        text = f"onboot is turned off for {labels}"
         held[text] = "; ".join(map(_onboot_command, guests))
     return held
 

@@ -29,7 +29,8 @@ def has_proofs(task: UpgradeTask) -> bool:
 
 def _run_inside(task: UpgradeTask, guest: Guest, command: str) -> None:
     """Run a command inside a container, and raise :class:`TaskFailed` if it fails."""
-    if (output := task.host.run_on(task.session, guest.node, container_command(guest.vmid, command))[0]).rc:
+    output = task.host.run_on(task.session, guest.node, container_command(guest.vmid, command))[0]
+    if output.rc:
         raise TaskFailed(output.text)
 
 
@@ -76,10 +77,10 @@ def require_serving(run: UpgradeRun) -> None:
     accepted = GUESTS_CHECK in run.request.accept_checks
     failing = proofs_after(run).read(run.session, run.task.resources().guests, patient=not accepted)
     if failing and not accepted:
+        labels = format_short_list([guest.label for guest in failing], 20)
         raise TaskFailed(
-            f"{format_short_list([guest.label for guest in failing], 20)} passed the proof before and"
-            f" {singular_or_plural(failing, 'does', 'do')} not now. Fix that, or accept it with"
-            f" accept_checks={GUESTS_CHECK}."
+            f"{labels} passed the proof before and {singular_or_plural(failing, 'does', 'do')} not now."
+            f" Fix that, or accept it with accept_checks={GUESTS_CHECK}."
         )
     run.progress.proven = tuple(set(run.progress.proven) - {guest.vmid for guest in failing})
     for guest in failing:

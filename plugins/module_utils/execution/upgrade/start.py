@@ -73,12 +73,14 @@ class Operator(Protocol):
 
 def gather_role_facts(task: UpgradeTask) -> dict[str, Any]:
     """Return what the role needs to know before it uses any node."""
-    found, seen, began = find_unfinished(task), task.resources(), task.records.now()
+    found = find_unfinished(task)
+    seen = task.resources()
+    began = task.records.now()
     window_of(task, began)
     choices = found.progress.choices if found else task.request.choices
     online = sorted((node.name for node in seen.nodes if node.online), key=natural_sort_key)
     selected = sorted((find_node(seen, name).name for name in choices.nodes), key=natural_sort_key) or online
-    waiting = found.progress.at(NodeStep.WAITING) if found else selected
+    waiting = found.progress.nodes_at(NodeStep.WAITING) if found else selected
     opened = found.progress.open if found else []
     nodes = list(found.progress.nodes) if found else selected
     needs = task.request.policy(choices, task.request.needs).needs
@@ -212,7 +214,8 @@ def plan(task: UpgradeTask, operator: Operator, needs: Mapping[str, Any], began:
     result = {"reach": reached, "rounds": 0}
     # An upgrade without waiting nodes may still have guests to move.
     only_moves = not made.nodes and bool(made.moves)
-    if task.check or not (reached or only_moves or (found is not None and not made.nodes)):
+    only_finishing = found is not None and not made.nodes
+    if task.check or not (reached or only_moves or only_finishing):
         return result
     if reached or only_moves:
         operator.confirm("Carry out this plan?")
@@ -240,23 +243,23 @@ def _make_plan(
         task.report.say(f"A backup is running on {format_short_list(busy)}. No node starts before it has finished.")
         state = replace(state, tasks=tuple(row for row in state.tasks if row.type != "vzdump"))
     wanted = _needs_for_planner(task, earlier, state, needs)
-    done = earlier.at(NodeStep.DONE) if earlier else []
+    done = earlier.nodes_at(NodeStep.DONE) if earlier else []
     policy = replace(task.policy(choices, wanted), canary=not done, failing=failing_now(task, state.guests))
     if earlier is None and task.request.audit != "never":
         _audit(task, state, policy)
-    made = with_onboot(plan_upgrade(state, policy, away), state, choices.keep_stopped)
-    _require_ceph_ready(task, made)
-    targets = filter(None, (needs.get(name, {}).get("target_version") for name in made.nodes))
-    made = replace(
-        made,
-        goal=max(targets, key=version_sort_key, default=made.goal),
-        left=tuple(item for item in made.left if item.node not in done),
-        software=versions.planned_software(task, earlier or _new_upgrade(task).progress, made.nodes, needs),
+    new_plan = with_onboot(plan_upgrade(state, policy, away), state, choices.keep_stopped)
+    _require_ceph_ready(task, new_plan)
+    targets = filter(None, (needs.get(name, {}).get("target_version") for name in new_plan.nodes))
+    new_plan = replace(
+        new_plan,
+        goal=max(targets, key=version_sort_key, default=new_plan.goal),
+        left=tuple(item for item in new_plan.left if item.node not in done),
+        software=versions.planned_software(task, earlier or _new_upgrade(task).progress, new_plan.nodes, needs),
     )
-    if made.nodes or made.moves or made.problems or earlier is None:
-        operator.show_plan(made, state, policy, forecast(made))
-    returns = {step.number for step in made.steps if step.kind is StepKind.HOME and not step.renews}
-    if staying := [f"{stay.label}: {stay.why}" for stay in made.stays if stay.step in returns]:
+    if new_plan.nodes or new_plan.moves or new_plan.problems or earlier is None:
+        operator.show_plan(new_plan, state, policy, forecast(new_plan))
+    returns = {step.number for step in new_plan.steps if step.kind is StepKind.HOME and not step.renews}
+    if staying := [f"{stay.label}: {stay.why}" for stay in new_plan.stays if stay.step in returns]:
         task.report.say(f"Not moved back: {format_short_clauses(staying, 10)}.", "yellow")
     if any(row.get("refreshed") is False for row in needs.values()):
         task.report.say(
@@ -264,12 +267,12 @@ def _make_plan(
             " download.",
             "yellow",
         )
-    for text in (*controller_warnings(made), *terraform_warnings(made, state, policy.judge.placement)):
+    for text in (*controller_warnings(new_plan), *terraform_warnings(new_plan, state, policy.judge.placement)):
         task.report.say(text, "yellow")
-    if made.problems:
-        raise Blocked(f"The plan cannot be carried out: {refusal_of(made)}", problems=list(made.problems))
-    refuse_late_failures(task, made, state)
-    return made
+    if new_plan.problems:
+        raise Blocked(f"The plan cannot be carried out: {refusal_of(new_plan)}", problems=list(new_plan.problems))
+    refuse_late_failures(task, new_plan, state)
+    return new_plan
 
 
 def _homes(task: UpgradeTask, earlier: UpgradeProgress | None) -> dict[int, str]:
@@ -298,8 +301,9 @@ def _needs_for_planner(
             wanted[name] = {"upgrade": False, "reboot": False, "why": "it is not part of this upgrade"}
         for name, vms in effect.old_vms(task, set(earlier.renew) - waiting).items():
             wanted[name]["old_vms"] = vms
-    for row in wanted.values() if choices.reboot is Reboot.NEVER else ():
-        row["old_vms"] = []
+    if choices.reboot is Reboot.NEVER:
+        for row in wanted.values():
+            row["old_vms"] = []
     return wanted
 
 
@@ -315,11 +319,12 @@ def _audit(task: UpgradeTask, state: ClusterState, policy: UpgradePolicy) -> Non
     # Offline nodes are left to the check `nodes`, which accept_checks can turn off.
     # The upgrade is the remedy for old code.
     handled = ("failover-", "node-down", old_code.OLD_QEMU.id, old_code.RESTART.id)
-    own = [item for item in findings if item.guest is None and not item.id.startswith(handled)]
-    if wrong := [item for item in own if item.severity is Severity.BLOCK or task.request.audit == "warn"]:
+    about_cluster = [item for item in findings if item.guest is None and not item.id.startswith(handled)]
+    if wrong := [item for item in about_cluster if item.severity is Severity.BLOCK or task.request.audit == "warn"]:
         sentences = [f"{item.message}: {item.remedy} ({item.id})" for item in wrong]
         raise Blocked(f"The audit found: {format_short_clauses(sentences, 5)}.")
-    for item in [item for item in findings if item.severity is Severity.BLOCK and item.guest is not None][:5]:
+    blocking = [item for item in findings if item.severity is Severity.BLOCK and item.guest is not None]
+    for item in blocking[:5]:
         task.report.say(f"{item.with_remedy} ({item.id})", "yellow")
     if findings:
         kinds = [name for name, _number in Counter(item.id for item in findings).most_common()]
@@ -372,7 +377,8 @@ def _record_upgrade(
     for name in made.nodes:
         run.note(name, notes=needs.get(name, {}).get("notes") or [])
     hidden = isinstance(run.lease.store, FileStore) and not spares_roles
-    progress.marked |= new and bool(request.mark) and (hidden or request.mark != lock_pool.USUAL_NAME)
+    if new and request.mark and (hidden or request.mark != lock_pool.USUAL_NAME):
+        progress.marked = True
     run.save()
     if new and progress.marked:
         try:

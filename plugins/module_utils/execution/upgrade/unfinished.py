@@ -106,7 +106,8 @@ def _from_files(task: UpgradeTask) -> UnfinishedUpgrade | None:
         state = read_journal(path)
         if not is_unfinished_state(state):
             return None
-        plan, progress = parse_plan(state["plan"]), progress_from_state(state, task.request.choices)
+        plan = parse_plan(state["plan"])
+        progress = progress_from_state(state, task.request.choices)
         journals = [Journal.open(_drain_journal(task, name)) for name in progress.open]
         stopped = tuple(guest for journal in journals for guest in guests_shut_down(journal.events))
         debts = {"stopped": stopped, "away": guests_away(state)}
@@ -163,8 +164,9 @@ def acquire(task: UpgradeTask, found: UnfinishedUpgrade) -> UpgradeRun:
     run.review_debts()
     if gone:
         removed.forget_guests(run)
-    for name in progress.open if found.debts else ():
-        # The record has its debts now, so a later drain of this node must not find them again.
-        with ignoring(Invalid):
-            Journal.open(_drain_journal(task, name)).renew()
+    if found.debts:
+        # The record has its debts now, so a later drain of these nodes must not find them again.
+        for name in progress.open:
+            with ignoring(Invalid):
+                Journal.open(_drain_journal(task, name)).renew()
     return run

@@ -64,7 +64,7 @@ def read_from_finished_nodes(task: UpgradeTask, progress: UpgradeProgress) -> No
     :raises Blocked: they cannot be read.
     """
     must_follow = not (progress.versions or task.request.newest)
-    for name in progress.at(NodeStep.DONE):
+    for name in progress.nodes_at(NodeStep.DONE):
         node = progress.nodes[name]
         if node.versions or not node.installs:
             continue
@@ -100,20 +100,20 @@ def find_version_deviations(
     :param nodes: in the order of the plan.
     :param needs: their results of ``node_packages``.
     """
-    expected, own = dict(progress.versions), {}
+    expected = dict(progress.versions)
+    deviations = {}
     unknown: set[str] = set()
     for name in nodes:
         if not task.request.installs_on(name, progress.choices):
             continue
         foreseen = needs.get(name, {}).get("versions") or {}
         other = differing_versions(foreseen, expected)
-        own[name] = {package: version for package, version in other.items() if package not in progress.versions}
+        deviations[name] = {package: version for package, version in other.items() if package not in progress.versions}
         unknown |= foreseen.keys() - progress.versions.keys()
         expected = foreseen | expected
-    for other_versions, names in group_by_key(
-        (format_versions(other), name) for name, other in own.items() if other
-    ).items():
-        instead = format_versions({package: expected[package] for package in own[names[0]]})
+    by_versions = group_by_key((format_versions(other), name) for name, other in deviations.items() if other)
+    for other_versions, names in by_versions.items():
+        instead = format_versions({package: expected[package] for package in deviations[names[0]]})
         task.report.say(
             f"{format_short_list(names)} will have {other_versions}, where earlier nodes have {instead}. Compare their"
             " package sources, pins and held packages.",
@@ -126,7 +126,7 @@ def find_version_deviations(
             f" {singular_or_plural(sorted(unknown), 'gets', 'get')} the newest version that fits to the others.",
             "yellow",
         )
-    return own
+    return deviations
 
 
 def require_offered(run: UpgradeRun, names: Iterable[str]) -> None:
@@ -173,7 +173,7 @@ def describe_version_differences(progress: UpgradeProgress) -> list[str]:
     """Return a sentence for each group of finished nodes that differs from those before it."""
     expected: dict[str, str] = {}
     found = []
-    for name in progress.at(NodeStep.DONE):
+    for name in progress.nodes_at(NodeStep.DONE):
         versions = progress.nodes[name].versions
         if other := differing_versions(versions, expected):
             instead = {package: expected[package] for package in other}
@@ -189,7 +189,7 @@ def tested_versions(task: UpgradeTask, progress: UpgradeProgress | None) -> dict
     """Return the versions that have passed: those of the finished nodes, or else those that the nodes have."""
     found: dict[str, str] = {}
     if progress is not None:
-        for name in progress.at(NodeStep.DONE):
+        for name in progress.nodes_at(NodeStep.DONE):
             found = progress.nodes[name].versions | found
     if found:
         return found

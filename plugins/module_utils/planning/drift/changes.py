@@ -25,7 +25,7 @@ _SIGNS: tuple[Callable[[Rule, Rule], bool], ...] = (
     lambda old, new: old.get("guests") == new.get("guests"),
     _shares_guests,
 )
-"""That two rules are the same one, the surest first."""
+"""Tests of whether an old and a new rule are the same rule, the most reliable first."""
 
 
 def match_rules(old: Sequence[Rule], new: Sequence[Rule]) -> dict[int, int]:
@@ -46,7 +46,8 @@ def match_rules(old: Sequence[Rule], new: Sequence[Rule]) -> dict[int, int]:
 def describe_changes(old: Mapping[str, Any], new: Mapping[str, Any], where: str = "") -> Iterator[str]:
     """Yield a line for each change, such as ``replication_rules: main: guests: added 101``."""
     for key in {**old, **new}:
-        before, after, place = old.get(key), new.get(key), f"{where}{key}: "
+        before, after = old.get(key), new.get(key)
+        place = f"{where}{key}: "
         if before == after:
             continue
         if key in RULE_LISTS:

@@ -90,7 +90,7 @@ def _storages_section(found: FoundCluster) -> Section:
             name: _export_storage(values_of(row)) for name, row in found.zfs.items()
         }
     for dataset, names in sorted(group_by_key((str(row.get("pool")), name) for name, row in found.zfs.items()).items()):
-        if names[1:]:
+        if len(names) > 1:
             section.notes.append(
                 f"{dataset} has several IDs: {join_with_and(names)}. Keep one of them here, for all their nodes, and"
                 " pve.mobility.apply moves the disks to it without copying."
@@ -113,7 +113,8 @@ def _export_storage(values: Mapping[str, str]) -> dict[str, Any]:
     """Return the options of a ZFS storage that differ from their defaults, as inventory variables."""
     pool = values.get("pool", "")
     found: dict[str, Any] = {"pool": pool}
-    if (content := sorted(parse_list(values.get("content"))) or ["none"]) != sorted(CONTENT):
+    content = sorted(parse_list(values.get("content"))) or ["none"]
+    if content != sorted(CONTENT):
         found["content"] = content
     if "nodes" in values:
         found["nodes"] = sorted(parse_list(values["nodes"]), key=natural_sort_key)
@@ -143,21 +144,21 @@ def _network_section(found: FoundCluster) -> Section:
     options = {key: value for key, value in flat_migration_options(found.options).items() if value is not None}
     # The web interface writes the address of a node where the network is meant.
     options |= {key: str(ipaddress.ip_network(options[key], strict=False)) for key in NETWORKS if key in options}
-    of = {key: _sub_options(options, key) for key in ("migration", "replication", "bwlimit")}
-    if "network" in of["migration"]:
-        section.variables["migration_network_network"] = of["migration"]["network"]
-    elif found.state.nodes[1:]:
+    groups = {key: _sub_options(options, key) for key in ("migration", "replication", "bwlimit")}
+    if "network" in groups["migration"]:
+        section.variables["migration_network_network"] = groups["migration"]["network"]
+    elif len(found.state.nodes) > 1:
         section.notes.append(
             "Migrations have no network of their own, so they use the nodes' own addresses, as corosync often does."
             " Set migration_network_network."
         )
-    if of["migration"]["type"] != "secure":
-        section.variables["migration_network_type"] = of["migration"]["type"]
-    if of["replication"]:
-        section.variables["migration_network_replication"] = of["replication"]
-    if of["bwlimit"]:
+    if groups["migration"]["type"] != "secure":
+        section.variables["migration_network_type"] = groups["migration"]["type"]
+    if groups["replication"]:
+        section.variables["migration_network_replication"] = groups["replication"]
+    if groups["bwlimit"]:
         section.variables["migration_network_bwlimit"] = {
-            key: _int_if_whole(value) for key, value in of["bwlimit"].items()
+            key: _int_if_whole(value) for key, value in groups["bwlimit"].items()
         }
     if "insecure" in options.values():
         section.notes.append(
@@ -191,7 +192,7 @@ def _replication_section(found: FoundCluster) -> Section:
         if settings := {job.target: _job_settings(job) for job in jobs if job.target in members}:
             usual = Counter(settings.values()).most_common(1)[0][0]
             nodes = tuple(sorted({found.replica_node(guest), *settings}, key=natural_sort_key))
-            others = tuple((target, own) for target, own in settings.items() if own != usual)
+            others = tuple((target, job_settings) for target, job_settings in settings.items() if job_settings != usual)
             alike.setdefault((nodes, usual, others), []).append(guest.vmid)
     rules = [_replication_rule(*key, vmids) for key, vmids in alike.items()]
     rules.sort(key=lambda rule: (natural_sort_key(rule["name"]), rule["guests"]))
@@ -231,7 +232,7 @@ def _replication_rule(
     rule["spread"] = False
     if others:
         rule["per_replica"] = [
-            {"node": node, **dict(item for item in own if item not in usual)} for node, own in others
+            {"node": node, **dict(item for item in settings if item not in usual)} for node, settings in others
         ]
     return rule
 
@@ -245,7 +246,10 @@ def _with_unique_names(rules: Sequence[dict[str, Any]]) -> Iterator[dict[str, An
     """Yield the rules, with the first VMID appended to each name that occurs more than once."""
     times = Counter(rule["name"] for rule in rules)
     for rule in rules:
-        yield rule | {"name": f"{rule['name']} ({rule['guests'][0]})"} if times[rule["name"]] > 1 else rule
+        if times[rule["name"]] > 1:
+            yield rule | {"name": f"{rule['name']} ({rule['guests'][0]})"}
+        else:
+            yield rule
 
 
 # ---------------------------------------------------------------- placement
@@ -257,12 +261,12 @@ def _placement_section(found: FoundCluster) -> Section:
         "Placement, from the HA rules. Add your own, such as {name: dns, guests: {tags: [dns]}, keep: apart}"
     )
     rules = []
-    for of_ha in found.state.ha_rules:
-        rule = _placement_rule_from_ha(found, of_ha)
-        if rule is None or of_ha.name.startswith(PREFIX):
+    for ha_rule in found.state.ha_rules:
+        rule = _placement_rule_from_ha(found, ha_rule)
+        if rule is None or ha_rule.name.startswith(PREFIX):
             continue
         if not rule_holds(found, rule):
-            section.notes.append(f"The HA rule {of_ha.id} does not hold at the moment, so it is left out.")
+            section.notes.append(f"The HA rule {ha_rule.id} does not hold at the moment, so it is left out.")
             continue
         row: dict[str, Any] = {"name": rule.name, "guests": sorted(rule.guests), "keep": rule.keep}
         row |= {"nodes": sorted(rule.nodes, key=natural_sort_key), "strict": rule.strict, "ha": True}

@@ -24,8 +24,11 @@ def describe_ha_rule(rule: HaRule | None) -> str:
     where = "together" if rule.positive else "apart"
     if rule.type == NODES:
         nodes = [f"{node} (priority {number})" if number else node for node, number in rule.nodes.items()]
-        where = f"{'only' if rule.strict else 'preferably'} {'on' if rule.positive else 'off'} {join_with_and(nodes)}"
-    return f"{join_with_and(rule.sids)} {where}{'' if rule.active else ', but not in force'}"
+        strength = "only" if rule.strict else "preferably"
+        side = "on" if rule.positive else "off"
+        where = f"{strength} {side} {join_with_and(nodes)}"
+    inactive = "" if rule.active else ", but not in force"
+    return f"{join_with_and(rule.sids)} {where}{inactive}"
 
 
 def ha_rule_items(state: ClusterState, rules: Iterable[PlacementRule]) -> Iterator[Item]:

@@ -30,8 +30,10 @@ def flat_migration_options(answer: Mapping[str, Any]) -> dict[str, str | None]:
 
 def differing_options(found: FoundCluster, wanted: Options) -> dict[str, str | None]:
     """Return the wanted values that the cluster does not have."""
-    there = flat_migration_options(found.options)
-    return {key: value for key, value in wanted.items() if not is_same_value(key.partition(".")[2], value, there[key])}
+    current = flat_migration_options(found.options)
+    return {
+        key: value for key, value in wanted.items() if not is_same_value(key.partition(".")[2], value, current[key])
+    }
 
 
 def as_wanted_options(changes: Options) -> WantedOptions:
@@ -50,10 +52,10 @@ def network_items(found: FoundCluster, wanted: Options) -> Iterator[Item]:
     """Yield a comparison for each wanted migration option, and for the addresses in each network."""
     if NETWORK in found.hidden:
         return
-    there, changes = flat_migration_options(found.options), differing_options(found, wanted)
+    current, changes = flat_migration_options(found.options), differing_options(found, wanted)
     for key, value in wanted.items():
         if value is not None or key in changes:
-            texts = {"wanted": value or NOT_SET, "found": there[key] or NOT_SET}
+            texts = {"wanted": value or NOT_SET, "found": current[key] or NOT_SET}
             yield comparison_item(NETWORK, key.replace(".", " "), same=key not in changes, **texts)
     for network in networks_in(wanted):
         yield _addresses_item(found, network)
@@ -76,8 +78,8 @@ def _addresses_item(found: FoundCluster, network: str) -> Item:
         return Item(
             NETWORK, subject, DRIFTED if certain else UNKNOWN, wanted=wanted, found=format_short_clauses(messages)
         )
-    but = f", except on {format_short_list(resting)} ({MAINTENANCE})" if resting else ""
-    return Item(NETWORK, subject, OK, wanted=wanted, found=wanted + but)
+    exception = f", except on {format_short_list(resting)} ({MAINTENANCE})" if resting else ""
+    return Item(NETWORK, subject, OK, wanted=wanted, found=wanted + exception)
 
 
 def link_items(found: FoundCluster, wanted: Options, required: Thresholds, speeds: PortSpeeds) -> Iterator[Item]:
@@ -87,9 +89,10 @@ def link_items(found: FoundCluster, wanted: Options, required: Thresholds, speed
     """
     if not required.min_link_mbit and not required.min_link_mtu:
         return
-    least = [f"{required.min_link_mbit:.0f} Mbit/s"] if required.min_link_mbit else []
-    least += [f"MTU {required.min_link_mtu:.0f}"] if required.min_link_mtu else []
-    text = f"at least {' and '.join(least)}"
+    minimums = [f"{required.min_link_mbit:.0f} Mbit/s"] if required.min_link_mbit else []
+    if required.min_link_mtu:
+        minimums.append(f"MTU {required.min_link_mtu:.0f}")
+    text = f"at least {' and '.join(minimums)}"
     options = {**flat_migration_options(found.options), **wanted}
     networks = networks_in(options)
     if not networks:
@@ -102,10 +105,20 @@ def link_items(found: FoundCluster, wanted: Options, required: Thresholds, speed
     for link in dict.fromkeys(link_of(place, speeds) for place in places):
         findings = list(check_link_minimums([link], required))
         certain = [item for item in findings if not item.evidence.get("unknown")]
-        state = DRIFTED if certain else UNKNOWN if findings else OK
+        if certain:
+            state = DRIFTED
+        elif findings:
+            state = UNKNOWN
+        else:
+            state = OK
         if state == UNKNOWN and link.node in found.resting:
             continue
-        speed = f"{link.mbit} Mbit/s" if link.mbit else "unknown speed (ethtool is asked on the nodes in the inventory)"
-        has = ", ".join([*([speed] if required.min_link_mbit else []), f"MTU {link.mtu}"])
-        has += f" ({', '.join(item.id for item in findings)})" if findings else ""
-        yield Item(NETWORK, f"{link.interface} of {link.node}", state, wanted=text, found=has)
+        actual = f"MTU {link.mtu}"
+        if required.min_link_mbit:
+            speed = "unknown speed (ethtool is asked on the nodes in the inventory)"
+            if link.mbit:
+                speed = f"{link.mbit} Mbit/s"
+            actual = f"{speed}, {actual}"
+        if findings:
+            actual += f" ({', '.join(item.id for item in findings)})"
+        yield Item(NETWORK, f"{link.interface} of {link.node}", state, wanted=text, found=actual)

@@ -32,7 +32,8 @@ def placement_items(found: FoundCluster, rules: Sequence[PlacementRule]) -> Iter
     """Yield an item for each placement rule that says whether it holds."""
     for rule in rules:
         where = [rule.keep] if rule.keep else []
-        where += [f"on {format_short_list(sorted(rule.nodes, key=natural_sort_key))}"] if rule.nodes else []
+        if rule.nodes:
+            where.append(f"on {format_short_list(sorted(rule.nodes, key=natural_sort_key))}")
         wanted = f"{format_count(len(rule.guests), 'guest')} {', '.join(where)}"
         if rule_holds_now(found, rule):
             yield Item(PLACEMENT, rule.name, OK, wanted=wanted, found=wanted)

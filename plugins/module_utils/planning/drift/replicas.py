@@ -62,7 +62,9 @@ class Replicas:
     @property
     def wanted_jobs(self) -> dict[str, ReplicationJob]:
         """Return the jobs as they should be, by target."""
-        guest, differing, jobs = self.guest, {*self.missing, *self.changed}, {}
+        guest = self.guest
+        differing = {*self.missing, *self.changed}
+        jobs = {}
         for target, settings in self.wanted.items():
             new = ReplicationJob(f"{guest.vmid}-{target}", guest=guest.vmid, source=guest.node, target=target)
             job = self.jobs.get(target, new)
@@ -99,7 +101,9 @@ def _reference_node(found: FoundCluster, guest: Guest, rule: PolicyRule) -> str:
         return guest.node
     nodes = rule.replicas(found.homes[guest.vmid])
     targets = {job.target for job in found.jobs_of(guest)}
-    return guest.node if guest.node in nodes else next((name for name in nodes if name not in targets), guest.node)
+    if guest.node in nodes:
+        return guest.node
+    return next((name for name in nodes if name not in targets), guest.node)
 
 
 def replica_items(found: FoundCluster, rules: Rules, exact: bool) -> Iterator[Item]:
@@ -155,13 +159,16 @@ def _lacks_storage(state: ClusterState, job: ReplicationJob) -> bool:
 
     Its error names the volumes, which saves reading the configurations of all guests.
     """
-    storages = map(state.storage, _VOLUME.findall(job.error or "") if job.fail_count else ())
+    if not job.fail_count:
+        return False
+    storages = map(state.storage, _VOLUME.findall(job.error or ""))
     return any(storage is not None and not storage.on(job.target) for storage in storages)
 
 
 def describe_job_change(before: ReplicationJob, after: ReplicationJob) -> list[str]:
     """Return what changes in a job, such as ``change the schedule of its job to pve2 from */15 to */5``."""
-    job, parts = f"its job to {before.target}", []
+    job = f"its job to {before.target}"
+    parts = []
     if before.schedule != after.schedule:
         parts.append(f"change the schedule of {job} from {before.schedule} to {after.schedule}")
     if before.rate != after.rate:
@@ -171,9 +178,10 @@ def describe_job_change(before: ReplicationJob, after: ReplicationJob) -> list[s
             f"set the comment of {job} to '{after.comment}'" if after.comment else f"clear the comment of {job}"
         )
     if before.skip_freeze != after.skip_freeze:
-        parts.append(f"let {job} {'skip' if after.skip_freeze else 'do'} the freeze of file systems")
+        verb = "skip" if after.skip_freeze else "do"
+        parts.append(f"let {job} {verb} the freeze of file systems")
     if before.disabled != after.disabled:
-        parts.append(f"{'disable' if after.disabled else 'enable'} {job}")
+        parts.append(f"disable {job}" if after.disabled else f"enable {job}")
     return parts
 
 

@@ -45,8 +45,8 @@ def with_storage_defaults(want: ZfsDefinition, row: Mapping[str, Any] | None, ex
 
     :param exact: what the definition leaves out has its default.
     """
-    there = values_of(row or {})
-    if want.content is None and (exact or accepted_disk_content(parse_list(there.get("content"))) != DISKS):
+    current = values_of(row or {})
+    if want.content is None and (exact or accepted_disk_content(parse_list(current.get("content"))) != DISKS):
         want = replace(want, content=CONTENT)
     if not exact:
         return want
@@ -54,7 +54,7 @@ def with_storage_defaults(want: ZfsDefinition, row: Mapping[str, Any] | None, ex
         want,
         sparse=bool(want.sparse),
         blocksize=want.blocksize or "",
-        bwlimit={**dict.fromkeys(parse_bwlimits(there.get("bwlimit"))), **want.bwlimit},
+        bwlimit={**dict.fromkeys(parse_bwlimits(current.get("bwlimit"))), **want.bwlimit},
     )
 
 
@@ -89,10 +89,10 @@ def _other_id(found: FoundCluster, row: Mapping[str, Any], wishes: Sequence[ZfsD
     It prefers the one for the most of its nodes, then a new one, then the most alike.
     """
     everywhere = [node.name for node in found.state.nodes]
-    own = set(parse_list(row.get("nodes")) or everywhere)
+    its_nodes = set(parse_list(row.get("nodes")) or everywhere)
     ranked = []
     for want in wishes:
-        common = own.intersection(want.nodes or everywhere)
+        common = its_nodes.intersection(want.nodes or everywhere)
         if want.pool == row.get("pool") and common and (not want.disable or row.get("disable")):
             unlike = (want.blocksize or None) != row.get("blocksize")
             ranked.append((-len(common), want.id in found.definitions, unlike, want.id))
@@ -167,7 +167,11 @@ def _describe_options(values: Mapping[str, str] | None, keys: Sequence[str]) -> 
     """Describe the given options of a storage definition, or return ``not defined``."""
     if values is None:
         return "not defined"
-    return "; ".join(f"{key} {values.get(key, 'all' if key == 'nodes' else NOT_SET)}" for key in keys)
+    parts = []
+    for key in keys:
+        default = "all" if key == "nodes" else NOT_SET
+        parts.append(f"{key} {values.get(key, default)}")
+    return "; ".join(parts)
 
 
 def _activity_items(found: FoundCluster, name: str) -> Iterator[Item]:
@@ -187,8 +191,8 @@ def _activity_items(found: FoundCluster, name: str) -> Iterator[Item]:
         why = f" ({unread.why.rstrip('.')})" if unread else ""
         yield Item(STORAGES, subject, UNKNOWN, wanted=wanted, found=f"unknown on {format_short_list(silent)}{why}")
     elif nodes:
-        but = f", except on {format_short_list(resting)} ({MAINTENANCE})" if resting else ""
-        yield Item(STORAGES, subject, OK, wanted=wanted, found=f"active{but}")
+        exception = f", except on {format_short_list(resting)} ({MAINTENANCE})" if resting else ""
+        yield Item(STORAGES, subject, OK, wanted=wanted, found=f"active{exception}")
 
 
 def _guests_using(found: FoundCluster, storage: str) -> Iterator[tuple[Guest, GuestConfig]]:
@@ -202,13 +206,15 @@ def _guests_using(found: FoundCluster, storage: str) -> Iterator[tuple[Guest, Gu
 def unread_guests(found: FoundCluster, storage: str) -> list[Guest]:
     """Return the guests that could have disks on a storage without it being known."""
     nodes = parse_list(found.zfs[storage].get("nodes"))
-    configs = ((guest, found.state.config(guest.vmid)) for guest in found.state.guests)
-    return [
-        guest
-        for guest, config in configs
-        if (config is None and guest.node in (nodes or [guest.node]))
-        or (config is not None and config.snapshot is not None and config.snapshot_disks is None)
-    ]
+    unread = []
+    for guest in found.state.guests:
+        config = found.state.config(guest.vmid)
+        if config is None:
+            if not nodes or guest.node in nodes:
+                unread.append(guest)
+        elif config.snapshot is not None and config.snapshot_disks is None:
+            unread.append(guest)
+    return unread
 
 
 def guests_leaving_storage(found: FoundCluster, source: str, target: Mapping[str, Any]) -> list[GuestOnStorage]:
@@ -236,7 +242,8 @@ def _disks_to_leave(guest: Guest, config: GuestConfig, source: str, target: str,
             rest.append(disk.key)
     held = (item for item in config.snapshot_disks or () if item.disk.storage == source)
     rest += sorted({f"snapshot {name}" for item in held for name in item.snapshots})
-    rest += ["a pending change"] if any(disk.storage == source for disk in config.pending_disks) else []
+    if any(disk.storage == source for disk in config.pending_disks):
+        rest.append("a pending change")
     return GuestOnStorage(
         guest=guest,
         source=source,

@@ -65,7 +65,8 @@ class Starts:
         """
         self._pending = {config.vmid for config in state.guest_configs if config.next_start}
         if self._pending:
-            state, movers = replace(state, guest_configs=tuple(map(_config_at_next_start, state.guest_configs))), None
+            state = replace(state, guest_configs=tuple(map(_config_at_next_start, state.guest_configs)))
+            movers = None
         self._state = state
         self._movers = MoveBuilder(state, Options(), movers.foreseen if movers is not None else {})
 

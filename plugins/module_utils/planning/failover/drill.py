@@ -33,7 +33,10 @@ LAST = 10**9
 AROUND_BOOT_S = 60
 """About how long it takes to start a temporary guest and to remove it, and for its job to become due."""
 _QUOTAS = (1, 1.1, 2.25)
-"""Times its size. ZFS refuses a limit below the data, which a full disk exceeds a little, and on raidz a lot."""
+"""Quotas to try, as multiples of the size of a disk.
+
+ZFS refuses a quota below the data. The data of a full disk exceeds its size a little, and on raidz a lot.
+"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -106,9 +109,11 @@ def clone_lifetimes(turns: Iterable[int], *, parallel: int, timeout: float, toge
 
     :param together: all stay until the last is done.
     """
-    one, guests = timeout + AROUND_BOOT_S, Counter(turns)
-    rounds = {turn: math.ceil(number / parallel) for turn, number in guests.items()}
-    return {turn: one * sum(rounds[later] for later in rounds if later >= turn) if together else one for turn in rounds}
+    round_s = timeout + AROUND_BOOT_S
+    rounds = {turn: math.ceil(number / parallel) for turn, number in Counter(turns).items()}
+    if not together:
+        return dict.fromkeys(rounds, round_s)
+    return {turn: round_s * sum(rounds[later] for later in rounds if later >= turn) for turn in rounds}
 
 
 def drill_guest_marker(vmid: int) -> str:
@@ -131,7 +136,9 @@ def plan_drill_guest(
     config = parse_guest_config(guest.vmid, guest.type, guest.node, row)
     pools = {item.id: item.where for item in storages if item.type == ZFS}
     disks, clones, sizes = {}, {}, {}
-    left_out = [item.key for item in config.devices if item.bound] + ["lxc"] * bool(row.get("lxc"))
+    left_out = [item.key for item in config.devices if item.bound]
+    if row.get("lxc"):
+        left_out.append("lxc")
     for disk in (disk for disk in config.disks if disk.attached and not disk.empty):
         if not disk.replicable or disk.storage not in pools:
             left_out.append(disk.key)
@@ -175,11 +182,19 @@ def _boot_devices(guest: Guest, row: Mapping[str, Any], config: GuestConfig) -> 
     if guest.type == "lxc":
         return ["rootfs"]
     order = parse_properties(str(row.get("boot") or "")).get("order", "").split(";")
-    return [*filter(None, order)] or [str(row.get("bootdisk") or next((disk.key for disk in config.disks), ""))]
+    if devices := [key for key in order if key]:
+        return devices
+    first_disk = next((disk.key for disk in config.disks), "")
+    return [str(row.get("bootdisk") or first_disk)]
 
 
 def _isolated_nic(nic: Nic, value: str, bridge: str | None) -> str:
     """Return a network device without its MAC address, on the test bridge or with its link down."""
-    gone = {"hwaddr", "macaddr", "bridge", "link_down", *(("tag", "trunks", "mtu") if bridge else ())}
-    kept = [part for part in value.replace(f"={nic.mac}", "", 1).split(",") if part.partition("=")[0] not in gone]
-    return ",".join([*kept, f"bridge={bridge or nic.bridge}", *([] if bridge else ["link_down=1"])])
+    dropped = {"hwaddr", "macaddr", "bridge", "link_down"}
+    if bridge:
+        dropped |= {"tag", "trunks", "mtu"}
+    parts = value.replace(f"={nic.mac}", "", 1).split(",")
+    kept = [part for part in parts if part.partition("=")[0] not in dropped]
+    if bridge:
+        return ",".join([*kept, f"bridge={bridge}"])
+    return ",".join([*kept, f"bridge={nic.bridge}", "link_down=1"])

@@ -122,7 +122,10 @@ class Outlook:
         It only blocks if there is a requirement.
         """
         self.ok = False
-        (self.warnings if self.rpo is None else self.blocks).append(text)
+        if self.rpo is None:
+            self.warnings.append(text)
+        else:
+            self.blocks.append(text)
 
 
 @dataclass(frozen=True, slots=True)
@@ -249,7 +252,9 @@ class Outlooks:
         if not local:
             return "shared", []
         copied = replicated_disks(self.state, config.vmid)
-        return ("copied", [disk for disk in local if disk not in copied]) if found else ("local", [])
+        if not found:
+            return "local", []
+        return "copied", [disk for disk in local if disk not in copied]
 
     def _is_local(self, disk: Disk) -> bool:
         """Return whether a disk, device or bind mount is only on the guest's own node."""
@@ -322,11 +327,11 @@ class Outlooks:
             if job.disabled:
                 item.warnings.append(f"job {job.id} to {copy.node} is disabled: its copy only gets older")
         if item.ha.managed and not item.ha.ok:
-            words = "on any node" if item.ha.nodes is None else f"on {', '.join(item.ha.nodes)}"
-            (item.blocks if self.demands.ha else item.warnings).append(
-                f"the HA manager may start it {words}, even on nodes without a copy"
-            )
+            where = "on any node" if item.ha.nodes is None else f"on {', '.join(item.ha.nodes)}"
+            messages = item.blocks if self.demands.ha else item.warnings
+            messages.append(f"the HA manager may start it {where}, even on nodes without a copy")
         if item.backup is None:
             planned = "though a backup job covers it" if item.planned else "and no backup job covers it"
-            (item.blocks if self.demands.backup else item.warnings).append(f"no backup of it was found, {planned}")
+            messages = item.blocks if self.demands.backup else item.warnings
+            messages.append(f"no backup of it was found, {planned}")
         item.ok = item.ok and not item.blocks

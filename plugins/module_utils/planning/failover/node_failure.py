@@ -178,21 +178,21 @@ class NodeFailures:
         while items:
             again = []
             for item in items:
-                guest, before = item.guest, tried.setdefault(item.guest.vmid, [])
-                node = self._node_chosen_by_ha(guest, cluster, before)
+                guest, earlier_nodes = item.guest, tried.setdefault(item.guest.vmid, [])
+                node = self._node_chosen_by_ha(guest, cluster, earlier_nodes)
                 if node is None:
                     why = "no HA rule allows another node that is online"
                     stuck = Restart(guest, True, RestartFate.CANNOT_START, why=why, remedy=CHANGE_RULE)
                     found.setdefault(guest.vmid, stuck)
                     continue
-                if before:
-                    cluster.take_away(guest, before[-1])
+                if earlier_nodes:
+                    cluster.take_away(guest, earlier_nodes[-1])
                 found[guest.vmid] = self._judge_start_on(item, node, cluster, by_ha=True)
                 cluster.put(guest, node)
-                before.append(node)
+                earlier_nodes.append(node)
                 resource = self._state.ha_resource(guest.sid)
                 failed = found[guest.vmid].fate is RestartFate.CANNOT_START
-                if failed and resource and len(before) <= resource.max_relocate and self._has_data(item, node):
+                if failed and resource and len(earlier_nodes) <= resource.max_relocate and self._has_data(item, node):
                     again.append(item)
             items = again
         return list(found.values())
@@ -212,8 +212,8 @@ class NodeFailures:
         """Return the node that the HA manager chooses: by rules about nodes, then about guests, then by load."""
         affinity, vmid = self._affinity, guest.vmid
         allowed = allowed_nodes(self._state.rules_of(guest.sid), cluster.online)
-        first = max((affinity.priority(vmid, node) for node in allowed), default=0)
-        nodes = {node for node in allowed if affinity.priority(vmid, node) == first} - set(tried)
+        top_priority = max((affinity.priority(vmid, node) for node in allowed), default=0)
+        nodes = {node for node in allowed if affinity.priority(vmid, node) == top_priority} - set(tried)
         nodes = {node for node in nodes if affinity.conflicting_guest(vmid, cluster.where, node) is None}
         partners = Counter(
             node for other in affinity.unit(vmid) for node in cluster.where.get(other, ()) if node in nodes
@@ -241,7 +241,9 @@ class NodeFailures:
             nodes = [node for node in nodes if self._has_data(item, node)] or nodes[:1]
         fate = RestartFate.UNKNOWN if item.data == "unknown" else RestartFate.CANNOT_START
         best = Restart(item.guest, False, fate, why=item.nowhere or "no node that could start it is online")
-        for node in nodes if item.nowhere is None else ():
+        if item.nowhere is not None:
+            return best
+        for node in nodes:
             if best.fate is RestartFate.NO_ROOM and not cluster.ledger.fits(node, need):
                 # Judging the start on each of many full nodes would take long, and change nothing.
                 continue
@@ -279,8 +281,8 @@ class NodeFailures:
 
         Only a guest whose data is missing on the node is helped by a copy.
         """
-        there = item.data == "shared" or (not item.lost and self._has_data(item, node))
-        remedy = PROVIDE if there else COPY_DATA
+        has_data = item.data == "shared" or (not item.lost and self._has_data(item, node))
+        remedy = PROVIDE if has_data else COPY_DATA
         return f"{remedy}, or {LIMIT_HA}" if by_ha and item.nowhere is None and not item.lost else remedy
 
     def _start_problem(self, item: Outlook, node: str) -> tuple[str, bool, int | None]:
@@ -296,6 +298,6 @@ class NodeFailures:
         if copy is None:
             return f"{node} has no copy of its disks", True, None
         now, last = self._state.collected_at, copy.last_sync
-        # The copy can be newer than the snapshot, but what was written since is lost all the same.
+        # The copy can be newer than the snapshot, but what was written since is still lost.
         loss = max(1, now - last) if now and last else None
         return copy.problem or "", last == 0 or bool(copy.start.missing or copy.start.hindrances), loss

@@ -109,8 +109,8 @@ def offsite_copies(
     newest: dict[tuple[str, str], str] = {}
     for host, vmid, row in _guest_snapshots(facts):
         newest[host, row["dataset"]] = row["name"]
-        source = match_copy_to_guest(state.config(vmid), int(row["creation"] or 0), (deleted_at or {}).get(vmid, 0))
-        if source is Sameness.SAME and (match := SNAPSHOT.match(row["name"])):
+        sameness = match_copy_to_guest(state.config(vmid), int(row["creation"] or 0), (deleted_at or {}).get(vmid, 0))
+        if sameness is Sameness.SAME and (match := SNAPSHOT.match(row["name"])):
             created[vmid, host, match[1]][row["dataset"]][match[2]] = int(row["creation"] or 0)
     for (vmid, host, name), volumes in sorted(created.items()):
         guest, config = state.guest(vmid), state.config(vmid)
@@ -121,15 +121,17 @@ def offsite_copies(
         for dataset, by_time in sorted(_group_by_run(volumes, disks).items()):
             last = by_time[max(by_time)]
             # A disk that was added later does not make the earlier copies worthless.
-            copied = [
-                disk for disk in disks if any(disk.key in locate_copies(disks, held) for held in by_time.values())
-            ]
+            located = {key for held in by_time.values() for key in locate_copies(disks, held)}
+            copied = [disk for disk in disks if disk.key in located]
             complete = [held for held in by_time.values() if len(locate_copies(disks, held)) == len(copied or disks)]
             if not disks:
                 # Its node does not answer. An interrupted copy has fewer disks than the one before.
                 needed = {volume for time in sorted(by_time)[-2:] for volume in by_time[time]}
                 complete = [held for held in complete if needed <= held.keys()]
-            tops = {f"{dataset}/{volume}": newest[host, f"{dataset}/{volume}"] for volume in last}
+            newest_snapshots = {f"{dataset}/{volume}": newest[host, f"{dataset}/{volume}"] for volume in last}
+            foreign = [
+                f"{volume}@{snapshot}" for volume, snapshot in newest_snapshots.items() if not SNAPSHOT.match(snapshot)
+            ]
             yield OffsiteCopy(
                 guest=guest,
                 host=host,
@@ -139,7 +141,7 @@ def offsite_copies(
                 last=max((max(held.values()) for held in complete), default=0),
                 missing=tuple(disk.key for disk in disks if disk.key not in locate_copies(disks, last)),
                 uncopied=tuple(disk.key for disk in disks if disk not in copied),
-                foreign=next((f"{volume}@{top}" for volume, top in tops.items() if not SNAPSHOT.match(top)), None),
+                foreign=foreign[0] if foreign else None,
                 errors=pool_errors(facts[host]).get(dataset.partition("/")[0]),
                 job_node=nodes[0] if nodes and guest.node not in nodes else "",
             )

@@ -25,7 +25,8 @@ def check_schedule(schedule: str) -> None:
     fields = schedule.lower().split()
     if len(fields) != len(_FIELDS):
         raise ValueError("cron needs five fields")
-    days, months = [_parse_field(text, *field) for text, field in zip(fields, _FIELDS, strict=True)][2:4]
+    values = [_parse_field(text, *field) for text, field in zip(fields, _FIELDS, strict=True)]
+    days, months = values[2], values[3]
     if fields[4].startswith("*") and all(min(days) > monthrange(_LEAP_YEAR, month)[1] for month in months):
         raise ValueError("that date does not exist")
 
@@ -35,7 +36,12 @@ def _parse_field(text: str, title: str, allowed: range, names: list[str]) -> set
 
     def number(word: str) -> int:
         """Parse a number or a name such as ``mon``, and check its range."""
-        value = int(word) if word.isdigit() else allowed[names.index(word)] if word in names else -1
+        if word.isdigit():
+            value = int(word)
+        elif word in names:
+            value = allowed[names.index(word)]
+        else:
+            value = -1
         if value not in allowed:
             by_name = f" or {names[0]} to {names[-1]}" if names else ""
             raise ValueError(f"the {title} must be {allowed[0]} to {allowed[-1]}{by_name}")

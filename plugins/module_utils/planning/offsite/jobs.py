@@ -26,11 +26,14 @@ class OffsiteJob:
 
     def options(self, vmid: int) -> list[str]:
         """Return the arguments of ``pve-zsync`` for a guest's job."""
-        words = ["--source", str(vmid), "--dest", self.destination, "--name", self.name]
-        words += ["--maxsnap", str(self.keep), "--dest-maxsnap", str(self.keep_offsite)]
-        words += ["--limit", str(self.limit)] if self.limit else []
-        words += ["--method", "ssh", "--source-user", "root", "--dest-user", "root"]
-        return words + (["--prepend-storage-id"] if self.by_storage else [])
+        arguments = ["--source", str(vmid), "--dest", self.destination, "--name", self.name]
+        arguments += ["--maxsnap", str(self.keep), "--dest-maxsnap", str(self.keep_offsite)]
+        if self.limit:
+            arguments += ["--limit", str(self.limit)]
+        arguments += ["--method", "ssh", "--source-user", "root", "--dest-user", "root"]
+        if self.by_storage:
+            arguments.append("--prepend-storage-id")
+        return arguments
 
     def line(self, vmid: int) -> str:
         """Return a guest's line in the cron file, as pve-zsync writes it."""
@@ -148,12 +151,12 @@ def plan_layout(
     """
     skipped = tuple(disk.key for disk in disks if holds_data(disk) and disk.backup and not is_sent(disk))
     disks = list(filter(is_sent, disks))
-    others = [disk for disk in disks if disk.storage not in pools]
-    if len(others) == len(disks):
+    not_on_zfs = [disk for disk in disks if disk.storage not in pools]
+    if len(not_on_zfs) == len(disks):
         cause = "none of its disks is on a ZFS storage, or they are linked clones or have backup=0"
         return CopyLayout(obstacle=CopyObstacle("unsupported", cause))
-    if others:
-        cause = f"{others[0].key} is not on a ZFS storage ({others[0].volid}). Set backup=0 to leave it out"
+    if not_on_zfs:
+        cause = f"{not_on_zfs[0].key} is not on a ZFS storage ({not_on_zfs[0].volid}). Set backup=0 to leave it out"
         return CopyLayout(obstacle=CopyObstacle("unsupported", cause))
     copies = [
         name for name, snapshots in there.items() if job_snapshot_times(snapshots, job.name) and name.count("/") <= 1
@@ -164,19 +167,22 @@ def plan_layout(
     renames, obstacles, uncopied = [], [], []
     for disk in disks:
         volume = leaf_name(disk.volid)
-        own = here.get(sources[disk.key], {})
+        node_snapshots = here.get(sources[disk.key], {})
         target = f"{disk.storage}/{volume}" if by_storage else volume
         if target not in there:
             related = [
-                name for name in copies if leaf_name(name) == volume and {*own.values()} & {*there[name].values()}
+                name
+                for name in copies
+                if leaf_name(name) == volume and {*node_snapshots.values()} & {*there[name].values()}
             ]
-            renames += [(name, target) for name in related[:1]]
-            if not related:
+            if related:
+                renames.append((related[0], target))
+            else:
                 uncopied.append(disk.key)
-        # A dataset has no snapshot until its first stream has arrived.
-        elif not (running and job_snapshot_times(own, job.name)) and (
-            found := _copy_conflict(job, disk, own, target, there[target])
-        ):
+        elif running and job_snapshot_times(node_snapshots, job.name):
+            # A dataset has no snapshot until its first stream has arrived.
+            continue
+        elif found := _copy_conflict(job, disk, node_snapshots, target, there[target]):
             obstacles.append(found)
     worst = max(obstacles, key=lambda item: item.harmful, default=None)
     return CopyLayout(

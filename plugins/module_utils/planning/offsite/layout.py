@@ -37,10 +37,8 @@ def dataset_owner(dataset: str) -> int | None:
 
 def datasets_by_owner(datasets: Datasets) -> dict[int | None, Datasets]:
     """Group datasets by the VMID that they are named after."""
-    return {
-        vmid: dict(own)
-        for vmid, own in group_by_key((dataset_owner(item[0]), item) for item in datasets.items()).items()
-    }
+    by_owner = group_by_key((dataset_owner(name), (name, snapshots)) for name, snapshots in datasets.items())
+    return {vmid: dict(items) for vmid, items in by_owner.items()}
 
 
 def job_snapshot_times(snapshots: Iterable[str], job: str) -> list[str]:
@@ -62,7 +60,8 @@ def volume_lines(guest_type: str, config: str) -> dict[str, str]:
 
 def disks_of(guest_type: str, volumes: Mapping[str, str]) -> list[Disk]:
     """Parse the lines from :func:`volume_lines` into disks."""
-    return [(parse_vm_disk if guest_type == "qemu" else parse_ct_disk)(key, value) for key, value in volumes.items()]
+    parse = parse_vm_disk if guest_type == "qemu" else parse_ct_disk
+    return [parse(key, value) for key, value in volumes.items()]
 
 
 def holds_data(disk: Disk) -> bool:

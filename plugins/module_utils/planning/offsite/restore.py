@@ -58,7 +58,9 @@ class SavedCopy:
         if not self.volumes:
             return "its configuration was not saved"
         missing = [disk.key for disk in self.disks if is_sent(disk) and disk.key not in self.sources]
-        return f"it lacks {join_with_and(missing)}" if missing else None if self.sources else "it has no disk"
+        if missing:
+            return f"it lacks {join_with_and(missing)}"
+        return None if self.sources else "it has no disk"
 
 
 def normalize_copy_time(typed: str | None) -> str:
@@ -157,7 +159,8 @@ def quota_for(size: int, used: int) -> int:
     """
     if not size or used <= size:
         return size
-    return -(-round(used * ROOM) // MIB) * MIB
+    whole_mib = (round(used * ROOM) + MIB - 1) // MIB
+    return whole_mib * MIB
 
 
 def space_of(copy: SavedCopy, disks: Iterable[RestoredDisk], server: ZfsPlace, target: ZfsPlace) -> SpaceNeed:

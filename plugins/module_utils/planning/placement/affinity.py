@@ -58,10 +58,10 @@ class Affinity:
                 for vmid in vmids:
                     apart.setdefault(vmid, set()).update(vmids - {vmid})
         if options is not None and STRICT.id not in options.accept:
-            for own in options.placement.rules:
-                if own.strict and own.keep == APART:
-                    for vmid in own.guests:
-                        apart.setdefault(vmid, set()).update(own.guests - {vmid})
+            for placement_rule in options.placement.rules:
+                if placement_rule.strict and placement_rule.keep == APART:
+                    for vmid in placement_rule.guests:
+                        apart.setdefault(vmid, set()).update(placement_rule.guests - {vmid})
         return cls(
             {vmid: tuple(sorted(group)) for vmid, group in together.items() if len(group) > 1},
             {vmid: frozenset(others) for vmid, others in apart.items() if others},
@@ -73,7 +73,7 @@ class Affinity:
         """Return all guests that move together with this one."""
         return self.together.get(vmid, (vmid,))
 
-    def lasting(self, vmid: int, nodes: Iterable[str]) -> frozenset[str]:
+    def stable_nodes(self, vmid: int, nodes: Iterable[str]) -> frozenset[str]:
         """Return those of ``nodes`` on which the HA manager would leave the guest.
 
         With failback it brings the guest to the nodes of the highest priority that there are.

@@ -58,15 +58,16 @@ def unavoidable_extra_moves(
     if not worked:
         return 0
     restarted = frozenset(worked)
-    lonely: dict[str, int] = dict.fromkeys(worked, 0)
+    without_safe_target: dict[str, int] = dict.fromkeys(worked, 0)
     pairs: dict[frozenset[str], dict[str, int]] = {}
     for (node, nodes), count in choices.items():
         if node not in restarted or nodes & safe:
             continue
-        lonely[node] += count
+        without_safe_target[node] += count
         inside = nodes & restarted
         if len(inside) == 1:
             pair = frozenset((node, *inside))
-            pairs.setdefault(pair, {})[node] = pairs.get(pair, {}).get(node, 0) + count
+            counts = pairs.setdefault(pair, {})
+            counts[node] = counts.get(node, 0) + count
     by_pairs = sum(min(pair.get(node, 0) for node in nodes) for nodes, pair in pairs.items())
-    return max(min(lonely.values()), by_pairs)
+    return max(min(without_safe_target.values()), by_pairs)

@@ -34,7 +34,9 @@ class ResourceNeed:
 
     @classmethod
     def total(cls, needs: Iterable[ResourceNeed]) -> ResourceNeed:
-        memory, disks, devices = 0, Counter[str](), Counter[str]()
+        memory = 0
+        disks = Counter[str]()
+        devices = Counter[str]()
         for need in needs:
             memory += need.memory
             disks.update(need.disks)
@@ -149,5 +151,9 @@ def _assignable_memory(node: Node, load: Load, headroom: float) -> int:
 
     :param load: of the running guests; if their use is unknown, it is inferred from the node's.
     """
-    beyond = max(0, node.mem - (load.used or min(node.mem, load.memory)))
-    return max(1, min(int(node.maxmem * (1 - headroom / 100)), node.maxmem - beyond)) if node.maxmem else 0
+    if not node.maxmem:
+        return 0
+    used_by_guests = load.used or min(node.mem, load.memory)
+    used_by_node = max(0, node.mem - used_by_guests)
+    without_headroom = int(node.maxmem * (1 - headroom / 100))
+    return max(1, min(without_headroom, node.maxmem - used_by_node))

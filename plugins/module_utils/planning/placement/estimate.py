@@ -102,7 +102,7 @@ class Rates:
         )
 
     def beside(self, mode: Mode, replica: bool) -> float:
-        """Return the seconds that a move takes before it copies. After it takes as many. Without HA."""
+        """Return the seconds that a move takes before it copies, and again afterwards, without HA."""
         usual = self.fixed_s[mode] / 2 if mode in self.fixed_s else _BESIDE[mode]
         return usual + (_REPLICA if replica else 0.0)
 
@@ -149,10 +149,8 @@ def _transfers(facts: MoveFacts, rate: float) -> Iterator[tuple[int, float]]:
     for volume in facts.volumes:
         if volume.full_copy:
             ends = () if volume.replicated else (volume.storage, facts.state.storage(volume.to))
-            yield (
-                volume.full_copy,
-                min([rate, *(_migration_rate_limit(storage.bwlimit) for storage in ends if storage is not None)]),
-            )
+            limits = [_migration_rate_limit(storage.bwlimit) for storage in ends if storage is not None]
+            yield volume.full_copy, min([rate, *limits])
     if facts.live:
         if facts.config is not None and facts.config.migrate_speed > 0:
             rate = min(rate, facts.config.migrate_speed * MIB)
@@ -165,16 +163,16 @@ def estimate_move(facts: MoveFacts, rates: Rates) -> Estimate:
     # The HA manager ignores the option bwlimit.
     rate = min(rates.rate, facts.bwlimit * 1024) if facts.bwlimit and not facts.managed else rates.rate
     parts = list(_transfers(facts, rate))
-    sent = sum(size for size, _own in parts)
-    if any(size and own < rate for size, own in parts):
-        rate = sent / sum(size / own for size, own in parts)
-    around = 2 * rates.beside(facts.mode, any(volume.replica for volume in facts.volumes))
-    seconds = sent / rate + around + (HA_OVERHEAD if facts.managed else 0.0)
+    sent = sum(size for size, _part_rate in parts)
+    if any(size and part_rate < rate for size, part_rate in parts):
+        rate = sent / sum(size / part_rate for size, part_rate in parts)
+    overhead = 2 * rates.beside(facts.mode, any(volume.replica for volume in facts.volumes))
+    seconds = sent / rate + overhead + (HA_OVERHEAD if facts.managed else 0.0)
     downtime: float | None = None
     if facts.mode is Mode.ONLINE:
         downtime = rates.downtime_ms
     elif facts.mode is Mode.RESTART:
-        downtime = 1000 * (disks / rate + around)
+        downtime = 1000 * (disks / rate + overhead)
     return Estimate(
         bytes=sent, seconds=seconds, downtime_ms=downtime, full_copy=disks > 0, rate=rate, observed=rates.observed
     )

@@ -92,7 +92,7 @@ class TargetRefusals:
             node, "ha-node-affinity", f"an HA rule keeps it off {node}", "change the rule, or choose other targets"
         )
 
-    def older(self, node: str) -> None:
+    def note_older_release(self, node: str) -> None:
         """Record that the node runs an older release than the guest's node."""
         self.reasons[node] = (_older_release(node, self.unit[0].node),)
 
@@ -105,7 +105,7 @@ class TargetRefusals:
             "move that guest first, or change the rule",
         )
 
-    def elsewhere(self, node: str, guest: Guest) -> None:
+    def note_unavailable_partner(self, node: str, guest: Guest) -> None:
         """Record that a guest that has to move along is on an unavailable node."""
         self._set_reason(
             node,
@@ -129,27 +129,23 @@ class TargetRefusals:
         for storage, size in sorted(disks.items()):
             free = ledger.free.get((storage, node), size)
             if free < size:
-                self._set_reason(
-                    node,
-                    NO_STORAGE,
-                    f"{storage} has {format_size(max(0, free))} available on {node}, and {format_size(size)} are"
-                    " needed",
-                    "free space there, or replicate the guest to a node first",
-                )
+                available = format_size(max(0, free))
+                message = f"{storage} has {available} available on {node}, and {format_size(size)} are needed"
+                self._set_reason(node, NO_STORAGE, message, "free space there, or replicate the guest to a node first")
 
     def blocked(self, node: str, findings: Sequence[Finding]) -> None:
         """Record the findings as the reasons against the node."""
         self.reasons[node] = tuple(findings)
 
-    def choice(self, nodes: Iterable[Node], why: str) -> None:
+    def note_ha_chooses_target(self, nodes: Iterable[Node], why: str) -> None:
         """Note that the HA manager would choose among these nodes itself."""
         for node in nodes:
             self._set_reason(
                 node.name,
                 _CHOICE,
                 f"an HA rule prefers {self.unit[0].node}, so the HA manager chooses where the guest goes, and {why}",
-                "disable failback for the resource during maintenance, or list only nodes with replicas in a strict"
-                " rule",
+                "disable failback for the resource during maintenance,"
+                " or list only nodes with replicas in a strict rule",
             )
 
     def _set_reason(self, node: str, finding: str, message: str, remedy: str) -> None:
@@ -171,4 +167,8 @@ def _older_release(node: str, source: str) -> Finding:
 def _reason_order(finding: str) -> int:
     """Return the sort position of a finding's ID: lack of room first, releases and node affinity last."""
     order = (NO_MEMORY, NO_STORAGE, "ha-partner")
-    return order.index(finding) if finding in order else len(order) + (finding in (OLDER_RELEASE, "ha-node-affinity"))
+    if finding in order:
+        return order.index(finding)
+    if finding in (OLDER_RELEASE, "ha-node-affinity"):
+        return len(order) + 1
+    return len(order)

@@ -80,15 +80,15 @@ class MoveBuilder:
         :param mode: None for the one that keeps the guest as it is.
         """
         state = self.state
-        before = self.foreseen.get(guest.vmid)
-        if before is None:
-            before = self.foreseen[guest.vmid] = predict_precondition(state, guest)
+        precondition = self.foreseen.get(guest.vmid)
+        if precondition is None:
+            precondition = self.foreseen[guest.vmid] = predict_precondition(state, guest)
         managed = state.managed(guest)
         return MoveFacts(
             guest=guest,
             target=target,
             mode=mode or default_move_mode(guest, guest.running),
-            precondition=before,
+            precondition=precondition,
             ha=state.ha if managed else None,
             replication=state.jobs_of(guest.vmid),
             with_local_disks=self.options.with_local_disks or managed,

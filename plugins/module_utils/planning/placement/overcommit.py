@@ -31,7 +31,8 @@ def offer_overcommit(
     if blocking - {MEMORY.id}:
         return
     needed = blocking | {reasons[0].id}
-    if not ledger.fits(name, ResourceNeed(0, ResourceNeed.total(map(resources_for_move, moves)).disks)):
+    disks = ResourceNeed.total(map(resources_for_move, moves)).disks
+    if not ledger.fits(name, ResourceNeed(0, disks)):
         needed.add(NO_STORAGE)
     accept = ",".join(sorted(needed | movers.options.accept))
     why.blocked(name, [reasons[0].unsure(_DOUBTS[reasons[0].id], accept)])

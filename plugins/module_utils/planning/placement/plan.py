@@ -24,7 +24,7 @@ from ...model.software import Software
 from ...model.state import ClusterState
 
 VERSION = 3
-"""Of the shape. It grows when a reader of the old shape would misunderstand the new one.
+"""The version of the format. It grows when a reader of the old format would misunderstand the new one.
 
 Versions 1 and 2 lack only fields that have defaults; see also ``compat/plans.py``.
 """

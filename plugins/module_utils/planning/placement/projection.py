@@ -31,20 +31,20 @@ def after_moves(state: ClusterState, moves: Mapping[int, str], storage_map: Mapp
     if not moves:
         return state
     mapping = storage_map or {}
+    guests = (replace(guest, node=moves[guest.vmid]) if guest.vmid in moves else guest for guest in state.guests)
+    configs = (
+        _config_after_move(state, config, moves[config.vmid], mapping) if config.vmid in moves else config
+        for config in state.guest_configs
+    )
+    running = (replace(item, node=moves[item.vmid]) if item.vmid in moves else item for item in state.running)
+    jobs = (job.moved(moves[job.guest]) if job.guest in moves else job for job in state.replication_jobs)
     after = _copy_with_changes(
         state,
         nodes=_nodes_after_moves(state, moves),
-        guests=tuple(
-            replace(guest, node=moves[guest.vmid]) if guest.vmid in moves else guest for guest in state.guests
-        ),
-        guest_configs=tuple(
-            _config_after_move(state, item, moves[item.vmid], mapping) if item.vmid in moves else item
-            for item in state.guest_configs
-        ),
-        running=tuple(replace(item, node=moves[item.vmid]) if item.vmid in moves else item for item in state.running),
-        replication_jobs=tuple(
-            item.moved(moves[item.guest]) if item.guest in moves else item for item in state.replication_jobs
-        ),
+        guests=tuple(guests),
+        guest_configs=tuple(configs),
+        running=tuple(running),
+        replication_jobs=tuple(jobs),
         storage_status=_storage_after_moves(state, moves, mapping),
         ha=_ha_status_after_moves(state, moves),
     )
@@ -80,6 +80,7 @@ def _copy_with_changes(state: ClusterState, **changes: Any) -> ClusterState:
 
 
 def _loads(state: ClusterState, moves: Mapping[int, str]) -> dict[str, Load]:
+    """Return the load of each node after the moves."""
     loads = dict(state.loads)
     for guest in filter(None, map(state.guest, moves)):
         load, target = state.load_of(guest.vmid), moves[guest.vmid]

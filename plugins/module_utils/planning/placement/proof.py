@@ -50,7 +50,7 @@ class _Replay:
     touched: dict[Place, tuple[int, float]] = field(default_factory=dict)
     """The most that is taken in the present step, and when."""
 
-    def say(self, sentence: str) -> None:
+    def add_violation(self, sentence: str) -> None:
         """Record a violation, unless it is recorded already."""
         if sentence not in self.broken:
             self.broken.append(sentence)
@@ -81,9 +81,9 @@ def verify_plan(
     for group in rounds_of(steps):
         replay.touched = {}
         before = dict(replay.used)
-        own = [move for step in group for move in by_step.get(step.number, ())]
+        round_moves = [move for step in group for move in by_step.get(step.number, ())]
         # What a failback brings back moves after the node was worked on.
-        _replay_moves(replay, [move for move in own if move.how is not How.FAILBACK])
+        _replay_moves(replay, [move for move in round_moves if move.how is not How.FAILBACK])
         if len(group) > 1:
             _check_nodes_away_together(replay, [step.node for step in group], api_nodes)
         for step in group:
@@ -91,7 +91,7 @@ def verify_plan(
                 _check_node_is_empty(replay, step, stopped.get(step.number, ()))
             if step.kind in (StepKind.UPGRADE, StepKind.INSTALL) and not step.skipped and step.node in upgraded:
                 replay.known[step.node] = upgraded[step.node]
-        _replay_moves(replay, [move for move in own if move.how is How.FAILBACK])
+        _replay_moves(replay, [move for move in round_moves if move.how is How.FAILBACK])
         rooms += _usage_of_step(replay, group[0].number, before)
     return Proof(tuple(rooms), tuple(replay.broken))
 
@@ -127,7 +127,7 @@ def _replay_moves(replay: _Replay, moves: Sequence[Move]) -> None:
         if begins:
             for other in move.after:
                 if other not in ended and any(item.id == other for item in moves):
-                    replay.say(f"{move.label} would start before a move that it waits for has ended.")
+                    replay.add_violation(f"{move.label} would start before a move that it waits for has ended.")
             _replay_move_start(replay, move, moment)
         else:
             _replay_move_end(replay, move)
@@ -138,13 +138,13 @@ def _replay_move_start(replay: _Replay, move: Move, moment: float) -> None:
     """Check that a move may start, and take its room on the target."""
     guest = replay.state.guest(move.guest)
     if guest is None or replay.where.get(move.guest) != move.source:
-        replay.say(f"{move.label} is not on {move.source} when its move starts.")
+        replay.add_violation(f"{move.label} is not on {move.source} when its move starts.")
         return
     goes_back = replay.known.get(move.target, ()) < replay.known.get(move.source, ())
     if goes_back and OLDER_RELEASE not in replay.policy.judge.accept:
-        replay.say(f"{move.label} would go from {move.source} to an older release on {move.target}.")
+        replay.add_violation(f"{move.label} would go from {move.source} to an older release on {move.target}.")
     if guest.vmid in replay.moving:
-        replay.say(f"{move.label} would be in two moves at the same time.")
+        replay.add_violation(f"{move.label} would be in two moves at the same time.")
     replay.moving[guest.vmid] = move.target
     _check_rules(replay, guest, move)
     for place, size in _room_taken(replay, guest, move, move.target).items():
@@ -155,23 +155,25 @@ def _check_rules(replay: _Replay, guest: Guest, move: Move) -> None:
     """Record a violation if the move's target lacks a needed replica or breaks an affinity rule."""
     holders = replay.data.get(guest.vmid)
     if holders and move.mode is Mode.ONLINE and move.target not in holders:
-        replay.say(f"{move.label} would go to {move.target}, which holds no replica of it.")
+        replay.add_violation(f"{move.label} would go to {move.target}, which holds no replica of it.")
     for other in sorted(replay.affinity.apart.get(guest.vmid, ())):
         if move.target in (replay.where.get(other), replay.moving.get(other)):
-            replay.say(f"{move.label} would be on {move.target} with guest {other}, which a rule forbids.")
+            replay.add_violation(f"{move.label} would be on {move.target} with guest {other}, which a rule forbids.")
     for rule in replay.affinity.places.get(guest.vmid, ()):
         inside = move.target in rule.nodes
         if (rule.positive and rule.strict and not inside) or (not rule.positive and inside):
-            replay.say(f"{move.label} would go to {move.target} against rule {rule.id}.")
+            replay.add_violation(f"{move.label} would go to {move.target} against rule {rule.id}.")
 
 
 def _room_taken(replay: _Replay, guest: Guest, move: Move, node: str) -> Counter[Place]:
     """Return what the guest takes on the source or on the target, in full; replicas are there already."""
     found = Counter({(node, ""): guest.maxmem}) if guest.running else Counter[Place]()
     config = replay.state.config(guest.vmid)
+    if config is None:
+        return found
     replicated = move.target in replay.data.get(guest.vmid, ())
     mapping = {} if move.ha or node == move.source else replay.policy.judge.storage_map
-    for volume in volume_transfers(replay.state, config, move.target, mapping) if config is not None else ():
+    for volume in volume_transfers(replay.state, config, move.target, mapping):
         storage = volume.storage
         if not volume.copied or storage is None:
             continue
@@ -192,7 +194,9 @@ def _add_usage(replay: _Replay, place: Place, size: int, moment: float, move: Mo
     node, storage = place
     if limit and now > limit and (NO_STORAGE if storage else NO_MEMORY) not in replay.policy.judge.accept:
         what = f"storage {storage}" if storage else "memory"
-        replay.say(f"{move.label} would fill the {what} of {node}: {format_size(now)} of {format_size(limit)}.")
+        replay.add_violation(
+            f"{move.label} would fill the {what} of {node}: {format_size(now)} of {format_size(limit)}."
+        )
 
 
 def _replay_move_end(replay: _Replay, move: Move) -> None:
@@ -216,21 +220,21 @@ def _check_node_is_empty(replay: _Replay, step: Step, stopped: Collection[int]) 
     """Record a violation for each guest that would still run on the node when it restarts."""
     for guest in replay.state.guests:
         if replay.where[guest.vmid] == step.node and guest.running and guest.vmid not in stopped:
-            replay.say(f"{guest.label} would still run on {step.node} when it restarts.")
+            replay.add_violation(f"{guest.label} would still run on {step.node} when it restarts.")
 
 
 def _check_nodes_away_together(replay: _Replay, nodes: Sequence[str], api_nodes: Collection[str]) -> None:
     """Check that quorum, Ceph, an API host and a copy of each guest remain without these nodes."""
     state, without = replay.state, f"Without {join_with_and(nodes)},"
     if state.spare_votes(nodes) < 1:
-        replay.say(f"{without} no vote would be left to spare.")
+        replay.add_violation(f"{without} no vote would be left to spare.")
     if state.ceph is not None and (why := state.ceph.obstacle(nodes)):
-        replay.say(f"{without} {why}.")
+        replay.add_violation(f"{without} {why}.")
     if all(name in nodes for name in api_nodes or (state.local,)):
-        replay.say(f"{without} no API host would be left.")
+        replay.add_violation(f"{without} no API host would be left.")
     for vmid, holders in replay.data.items():
         if state.guest(vmid) and holders.issubset(nodes):
-            replay.say(f"{without} no copy of guest {vmid} would be available.")
+            replay.add_violation(f"{without} no copy of guest {vmid} would be available.")
 
 
 def _usage_of_step(replay: _Replay, step: int, before: Mapping[Place, int]) -> list[Room]:

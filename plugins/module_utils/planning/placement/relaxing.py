@@ -65,11 +65,11 @@ def with_rules_as_preferences(policy: _Policy, state: ClusterState, rules: Itera
     for rule in rules:
         vmids = frozenset(guest.vmid for guest in members(rule, state.guests))
         preferred.append(PlacementRule(rule.id, vmids, keep=APART, relaxed=True))
-    own = []
+    user_rules = []
     for written in placement.rules:
         yields = written.ha and written.keep == APART and any(item.guests <= written.guests for item in preferred)
-        own.append(replace(written, keep="") if yields else written)
-    placement = replace(placement, rules=(*own, *preferred))
+        user_rules.append(replace(written, keep="") if yields else written)
+    placement = replace(placement, rules=(*user_rules, *preferred))
     return replace(policy, judge=replace(policy.judge, placement=placement))
 
 

@@ -50,7 +50,7 @@ class Repair:
         self.where = {guest.vmid: guest.node for guest in state.guests}
         self.counts = {rule: rule.count(self.where.get) for rule in self.placement.rules}
         self.nodes = [
-            node.name for node in state.nodes if node.takes_guests and node.name in (policy.to or [node.name])
+            node.name for node in state.nodes if node.takes_guests and (not policy.to or node.name in policy.to)
         ]
         self.moves: Shift = {}
         self._tries = 0
@@ -86,8 +86,11 @@ class Repair:
         """Return the smallest set of moves after which all of the rules hold; empty if none was found."""
         self._tries = 0
         movable = {other for rule in rules for vmid in rule.guests for other in self.affinity.unit(vmid)}
-        found = (self._search(rules, {}, limit) for limit in range(1, sum(map(self._may_move, movable)) + 1))
-        return next(filter(None, found), {})
+        most_moves = sum(map(self._may_move, movable))
+        for limit in range(1, most_moves + 1):
+            if found := self._search(rules, {}, limit):
+                return found
+        return {}
 
     def _search(self, rules: Sequence[PlacementRule], done: Shift, limit: int) -> Shift:
         """Extend ``done`` depth-first to at most ``limit`` moves that satisfy the rules; empty on failure."""
@@ -177,13 +180,12 @@ class Repair:
         guests = self._guests(shift)
         memory = sum(guest.maxmem for guest in guests if guest.running)
         targets = ((guest, self.state.node(shift[guest.vmid])) for guest in guests)
-        return (
-            sum(self.movers.uses_unhealthy_pool([guest], node) for guest, node in targets if node is not None),
-            sum(guest.type == "lxc" and guest.running for guest in guests),
-            sum(node != (self.movable or {}).get(vmid) for vmid, node in shift.items()),
-            memory,
-            max(self.ledger.load(node, ResourceNeed(memory)) for node in shift.values()),
-        )
+        unhealthy = sum(self.movers.uses_unhealthy_pool([guest], node) for guest, node in targets if node is not None)
+        restarts = sum(guest.type == "lxc" and guest.running for guest in guests)
+        homes = self.movable or {}
+        away_from_home = sum(node != homes.get(vmid) for vmid, node in shift.items())
+        highest_load = max(self.ledger.load(node, ResourceNeed(memory)) for node in shift.values())
+        return unhealthy, restarts, away_from_home, memory, highest_load
 
     def _guests(self, shift: Shift) -> list[Guest]:
         return [guest for guest in map(self.state.guest, shift) if guest is not None]
@@ -201,7 +203,7 @@ class Repair:
         """Return what the guest takes on the node; None if it cannot go there, or only at a risk."""
         if (guest.vmid, name) not in self._needs:
             need, node = None, self.state.node(name)
-            lasts = name in self.affinity.lasting(guest.vmid, [*self.nodes, guest.node])
+            lasts = name in self.affinity.stable_nodes(guest.vmid, [*self.nodes, guest.node])
             if node is not None and lasts and self.levels[name] >= self.levels[guest.node]:
                 judged = self.movers.judge(self.movers.move(guest, node))
                 need = None if judged.blocking or judged.harmful else resources_for_move(judged.facts)

@@ -73,7 +73,7 @@ class Gate:
         self.gone: dict[str, list[Job]] = defaultdict(list)
         self.awaited = Counter[str]()
 
-    def may(self, unit: Sequence[Job]) -> bool:
+    def may_start(self, unit: Sequence[Job]) -> bool:
         """Return whether the target has room for the moves, and no guest that must stay apart from them."""
         target = unit[0].target
         return self.ledger.fits(target, ResourceNeed.total(job.need for job in unit)) and all(
@@ -82,7 +82,8 @@ class Gate:
 
     def began(self, unit: Sequence[Job]) -> None:
         """Take room on the target for moves that start, and note which departures they depend on."""
-        target, need = unit[0].target, ResourceNeed.total(job.need for job in unit)
+        target = unit[0].target
+        need = ResourceNeed.total(job.need for job in unit)
         self.ledger.take(target, need)
         gone = self.gone[target]
         while not self.certain.fits(target, need) and self.awaited[target] < len(gone):
@@ -134,7 +135,9 @@ class _Schedule:
         self.running: list[_Running] = []
         self.slots: dict[int, tuple[float, float]] = {}
         self.started: set[int] = set()
-        self.out, self.into, self.managed = Counter[str](), Counter[str](), Counter[str]()
+        self.out = Counter[str]()
+        self.into = Counter[str]()
+        self.managed = Counter[str]()
         self.queues: dict[tuple[str, str], deque[tuple[int, Job]]] = {}
         self.waiting = 0
 
@@ -199,7 +202,7 @@ class _Schedule:
             return job.beside in self.started
         if any(sum(budget in item.job.budgets for item in self.running) >= budget[1] for budget in job.budgets):
             return False
-        return self.gate is None or self.gate.may(self.units[job.id])
+        return self.gate is None or self.gate.may_start(self.units[job.id])
 
     def _start(self, job: Job) -> None:
         """Count the job as running from now on."""

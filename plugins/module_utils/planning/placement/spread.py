@@ -28,9 +28,11 @@ def plan_spread(state: ClusterState, guests: Sequence[Guest], policy: Policy) ->
 
     A guest for which the planner finds no place gets them in their given order, so that its own move says why.
     """
-    targets, affinity = policy.to or (), Affinity.of(state)
+    targets = policy.to or ()
+    affinity = Affinity.of(state)
     chosen = _choose_targets(state, guests, policy) if len(targets) > 1 else {}
-    movers, vmids = MoveBuilder(state, policy.judge), {guest.vmid for guest in guests}
+    movers = MoveBuilder(state, policy.judge)
+    vmids = {guest.vmid for guest in guests}
     placed = []
     for guest in guests:
         found = chosen.get(guest.vmid)

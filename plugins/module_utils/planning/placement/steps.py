@@ -39,15 +39,15 @@ class TimedMoves:
 
 def job_of(facts: MoveFacts, estimate: Estimate, rates: Rates) -> Job:
     """Return the scheduler's job for a move, with its overhead before and after copying."""
-    each = rates.beside(facts.mode, any(volume.replica for volume in facts.volumes))
+    overhead = rates.beside(facts.mode, any(volume.replica for volume in facts.volumes))
     ha = HA_OVERHEAD if facts.managed else 0.0
     return Job(
         facts.guest.vmid,
         source=facts.guest.node,
         target=facts.target.name,
         bytes=estimate.bytes,
-        lead=each + ha * _HA_LEAD,
-        tail=each + ha * (1 - _HA_LEAD),
+        lead=overhead + ha * _HA_LEAD,
+        tail=overhead + ha * (1 - _HA_LEAD),
         limit=estimate.rate,
         ha=facts.managed,
     )
@@ -89,6 +89,14 @@ def interleave(items: Sequence[PlacedGuest]) -> list[PlacedGuest]:
     return [items[number] for number in order]
 
 
+def _restart_limits(item: PlacedGuest, budgets: Sequence[DisruptionBudget]) -> tuple[tuple[str, int], ...]:
+    """Return the tags for which the move takes its guest down, each with how many such moves may run at once."""
+    if item.judged.facts.mode is not Mode.RESTART:
+        return ()
+    affected = (budget for budget in budgets if item.guest.vmid in budget.members)
+    return tuple((budget.tag, max(1, budget.limit - len(budget.down))) for budget in affected)
+
+
 def schedule_moves(
     placed: Iterable[PlacedGuest],
     rates: Rates,
@@ -112,11 +120,7 @@ def schedule_moves(
             after=tuple(other for other in item.after if other in estimates),
             beside=item.along if item.along in estimates else None,
             need=item.need,
-            budgets=tuple(
-                (budget.tag, max(1, budget.limit - len(budget.down)))
-                for budget in budgets
-                if item.guest.vmid in budget.members and item.judged.facts.mode is Mode.RESTART
-            ),
+            budgets=_restart_limits(item, budgets),
         )
         for item in ordered
     ]

@@ -114,7 +114,8 @@ class TargetSearch:
             return EXCLUDED
         if self._is_moved_away(guest):
             return "it is stopped and locked (migrate), like the kept source of a move to another cluster"
-        return f"it is {'a template' if guest.template else guest.condition.value}, so it does not have to move"
+        condition = "a template" if guest.template else guest.condition.value
+        return f"it is {condition}, so it does not have to move"
 
     def place(self, give_up: bool = False) -> None:
         """Place the guests that have to leave; what HA takes along comes by itself.
@@ -130,7 +131,7 @@ class TargetSearch:
         while self.waiting and self._urgency(self.waiting[-1])[:2] < (len(self.open_nodes), True):
             self._place_unit(self.waiting.pop())
 
-    def hindrance(self, vmid: int) -> TargetRefusals | None:
+    def why_guest_cannot_leave(self, vmid: int) -> TargetRefusals | None:
         """Return why a guest cannot leave, if it cannot. Only the guests up to its turn are placed."""
         while self.waiting and vmid not in self.held and vmid not in self.placed:
             self._place_unit(self.waiting.pop())
@@ -165,7 +166,7 @@ class TargetSearch:
         """Place a group of guests, making room or splitting it if needed, or else record why it stays."""
         hindrance = self._place_on_best_node(unit)
         if hindrance is not None and hindrance.room:
-            hindrance = self._squeeze(unit, hindrance)
+            hindrance = self._place_by_making_room(unit, hindrance)
         if hindrance is None:
             return
         parts = sorted({self.affinity.unit(guest.vmid) for guest in unit})
@@ -196,7 +197,7 @@ class TargetSearch:
             if not self.has_to_leave(guest) and guest.vmid not in self.placed
         ]
 
-    def _squeeze(self, unit: tuple[Guest, ...], hindrance: TargetRefusals) -> TargetRefusals | None:
+    def _place_by_making_room(self, unit: tuple[Guest, ...], hindrance: TargetRefusals) -> TargetRefusals | None:
         """Place the guests by moving others away or using the headroom; return ``hindrance`` on failure."""
         if self.beside:
             # Emptying fewer nodes at a time is better than either.
@@ -216,15 +217,15 @@ class TargetSearch:
             replicas = self.state.replicas_of(guest)
             if replicas:
                 choices = min(choices, len(replicas))
-            choices = min(choices, len(self.affinity.lasting(guest.vmid, self.staying)))
+            choices = min(choices, len(self.affinity.stable_nodes(guest.vmid, self.staying)))
             choices = min([choices, *(len(rule.nodes) for rule in self.placement.of(guest.vmid) if rule.nodes)])
-        bound = not any(guest.vmid in self.affinity.apart or self.placement.of(guest.vmid) for guest in unit)
-        return (choices, bound, -memory, unit[0].vmid)
+        has_no_rules = not any(guest.vmid in self.affinity.apart or self.placement.of(guest.vmid) for guest in unit)
+        return (choices, has_no_rules, -memory, unit[0].vmid)
 
     def _how_to_move(self, unit: tuple[Guest, ...]) -> How:
         """Choose maintenance mode if HA would bring the guest back from every other node."""
         everywhere = self.staying.union(self.sources)
-        returns = any(self.affinity.lasting(guest.vmid, everywhere).issubset(self.sources) for guest in unit)
+        returns = any(self.affinity.stable_nodes(guest.vmid, everywhere).issubset(self.sources) for guest in unit)
         return How.MAINTENANCE if returns else How.REQUEST
 
     def candidates(self, unit: tuple[Guest, ...], how: How, why: TargetRefusals) -> list[Node]:
@@ -233,7 +234,7 @@ class TargetSearch:
 
     def _allowed(self, unit: tuple[Guest, ...], how: How, why: TargetRefusals) -> list[Node]:
         nodes = self.staying if how is How.MAINTENANCE else self.staying.union(self.sources)
-        allowed = nodes.intersection(*(self.affinity.lasting(guest.vmid, nodes) for guest in unit))
+        allowed = nodes.intersection(*(self.affinity.stable_nodes(guest.vmid, nodes) for guest in unit))
         level = max(self.levels[guest.node] for guest in unit)
         apart = any(guest.vmid in self.affinity.apart for guest in unit)
         found = []
@@ -241,7 +242,7 @@ class TargetSearch:
             if node.name not in allowed:
                 why.rule(node.name)
             elif self.levels[node.name] < level and OLDER_RELEASE not in self.policy.judge.accept:
-                why.older(node.name)
+                why.note_older_release(node.name)
             elif apart and (other := self._conflicting_guest(unit, node.name)) is not None:
                 why.note_conflicting_guest(node.name, other)
             else:
@@ -263,13 +264,17 @@ class TargetSearch:
         ruled = [guest.vmid for guest in unit if guest.vmid in self.affinity.places]
         level = max(self.levels[guest.node] for guest in unit)
         running = [guest for guest in unit if guest.running]
-        whole = ResourceNeed(sum(guest.maxmem for guest in running))
-        part = {one.node: ResourceNeed(sum(it.maxmem for it in running if it.node != one.node)) for one in running}
+        total_need = ResourceNeed(sum(guest.maxmem for guest in running))
+        # Guests that are on a node already need no more memory there.
+        need_by_node = {
+            guest.node: ResourceNeed(sum(other.maxmem for other in running if other.node != guest.node))
+            for guest in running
+        }
 
         def key(node: Node) -> Rank:
             name = node.name
             priority = max(self.affinity.priority(vmid, name) for vmid in ruled) if ruled else 0
-            need = part.get(name, whole)
+            need = need_by_node.get(name, total_need)
             if name in self.reserved:
                 need = ResourceNeed(need.memory + self.reserved[name])
             load = self.ledger.load(name, need)
@@ -372,14 +377,16 @@ class TargetSearch:
 
         It knows nothing of replicas and releases (§7.9, §8).
         """
-        free = self.staying.intersection(*(self.affinity.lasting(guest.vmid, self.staying) for guest in unit))
-        if any(self.levels[name] < self.levels[source] for name in free for source in self.sources):
-            why.choice(nodes, "it might choose a node with an older release")
+        ha_choices = self.staying.intersection(
+            *(self.affinity.stable_nodes(guest.vmid, self.staying) for guest in unit)
+        )
+        if any(self.levels[name] < self.levels[source] for name in ha_choices for source in self.sources):
+            why.note_ha_chooses_target(nodes, "it might choose a node with an older release")
             return False
         for guest in unit:
             replicas = self.state.replicas_of(guest)
-            if replicas and not free <= replicas:
-                why.choice(nodes, "it might choose a node without a replica")
+            if replicas and not ha_choices <= replicas:
+                why.note_ha_chooses_target(nodes, "it might choose a node without a replica")
                 return False
         return True
 
@@ -394,7 +401,7 @@ class TargetSearch:
         moving = [guest for guest in unit if guest.node != node.name]
         for guest in moving:
             if guest.node not in self.staying and guest.node not in self.sources:
-                why.elsewhere(node.name, guest)
+                why.note_unavailable_partner(node.name, guest)
                 return None
         memory = sum(guest.maxmem for guest in moving if guest.running)
         if not self.ledger.fits(node.name, ResourceNeed(memory)):
@@ -409,9 +416,11 @@ class TargetSearch:
                 why.storage(node.name, disks, self.ledger)
                 return None
             judged = self.movers.judge(facts)
-            # A rule that prefers the source does not count once the source is in maintenance mode.
-            off = "node-affinity" if how is How.MAINTENANCE else None
-            if blocking := [item for item in judged.blocking if not off or item.evidence.get("cause") != off]:
+            blocking = list(judged.blocking)
+            if how is How.MAINTENANCE:
+                # A rule that prefers the source does not count once the source is in maintenance mode.
+                blocking = [item for item in blocking if item.evidence.get("cause") != "node-affinity"]
+            if blocking:
                 why.blocked(node.name, blocking)
                 return None
             partners = [other for other in unit if other.vmid in self.affinity.unit(guest.vmid)]

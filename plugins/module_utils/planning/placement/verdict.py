@@ -180,7 +180,9 @@ def _explain_left_guest(goal: DrainGoal, history: DrainHistory, look: ClosingLoo
     entry = next((entry for entry in reversed(history.entries) if entry.move.guest == guest.vmid), None)
     stay = next((stay for stay in history.stays if stay.guest == guest.vmid), None)
     backup = _why_backup_may_start(look, guest)
-    why, remedy, fate = "it appeared on the node during the run", "run this again", Fate.HOLDS
+    why = "it appeared on the node during the run"
+    remedy = "run this again"
+    fate = Fate.HOLDS
     if guest.vmid in history.not_stopped:
         why, remedy = history.not_stopped[guest.vmid], "shut it down by hand"
     elif entry is not None and entry.stage == MAINTENANCE:
@@ -217,34 +219,33 @@ def _describe_failed_moves(
 ) -> str:
     """Return the failure message about guests that did not move or have died; empty if there are none."""
     causes = {entry.move.label: _result_row(entry, look)["msg"] for entry in entries if entry.stage == FAILED}
-    told = {entry.move.guest for entry in entries if entry.stage == FAILED}
-    told |= {item.guest.vmid for item in left if item.remedy == _LEAVES_LATER}
+    explained = {entry.move.guest for entry in entries if entry.stage == FAILED}
+    explained |= {item.guest.vmid for item in left if item.remedy == _LEAVES_LATER}
     for item in left:
-        if item.fate is Fate.HOLDS and item.busy and item.guest.vmid not in told and not goal.skips_pinned:
+        if item.fate is Fate.HOLDS and item.busy and item.guest.vmid not in explained and not goal.skips_pinned:
             causes[item.guest.label] = f"{item.guest.label}: {item.why}"
     if not causes:
         return ""
     dead = {entry.move.label: entry for entry in entries if entry.stage == FAILED and entry.harm}
     first, *others = sorted(causes, key=lambda label: label not in dead)
-    what = f"{', '.join(goal.nodes)} is not empty" if left else "Some guests were not moved"
+    headline = f"{', '.join(goal.nodes)} is not empty" if left else "Some guests were not moved"
     if dead and not left:
-        what = "Not all guests have survived their moves"
+        headline = "Not all guests have survived their moves"
     more = "".join(_describe_death(dead[label], look) for label in others if label in dead)
     if stayed := [label for label in others if label not in dead]:
-        more += f" {causes[stayed[0]]}" if dead else ""
-        stayed = stayed[1:] if dead else stayed
-        more += f" {format_short_list(stayed)} did not move either." if stayed else ""
+        if dead:
+            more += f" {causes[stayed.pop(0)]}"
+        if stayed:
+            more += f" {format_short_list(stayed)} did not move either."
     moved = f"{sum(entry.arrived for entry in entries)} of {format_count(len(entries), 'guest')} moved"
     if spared := [item.guest.label for item in left if item.fate is Fate.STOP and item.busy]:
         moved += f". {format_short_list(spared)} {singular_or_plural(spared, 'was', 'were')} not shut down"
-    if off := [item.guest.label for item in left if item.guest.vmid in goal.owed_start and not item.busy]:
-        moved += (
-            f". {format_short_list(off)} {singular_or_plural(off, 'stays', 'stay')} shut down until state=restored or"
-            " state=returned"
-        )
+    if still_off := [item.guest.label for item in left if item.guest.vmid in goal.owed_start and not item.busy]:
+        verb = singular_or_plural(still_off, "stays", "stay")
+        moved += f". {format_short_list(still_off)} {verb} shut down until state=restored or state=returned"
     in_backups = {item.guest.label for item in left if item.remedy == _AFTER_BACKUP}
     remedy = _AFTER_BACKUP if causes.keys() <= in_backups else "fix the cause and run this again"
-    return f"{what}: {causes[first].rstrip('.')}.{more} {moved}. {remedy.capitalize()}."
+    return f"{headline}: {causes[first].rstrip('.')}.{more} {moved}. {remedy.capitalize()}."
 
 
 def _describe_death(entry: DrainMove, look: ClosingLook) -> str:

@@ -11,7 +11,7 @@ from ...model.schedule import DAY, longest_gap
 from ..replication.freshness import MISSED_RUNS
 
 SLACK_S = 1800
-"""By so much a copy may be older than another one, or than its schedule and some missed runs explain."""
+"""Seconds by which a copy may be older than another one, or than its schedule and some missed runs explain."""
 
 
 def why_too_old(node: str, times: Mapping[str, int], schedule: str, died_at: int | None) -> str:

@@ -33,11 +33,16 @@ def references_to_node(
     for job in state.replication_jobs:
         owner = state.guest(job.guest)
         # Without its jobs, the replicas of a guest that is still to be recovered would not be found.
-        if (job.target == node != owner.node) if owner else node in (job.source, job.target):
+        if owner:
+            is_leftover = job.target == node and owner.node != node
+        else:
+            is_leftover = node in (job.source, job.target)
+        if is_leftover:
             yield f"replication job {job.id}", _command_line("pvesr delete", job.id, "--force", "1")
     for rule in state.ha_rules:
         if node in rule.nodes:
-            yield f"HA {'group' if rule.group else 'rule'} {rule.id}", _rule_command(state, rule, node)
+            rule_kind = "group" if rule.group else "rule"
+            yield f"HA {rule_kind} {rule.id}", _rule_command(state, rule, node)
     for storage in state.storages:
         if node in (storage.nodes or ()):
             yield f"storage {storage.id}", _remove_node_command(f"/storage/{storage.id}", storage.nodes or (), node)
@@ -53,7 +58,9 @@ def references_to_node(
                 yield f"{kind} mapping {row['id']}", _command_line("pvesh set" if rest else "pvesh delete", *words)
     for backup in state.backup_jobs:
         if backup.node == node:
-            what = f"backup job {backup.id}" + " (it then saves the guests of all nodes)" * backup.everything
+            what = f"backup job {backup.id}"
+            if backup.everything:
+                what += " (it then saves the guests of all nodes)"
             yield what, _command_line("pvesh set", f"/cluster/backup/{backup.id}", "--delete", "node")
     for row in acl:
         if row["path"] == f"/nodes/{node}":
@@ -66,7 +73,7 @@ def references_to_node(
 def two_node_warning(state: ClusterState, node: str) -> str:
     """Return a warning if two nodes remain that have no QDevice."""
     remaining = [item.name for item in state.nodes if item.name != node]
-    # That of a cluster which still has the node has to be set up again.
+    # The QDevice of a cluster that still has the node has to be set up again.
     has_qdevice = state.voting.qdevice is not None and state.node(node) is None
     if len(remaining) != 2 or has_qdevice:
         return ""

@@ -85,13 +85,13 @@ def with_guests_on(state: ClusterState, misplaced: Sequence[Misplaced], node: st
     """Return the cluster as it will be when these guests belong to their dead node again, and HA ignores them."""
     guests = {one.guest.vmid: one.as_if_on(node).guest for one in misplaced}
     renamed = {job for vmid in guests for job in jobs_that_forgot(state, vmid, node)}
+    resources = (replace(item, state="ignored") if item.vmid in guests else item for item in state.ha_resources)
+    jobs = (replace(job, source=node) if job.id in renamed else job for job in state.replication_jobs)
     return replace(
         state,
         guests=tuple(guests.get(guest.vmid, guest) for guest in state.guests),
-        ha_resources=tuple(replace(one, state="ignored") if one.vmid in guests else one for one in state.ha_resources),
-        replication_jobs=tuple(
-            replace(job, source=node) if job.id in renamed else job for job in state.replication_jobs
-        ),
+        ha_resources=tuple(resources),
+        replication_jobs=tuple(jobs),
     )
 
 

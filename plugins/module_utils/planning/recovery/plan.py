@@ -86,7 +86,7 @@ class Rescue:
     :ivar missing: keys of the configuration that it has to do without.
     :ivar create: cloud-init datasets.
     :ivar newer_on: other nodes that have, or may have, data that the target lacks.
-    :ivar too_old: why its copy is, if it is.
+    :ivar too_old: why its copy is too old; empty if it is not.
     :ivar against: names of the placement rules that yield.
     """
 
@@ -186,7 +186,8 @@ class RescuePlanner:
         Those that start first get memory first.
         """
         items = [self._mark_if_moved_away(item) for item in casualties]
-        configs, evidence = tuple(item.config for item in items), ReplicaEvidence(datasets=self.datasets)
+        configs = tuple(item.config for item in items)
+        evidence = ReplicaEvidence(datasets=self.datasets)
         self._judged = replace(self.state, guest_configs=configs, replica_evidence=evidence)
         starts = Starts(replace(self.state, guest_configs=tuple(self._portable(item.config) for item in items)))
         ledger = replace(Ledger.of(self.state, Thresholds()), relaxed=True)
@@ -239,17 +240,21 @@ class RescuePlanner:
     def _left_to_ha(self, rescue: Rescue) -> Rescue:
         """Return a plan that leaves a guest to HA, or a blocked one if HA cannot recover it."""
         guest, ha = rescue.guest, self.state.ha
-        why = "HA is disarmed" if ha is not None and ha.disarm_mode else ""
-        why = why or ("its HA state is error" if guest.hastate == "error" else "")
-        why = why or ("no other node has its disks" if rescue.state == "no_copy" else "")
-        if not why:
+        if ha is not None and ha.disarm_mode:
+            why = "HA is disarmed"
+        elif guest.hastate == "error":
+            why = "its HA state is error"
+        elif rescue.state == "no_copy":
+            why = "no other node has its disks"
+        else:
             return Rescue(item=rescue.item, state="ha")
         problem = f"HA cannot recover it, because {why}: run ha-manager remove {guest.sid}, and then this again"
         return Rescue(item=rescue.item, state="blocked", problem=problem)
 
     def _best_rescue(self, item: Casualty, starts: Starts, ledger: Ledger) -> Rescue:
         """Return the plan for a guest on its best target, or one that says why it cannot be recovered."""
-        guest, need = item.guest, _resources_to_start(item)
+        guest = item.guest
+        need = _resources_to_start(item)
         data = [disk for disk in item.config.disks if disk.kind not in _NO_DATA]
         if item.config.lock in _UNFINISHED:
             return Rescue(item=item, state="no_copy", problem=f"it was being {_UNFINISHED[item.config.lock]}")
@@ -300,9 +305,10 @@ class RescuePlanner:
                 return replace(offer, newer_on=tuple(name for name in others if self._has_newer(name, offer)))
         # The operator may prefer an older copy to the risks of the best one.
         older = [problem for offer, problem in zip(offers[1:], problems[1:], strict=True) if offer.too_old]
-        return replace(
-            offers[0], state="blocked", problem="; ".join([format_short_clauses([problems[0], *reasons]), *older[:1]])
-        )
+        problem = format_short_clauses([problems[0], *reasons])
+        if older:
+            problem += f"; {older[0]}"
+        return replace(offers[0], state="blocked", problem=problem)
 
     def _broken_rules(self, offer: Rescue) -> list[PlacementRule]:
         """Return the placement rules that starting the guest on this target would break.
@@ -339,18 +345,21 @@ class RescuePlanner:
 
     def _rescue_on_node(self, item: Casualty, node: str, data: Sequence[Disk], *, copied: bool) -> Rescue | None:
         """Return the plan for starting a guest on one node; None if that has no usable system disk."""
-        state, there, config = self.state, self.datasets.get(node, {}), item.config
+        state, config = self.state, item.config
+        node_datasets = self.datasets.get(node, {})
         local = [disk for disk in data if not is_shared(state, disk)]
-        held = self._copies(item, node, local) if copied and node in self.datasets else {}
-        snapshot = newest_common_snapshot(list(held.values())) if held else None
-        if held and snapshot is None:
+        copies = self._copies(item, node, local) if copied and node in self.datasets else {}
+        snapshot = newest_common_snapshot(list(copies.values())) if copies else None
+        if copies and snapshot is None:
             # The interrupted run was the first for a new disk. The older disks are complete without it.
-            oldest = min(held.values(), key=lambda dataset: min(one.time for one in dataset.snapshots if one.time))
-            held = {key: dataset for key, dataset in held.items() if newest_common_snapshot([oldest, dataset])}
-            snapshot = newest_common_snapshot(list(held.values()))
-        lacking = [disk.key for disk in local if disk.key not in held]
+            oldest = min(
+                copies.values(), key=lambda dataset: min(taken.time for taken in dataset.snapshots if taken.time)
+            )
+            copies = {key: dataset for key, dataset in copies.items() if newest_common_snapshot([oldest, dataset])}
+            snapshot = newest_common_snapshot(list(copies.values()))
+        lacking = [disk.key for disk in local if disk.key not in copies]
         system = {disk.key for disk in data if disk.kind in (DiskKind.DISK, DiskKind.DEVICE, DiskKind.ROOTFS)}
-        if (system and system <= set(lacking)) or (held and snapshot is None):
+        if (system and system <= set(lacking)) or (copies and snapshot is None):
             return None
         if config.lock == "suspending" and config.disk("vmstate") and "vmstate" not in lacking:
             lacking.append("vmstate")
@@ -367,10 +376,12 @@ class RescuePlanner:
             target=node,
             snapshot=snapshot,
             steps=tuple(
-                plan_rollback(disk, snapshot.name, there, discard=discard) for disk in held.values() if snapshot
+                plan_rollback(disk, snapshot.name, node_datasets, discard=discard)
+                for disk in copies.values()
+                if snapshot
             ),
             missing=(*lacking, *self._missing_devices(config, node), *media),
-            create=tuple(name for name in drives if name and name not in there),
+            create=tuple(name for name in drives if name and name not in node_datasets),
         )
 
     def _replica(self, item: Casualty, node: str) -> Replica:
@@ -383,7 +394,8 @@ class RescuePlanner:
 
     def _copies(self, item: Casualty, node: str, disks: Sequence[Disk]) -> dict[str, Dataset]:
         """Return the datasets of those disks that the replica on a node has, by key."""
-        replica, found = self._replica(item, node), {}
+        replica = self._replica(item, node)
+        found = {}
         for disk in disks:
             dataset = self.datasets[node].get(dataset_name(self.state, disk))
             # The verdict leaves out the saved memory of a VM, which needs a snapshot like any disk.
@@ -420,8 +432,8 @@ class RescuePlanner:
             yield f"{offer.target} lacks {format_size(lack)} for its cloud-init drive (free that space)"
         if lack := self._room(offer.target).lacking(step.need for step in offer.keep):
             yield (
-                f"{offer.target} lacks {format_size(lack)} to keep the data of an interrupted replication (to drop that"
-                f" data: discard={offer.guest.vmid})"
+                f"{offer.target} lacks {format_size(lack)} to keep the data of an interrupted replication"
+                f" (to drop that data: discard={offer.guest.vmid})"
             )
 
     def _risks(self, offer: Rescue, data: Sequence[Disk], starts: Starts, ledger: Ledger) -> Iterator[tuple[str, str]]:

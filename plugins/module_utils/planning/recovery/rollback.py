@@ -61,7 +61,8 @@ class DiskRollback:
 
         The snapshot of a thick volume makes its reservation whole again.
         """
-        return self.disk.name, self.size + self.keep * (self.disk.reservation - self.disk.unused_reservation)
+        used_reservation = self.disk.reservation - self.disk.unused_reservation if self.keep else 0
+        return self.disk.name, self.size + used_reservation
 
     def kept_as(self, now: int) -> str | None:
         """Return the name of the dataset that keeps the newer data; None if nothing is kept."""

@@ -49,7 +49,11 @@ class RemotePlanner:
         options: Options,
         reach: Callable[[str, str], Iterable[Finding]],
     ) -> None:
-        self.departures, self.source, self.target, self.options, self.reach = departures, source, target, options, reach
+        self.departures = departures
+        self.source = source
+        self.target = target
+        self.options = options
+        self.reach = reach
         self.home = replace(
             source.state,
             guest_configs=tuple(item.copy.config for item in departures),
@@ -67,7 +71,9 @@ class RemotePlanner:
 
         :param moved: guests that are in the target already, by their HA ID in the source.
         """
-        arrivals, found, plan = dict(moved), {}, []
+        arrivals = dict(moved)
+        found: dict[int, list[Finding]] = {}
+        plan = []
         for item in sorted(self.departures, key=lambda item: -item.guest.maxmem):
             node, found[item.guest.vmid] = self._place(item, candidates, arrivals)
             arrivals[item.guest.sid] = Guest(item.target_vmid, item.guest.type, node)
@@ -83,7 +89,8 @@ class RemotePlanner:
                 rules=rules,
                 backup_job=backup_job,
             )
-            transfer, vmid = rebuild.transfer(), item.guest.vmid
+            transfer = rebuild.transfer()
+            vmid = item.guest.vmid
             findings = tuple(replace(finding, guest=vmid) for finding in (*found[vmid], *rebuild.findings))
             plan.append(PlannedTransfer(item, transfer, findings))
         return plan
@@ -92,12 +99,13 @@ class RemotePlanner:
         self, item: Departure, candidates: Sequence[Node], arrivals: Mapping[str, Guest]
     ) -> tuple[str, list[Finding]]:
         """Return the best node that nothing blocks, otherwise the one with the fewest obstacles."""
-        guest, rule = item.guest, same_named_ha_rule(self.target, item.had)
+        guest = item.guest
+        rule = same_named_ha_rule(self.target, item.had)
         mode = default_move_mode(guest, guest.running)
         leaving = MoveFacts(
             guest, candidates[0], mode, precondition=predict_precondition(self.home, guest), state=self.home
         )
-        own = [
+        guest_findings = [
             *GUEST_LEAVES_CLUSTER.judge(leaving),
             *judge_guest(item, self.source, self.target),
         ]
@@ -119,17 +127,18 @@ class RemotePlanner:
         def rank(node: Node) -> tuple[float, ...]:
             """Return a key that sorts nodes by availability, HA rules, room and load, best first."""
             broken = sum((node.name == name) != together for together, name in partners)
-            broken += rule is not None and not rule_suits_node(rule, node.name, self.target)
+            if rule is not None and not rule_suits_node(rule, node.name, self.target):
+                broken += 1
             full = not self.ledger.fits(node.name, need)
             return not node.online, node.maintenance, broken, full, self.ledger.load(node.name, need)
 
         judged = {}
         for node in sorted(candidates, key=rank):
             facts = replace(move, target=node, arriving=self.arriving.get(node.name, frozenset()))
-            special = list(judge_node(item, self.source, self.target, node.name))
-            covered = {found.id for found in special}
-            usual = [found for found in GUEST_ENTERS_CLUSTER.judge(facts) if found.id not in covered]
-            judged[node.name] = [*(_block_container_mtu(found, guest) for found in usual), *special]
+            remote_findings = list(judge_node(item, self.source, self.target, node.name))
+            covered = {found.id for found in remote_findings}
+            general_findings = [found for found in GUEST_ENTERS_CLUSTER.judge(facts) if found.id not in covered]
+            judged[node.name] = [*(_block_container_mtu(found, guest) for found in general_findings), *remote_findings]
             if not self.options.blocking(judged[node.name]):
                 judged[node.name] += self.reach(guest.node, node.name)
             if not self.options.blocking(judged[node.name]):
@@ -137,7 +146,7 @@ class RemotePlanner:
         best = min(judged, key=lambda name: len(self.options.blocking(judged[name])))
         self.ledger.take(best, need)
         self.arriving[best] = self.arriving.get(best, frozenset()) | {guest.vmid}
-        return best, own + judged[best]
+        return best, guest_findings + judged[best]
 
     def _joint_node_name(self, name: str) -> str:
         """Return the name of a source node in the joint state, marked if the target has that name too."""
@@ -145,9 +154,9 @@ class RemotePlanner:
 
     def _is_encrypted(self, node: str, dataset: str, volid: str | None) -> bool | None:
         """Return whether a volume is encrypted, asking whichever cluster has the node; None if unknown."""
-        for own in self.home.nodes:
-            if self._joint_node_name(own.name) == node:
-                return self.home.encrypted(own.name, dataset, volid)
+        for source_node in self.home.nodes:
+            if self._joint_node_name(source_node.name) == node:
+                return self.home.encrypted(source_node.name, dataset, volid)
         return self.target.state.encrypted(node, dataset, volid)
 
     def _joint_state(self) -> ClusterState:
@@ -156,22 +165,17 @@ class RemotePlanner:
         Names and numbers may occur in both, so the target's guests get negative IDs. No storage is shared between them.
         """
         home, target = self.home, self.target.state
+        residents = (replace(guest, vmid=-guest.vmid) for guest in target.guests)
+        departing = (replace(item.guest, node=self._joint_node_name(item.guest.node)) for item in self.departures)
+        source_facts = (replace(item, name=self._joint_node_name(item.name)) for item in home.node_facts)
+        source_storages = (replace(item, id=_mark_as_source(item.id), shared=False) for item in home.storages)
         return replace(
             target,
-            guests=(
-                *(replace(guest, vmid=-guest.vmid) for guest in target.guests),
-                *(replace(item.guest, node=self._joint_node_name(item.guest.node)) for item in self.departures),
-            ),
+            guests=(*residents, *departing),
             guest_configs=tuple(map(_mapped_config, self.departures)),
             running=home.running,
-            node_facts=(
-                *target.node_facts,
-                *(replace(item, name=self._joint_node_name(item.name)) for item in home.node_facts),
-            ),
-            storages=(
-                *target.storages,
-                *(replace(item, id=_mark_as_source(item.id), shared=False) for item in home.storages),
-            ),
+            node_facts=(*target.node_facts, *source_facts),
+            storages=(*target.storages, *source_storages),
             replication_jobs=(),
             encrypted=self._is_encrypted,
         )

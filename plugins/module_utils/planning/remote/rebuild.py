@@ -59,13 +59,12 @@ class Rebuild:
     def transfer(self) -> Transfer:
         """Return the guest's move, with what is rebuilt in the target cluster and what is omitted."""
         departure, had, guest = self.departure, self.departure.had, self.departure.guest
-        jobs, ha = self._plan_replication_jobs(), self._plan_ha_settings()
+        jobs = self._plan_replication_jobs()
+        ha = self._plan_ha_settings()
         rules = self._plan_ha_rules(ha, jobs) if ha is not None else ()
-        pool = (
-            had.pool
-            if had.pool and self._is_permitted(f"pool {had.pool}", (f"/pool/{had.pool}", "Pool.Allocate"))
-            else None
-        )
+        pool = None
+        if had.pool and self._is_permitted(f"pool {had.pool}", (f"/pool/{had.pool}", "Pool.Allocate")):
+            pool = had.pool
         gets = Belongings(ha, rules, had.comments, jobs=jobs, pool=pool, backups=self._plan_backup_jobs(pool))
         if not had.pool and not self.source.may("/pool", "Pool.Audit"):
             self._omitted.append("pool: unknown without Pool.Audit on /pool")
@@ -111,9 +110,11 @@ class Rebuild:
             return ()
         sizes = self._local_bytes()
         if not sizes or any(item.id in sizes and item.type != ZFS for item in state.storages):
-            self._omitted.append(f"replication: its disks are {'not on ZFS' if sizes else 'on shared storage'} there")
+            where = "not on ZFS" if sizes else "on shared storage"
+            self._omitted.append(f"replication: its disks are {where} there")
             return ()
-        need, rule = ResourceNeed(0, sizes), same_named_ha_rule(self.target, had)
+        need = ResourceNeed(0, sizes)
+        rule = same_named_ha_rule(self.target, had)
         nodes = [node.name for node in state.nodes if node.online and node.name != self.node]
         nodes = [node for node in nodes if all((name, node) in self.ledger.free for name in sizes)]
         nodes = [node for node in nodes if self.ledger.fits(node, need)]
@@ -137,7 +138,9 @@ class Rebuild:
         had, state = self.departure.had, self.target.state
         if had.ha is None:
             return None
-        what = "HA" + (f" with the rules {format_short_list([rule.id for rule in had.rules])}" if had.rules else "")
+        what = "HA"
+        if had.rules:
+            what += f" with the rules {format_short_list([rule.id for rule in had.rules])}"
         # The first HA resource arms the watchdog: without a spare vote, one failure would then reset the other node.
         if not state.ha_resources and state.voting.spare([self.node]) < 0:
             self._omitted.append(f"{what}: cluster {self.target.name} has no quorum without {self.node}")
@@ -153,13 +156,20 @@ class Rebuild:
 
         A group is also set in ``ha``.
         """
-        guest, rules = self.departure.guest, []
-        same, holders = same_named_ha_rule(self.target, self.departure.had), (self.node, *(job.target for job in jobs))
+        guest = self.departure.guest
+        rules = []
+        namesake = same_named_ha_rule(self.target, self.departure.had)
+        holders = (self.node, *(job.target for job in jobs))
         for rule in self.departure.had.rules:
             why = ""
-            if same is not None and same.name == rule.name and rule_suits_node(same, self.node, self.target):
-                rules.append(replace(same, sids=()))
-                ha |= {"group": same.id} if same.group else {}
+            if (
+                namesake is not None
+                and namesake.name == rule.name
+                and rule_suits_node(namesake, self.node, self.target)
+            ):
+                rules.append(replace(namesake, sids=()))
+                if namesake.group:
+                    ha["group"] = namesake.id
             elif parse_version(self.target.state.version) < (9,):
                 why = "that release has no HA rules, and no group of this name suits it"
             elif rule.type == TOGETHER_OR_APART:
@@ -174,14 +184,12 @@ class Rebuild:
                 rules.append(
                     HaRule(replica_rule_name(holders), rule.type, nodes=dict.fromkeys(holders, 0), strict=True)
                 )
-                why = (
-                    ""
-                    if rule.name.startswith(PREFIX)
-                    else f"replaced by {replica_rule_name(holders)}, for its new nodes"
-                )
+                if not rule.name.startswith(PREFIX):
+                    why = f"replaced by {replica_rule_name(holders)}, for its new nodes"
             else:
                 why = f"it names nodes of the source, and the target has no rule of this name for {self.node}"
-            self._omitted += [f"HA rule {rule.id}: {why}"] * bool(why)
+            if why:
+                self._omitted.append(f"HA rule {rule.id}: {why}")
         if not jobs and (local := self._local_bytes()):
             self.findings.append(
                 HA_LOCAL.found(f"HA cannot recover {guest.label} from local storage {format_short_list([*local])}")
@@ -194,8 +202,8 @@ class Rebuild:
         If so, later guests are judged beside it.
         """
         rules = {other.id: other for other in self.target.state.ha_rules} | self.rules
-        there = rules.get(rule.id, rule)
-        sids = {*there.sids, *rule.sids, replace(self.departure.guest, vmid=self.departure.target_vmid).sid}
+        existing = rules.get(rule.id, rule)
+        sids = {*existing.sids, *rule.sids, replace(self.departure.guest, vmid=self.departure.target_vmid).sid}
         planned = replace(rule, sids=tuple(sorted(sids)))
         change = RuleChange(planned, tuple(rules.values()), len(self.target.state.nodes))
         for found in RULE_IS_WRITTEN.judge(change):
@@ -208,13 +216,15 @@ class Rebuild:
 
     def _plan_backup_jobs(self, pool: str | None) -> tuple[str, ...]:
         """Return the IDs of the backup jobs that cover the guest in the target, or are extended or copied."""
-        state, found = self.target.state, []
+        state = self.target.state
+        found = []
         jobs = {job.id: job for job in state.backup_jobs}
         covering = [job.id for job in jobs.values() if job.covers(self.departure.target_vmid, self.node, pool)]
         if covering and self.backup_job in (None, *covering):
             return tuple(covering)
         known = {job.id: job for job in self.source.state.backup_jobs} | jobs
-        for name in [self.backup_job] if self.backup_job else self.departure.had.backups:
+        names = (self.backup_job,) if self.backup_job else self.departure.had.backups
+        for name in names:
             job, what = known[name], f"backup job {name}"
             storage = state.storage(job.storage or "")
             if name in jobs and not (job.enabled and job.vmids and job.node in (None, self.node)):

@@ -118,7 +118,9 @@ def judge_freshness(
         age = replica.age(now)
         queue = busy[job.source] - (0 if job.disabled else job.duration)
         wait = retry_delay(job.fail_count)
-        endless = interval is None or job.disabled or job.waits_for_target
+        worst = None
+        if interval is not None and not job.disabled and not job.waits_for_target:
+            worst = round(max(interval + job.duration + queue + wait, age or 0), 1)
         runs = _recent_runs(job, remembered.get((job.guest, job.target), ()))
         found.append(
             Freshness(
@@ -129,7 +131,7 @@ def judge_freshness(
                 lag=None if age is None or interval is None else max(0, age - interval),
                 queue=max(0.0, round(queue, 1)),
                 backoff=wait,
-                worst=None if endless else round(max((interval or 0) + job.duration + queue + wait, age or 0), 1),
+                worst=worst,
                 runs=runs,
                 trend=duration_trend(runs),
             )

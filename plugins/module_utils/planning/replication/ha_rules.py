@@ -68,7 +68,8 @@ def plan_replica_ha_rules(
     :param holders: nodes with the data, by resource ID.
     """
     resources, rules = list(resources), list(rules)
-    left, refused = dict(holders), []
+    left = dict(holders)
+    refused: list[Contradiction] = []
     found = _compare_rules_with_replicas(left, resources, rules)
     while conflicts := list(_refused_resources(found, rules)):
         refused += conflicts
@@ -96,11 +97,14 @@ def _refused_resources(judgement: HaJudgement, before: Iterable[HaRule]) -> Iter
     for item in judgement.proposals:
         # The size of the cluster does not matter to a rule about nodes.
         change = RuleChange(rules[item.rule], tuple(rules.values()), len(item.nodes))
-        for found in RULE_IS_WRITTEN.judge(change)[:1]:
-            tied = {sid for name in found.evidence["rules"] if name != item.rule for sid in rules[name].sids}
-            why = f"Proxmox VE would refuse the HA rule {item.rule}: {found.message} ({found.id})"
-            for sid in sorted(tied.intersection(item.added)) or item.added:
-                yield Contradiction(item.rule, resource=sid, why=why, remedy=found.remedy)
+        findings = RULE_IS_WRITTEN.judge(change)
+        if not findings:
+            continue
+        found = findings[0]
+        tied = {sid for name in found.evidence["rules"] if name != item.rule for sid in rules[name].sids}
+        why = f"Proxmox VE would refuse the HA rule {item.rule}: {found.message} ({found.id})"
+        for sid in sorted(tied.intersection(item.added)) or item.added:
+            yield Contradiction(item.rule, resource=sid, why=why, remedy=found.remedy)
 
 
 def _compare_rules_with_replicas(

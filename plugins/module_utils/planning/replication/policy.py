@@ -34,7 +34,9 @@ class PolicyRule:
 
     def replicas(self, node: str) -> tuple[str, ...]:
         """Return the nodes that should have the data of a guest on ``node``; none if it is in no set."""
-        return self.sets[0] if len(self.sets) == 1 else next((nodes for nodes in self.sets if node in nodes), ())
+        if len(self.sets) == 1:
+            return self.sets[0]
+        return next((nodes for nodes in self.sets if node in nodes), ())
 
     def is_met(self, settings: Settings, job: ReplicationJob) -> bool:
         """Return whether a job has the settings. If the rule spreads, its schedule may be shifted."""
@@ -105,13 +107,16 @@ def plan_policy(
     for guest in guests:
         rule = rules.get(guest.vmid)
         if rule is not None:
-            replicas, own = rule.replicas(guest.node), of_guest.get(guest.vmid, ())
-            never = refused.get(guest.vmid, frozenset())
+            replicas = rule.replicas(guest.node)
+            guest_jobs = of_guest.get(guest.vmid, ())
+            refused_nodes = refused.get(guest.vmid, frozenset())
             remove = None if replicas and rule.removes else ()
-            item = plan_guest_jobs(guest, replicas, own, Settings(enabled=None), nodes, remove=remove, refused=never)
+            item = plan_guest_jobs(
+                guest, replicas, guest_jobs, Settings(enabled=None), nodes, remove=remove, refused=refused_nodes
+            )
             plans.append(item)
             held = {job.target for job in item.held}
-            for target, settings in rule.by_target(guest.node, effective_jobs(own, guest.node)).items():
+            for target, settings in rule.by_target(guest.node, effective_jobs(guest_jobs, guest.node)).items():
                 if target not in held:
                     wanted[guest.vmid, target] = settings
     schedules = _spread_schedules(rules, plans, of_guest, wanted)
@@ -139,14 +144,14 @@ def _spread_schedules(
     for item in plans:
         for job in item.after.values():
             key, present = (job.guest, job.target), item.before.get(job.id)
-            own = settings.get(key, Settings(enabled=None))
+            job_settings = settings.get(key, Settings(enabled=None))
             # Without a schedule in the rule, existing jobs keep theirs.
-            schedule = own.schedule or (None if present else DEFAULT)
+            schedule = job_settings.schedule or (None if present else DEFAULT)
             if rules[job.guest].spread and schedule is not None:
                 wanted[job.id] = WantedJob(
                     key, node=item.guest.node, schedule=schedule, present=present.schedule if present else None
                 )
             else:
-                others.append(replace(own.applied(job), source=item.guest.node, removing=job.removing))
+                others.append(replace(job_settings.applied(job), source=item.guest.node, removing=job.removing))
     fixed = [(job.source, job.schedule) for job in others if not job.disabled and job.removing is None]
     return spread_schedules(wanted.values(), fixed)

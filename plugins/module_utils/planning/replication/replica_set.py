@@ -42,13 +42,14 @@ class Settings:
 
         A schedule that means the same keeps its spelling.
         """
+        schedule = job.schedule
+        if self.schedule is not None and not is_same_schedule(job.schedule, self.schedule):
+            schedule = self.schedule
         return replace(
             job,
-            schedule=job.schedule
-            if self.schedule is None or is_same_schedule(job.schedule, self.schedule)
-            else self.schedule,
-            rate=job.rate if self.rate is None else self.rate or None,
-            comment=job.comment if self.comment is None else self.comment or None,
+            schedule=schedule,
+            rate=job.rate if self.rate is None else (self.rate or None),
+            comment=job.comment if self.comment is None else (self.comment or None),
             disabled=job.disabled if self.enabled is None else not self.enabled,
             skip_freeze=job.skip_freeze if self.skip_freeze is None else self.skip_freeze,
             removing=None,
@@ -258,7 +259,12 @@ def job_ids_by_change(changes: Iterable[JobChange]) -> dict[str, list[str]]:
     """Return the IDs of created, updated and removed jobs."""
     found: dict[str, list[str]] = {"created": [], "updated": [], "removed": []}
     for change in sorted(changes, key=lambda change: (change.job.guest, change.job.number)):
-        kind = "created" if change.before is None else "removed" if change.after is None else "updated"
+        if change.before is None:
+            kind = "created"
+        elif change.after is None:
+            kind = "removed"
+        else:
+            kind = "updated"
         found[kind].append(change.job.id)
     return found
 
@@ -268,11 +274,10 @@ def diff_of_jobs(plans: Iterable[GuestPlan], *, wait: bool = False) -> dict[str,
 
     :param wait: also for copies that replace others.
     """
-    changes = [
-        (f"{item.guest.label} to {change.job.target}", change)
-        for item in plans
-        for change in (item.changes if wait else item.due)
-    ]
+    changes: list[tuple[str, JobChange]] = []
+    for item in plans:
+        shown = item.changes if wait else item.due
+        changes += [(f"{item.guest.label} to {change.job.target}", change) for change in shown]
     return {
         "before": {name: _describe_job(change.before) for name, change in changes if change.before is not None},
         "after": {name: _describe_job(change.after) for name, change in changes if change.after is not None},
@@ -296,11 +301,12 @@ def job_plan_warnings(plans: Iterable[GuestPlan]) -> list[str]:
             )
         if item.migrating and item.changes:
             found.append(f"{guest.label} is migrating: its jobs can only be changed when it has arrived.")
-        for job in item.removed if not guest.node else ():
-            found.append(
-                f"{guest.label} no longer exists, so its job {job.id} was removed immediately. If a copy is left on"
-                f" {job.target}, remove it there manually."
-            )
+        if not guest.node:
+            for job in item.removed:
+                found.append(
+                    f"{guest.label} no longer exists, so its job {job.id} was removed immediately."
+                    f" If a copy is left on {job.target}, remove it there manually."
+                )
         for job in item.created:
             if not item.online(job.target):
                 late.setdefault(f"{job.target} is {item.nodes[job.target].status}", []).append(guest.label)
@@ -325,6 +331,10 @@ def pending_removal_warning(job: ReplicationJob, node: str) -> str:
 def _describe_job(job: ReplicationJob) -> str:
     """Return a job's schedule, rate, state and comment in one line."""
     parts = [job.schedule, f"{job.rate:g} MB/s" if job.rate else "no limit"]
-    parts += ["disabled"] if job.disabled else []
-    parts += ["being removed"] if job.removing else []
-    return ", ".join([*parts, *([job.comment] if job.comment else [])])
+    if job.disabled:
+        parts.append("disabled")
+    if job.removing:
+        parts.append("being removed")
+    if job.comment:
+        parts.append(job.comment)
+    return ", ".join(parts)

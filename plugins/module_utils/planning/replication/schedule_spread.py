@@ -51,15 +51,18 @@ def spread_schedules(slots: Iterable[WantedJob], others: Iterable[tuple[str, str
         wanted = parse_schedule(slot.schedule)
         if wanted is None or wanted.period == 1:
             chosen[slot.key] = slot.schedule
-            nodes[slot.node].fixed += [] if wanted is None else [wanted]
+            if wanted is not None:
+                nodes[slot.node].fixed.append(wanted)
         else:
             nodes[slot.node].jobs.append((slot, wanted))
     for jobs in nodes.values():
-        for slot, wanted, event in jobs.decided():
-            keeps = slot.present is not None and parse_schedule(slot.present) == event
-            chosen[slot.key] = (
-                str(slot.present) if keeps else slot.schedule if event == wanted else format_schedule(event)
-            )
+        for slot, wanted, event in jobs.choose_schedules():
+            if slot.present is not None and parse_schedule(slot.present) == event:
+                chosen[slot.key] = slot.present
+            elif event == wanted:
+                chosen[slot.key] = slot.schedule
+            else:
+                chosen[slot.key] = format_schedule(event)
     return chosen
 
 
@@ -74,17 +77,15 @@ class _NodeSchedules:
     fixed: list[Event] = field(default_factory=list)
     jobs: list[tuple[WantedJob, Event]] = field(default_factory=list)
 
-    def decided(self) -> list[tuple[WantedJob, Event, Event]]:
+    def choose_schedules(self) -> list[tuple[WantedJob, Event, Event]]:
         """Return each job with the wanted and the chosen schedule."""
         even = self._arrange({})
         best = self._peak_load(even)
-        present = {
-            slot.key: event
-            for slot, wanted in self.jobs
-            if slot.present is not None
-            and (event := parse_schedule(slot.present)) is not None
-            and event.shift_from(wanted) is not None
-        }
+        present = {}
+        for slot, wanted in self.jobs:
+            event = parse_schedule(slot.present) if slot.present is not None else None
+            if event is not None and event.shift_from(wanted) is not None:
+                present[slot.key] = event
         kept = self._arrange(present)
         if not self._is_even_enough(kept, best):
             kept = self._arrange(self._schedules_to_keep(present, best))
@@ -104,7 +105,8 @@ class _NodeSchedules:
 
     def _schedules_to_keep(self, present: Mapping[Key, Event], best: int) -> dict[Key, Event]:
         """Return the jobs that can stay without overloading a minute."""
-        load, found = self._load(), {}
+        load = self._load()
+        found = {}
         for key, event in present.items():
             if all(load[minute] < best for minute in event.minutes):
                 found[key] = event

@@ -218,13 +218,13 @@ def _classify_volume(
 
 def _missing_volumes(inventory: Inventory, users: _Users) -> Iterator[FoundVolume]:
     """Yield the disks that configurations refer to, but that the checked nodes do not have."""
-    there = {
+    existing = {
         ("" if inventory.shared else node, _name_on_storage(volume.volid))
         for node, volumes in inventory.volumes.items()
         for volume in volumes
     }
-    looked = {""} if inventory.shared and inventory.volumes else set(inventory.volumes)
+    checked_nodes = {""} if inventory.shared and inventory.volumes else set(inventory.volumes)
     for (node, name), using in sorted(users.items()):
         guest, disk = using[0]
-        if node in looked and (node, name) not in there and disk.storage == inventory.storage:
+        if node in checked_nodes and (node, name) not in existing and disk.storage == inventory.storage:
             yield FoundDisk(what=VolumeRole.MISSING, volid=disk.volid, node=guest.node, guest=guest, disk=disk)

@@ -182,13 +182,13 @@ def _why_volume_stays(inventory: Inventory, item: FoundVolume) -> tuple[str, str
     name = item.guest.label if item.guest is not None else ""
     command = item.verdict.delete_command if item.verdict is not None else ""
     objection = item.verdict.reason if item.verdict is not None else ""
-    free = f"({command} on {item.node})"
+    how_to_delete = f"({command} on {item.node})"
     listed = ", ".join(item.holders)
     match item:
         case FoundDisk(what=VolumeRole.OTHER_ID, disk=disk):
-            own, other = inventory.storage, disk.storage
-            why = f"it is {disk.key} of {name}, which has it on {other}: {other} and {own} are two IDs of one storage"
-            return why, f"empty {other} too before the storage is switched off; to remove the ID {own}, do nothing"
+            this, other = inventory.storage, disk.storage
+            why = f"it is {disk.key} of {name}, which has it on {other}: {other} and {this} are two IDs of one storage"
+            return why, f"empty {other} too before the storage is switched off; to remove the ID {this}, do nothing"
         case FoundDisk(disk=disk):
             why = f"{disk.key} of {name} refers to it, but it does not exist"
             return why, f"remove {disk.key} from the configuration if it is not needed"
@@ -197,7 +197,7 @@ def _why_volume_stays(inventory: Inventory, item: FoundVolume) -> tuple[str, str
         case FoundVolume(what=VolumeRole.REPLICA):
             if command:
                 why = f"it is an old replica: the volume of {name} is no longer on {inventory.storage} (job {listed})"
-                return why, f"delete it if it is still there after the next successful run of the job {free}"
+                return why, f"delete it if it is still there after the next successful run of the job {how_to_delete}"
             why = f"it is the replica of a volume of {name} (job {listed})"
             return why, "it is deleted together with the original volume, or with the job"
         case FoundVolume(what=VolumeRole.UNKNOWN) if not item.holders:
@@ -210,12 +210,12 @@ def _why_volume_stays(inventory: Inventory, item: FoundVolume) -> tuple[str, str
         case FoundVolume(what=VolumeRole.ORPHAN) if not command:
             return f"{name} does not seem to use it, but {objection}", "do not delete it; run this again later"
         case FoundVolume(what=VolumeRole.STRANGER):
-            return "no guest has this VMID", f"delete it if nothing uses it {free}"
+            return "no guest has this VMID", f"delete it if nothing uses it {how_to_delete}"
     tool = "pct" if item.guest is not None and item.guest.type == "lxc" else "qm"
     rescan = f"{tool} rescan --vmid {owner_of(item.volid)}"
     return (
         f"it belongs to {name} according to its name, but the guest does not use it",
-        f"delete it if nothing uses it {free}, or add it as an unused disk ({rescan})",
+        f"delete it if nothing uses it {how_to_delete}, or add it as an unused disk ({rescan})",
     )
 
 
@@ -263,10 +263,8 @@ class _DiskPlacer:
             return f"{what} is the {_IN_USE[disk.kind]} of a running VM", "shut the VM down"
         nodes = self.options.only_nodes
         if nodes is not None and guest.node not in nodes:
-            why = (
-                f"{what} is on {guest.node}, and only disks on {', '.join(sorted(nodes, key=natural_sort_key))} are"
-                " selected"
-            )
+            selected = ", ".join(sorted(nodes, key=natural_sort_key))
+            why = f"{what} is on {guest.node}, and only disks on {selected} are selected"
             return why, f"run it for {guest.node} too, or leave nodes out"
         return None
 
@@ -352,7 +350,8 @@ class _DiskPlacer:
             moves = [self._disk_move(item, target) for item in items]
             if self._obstacle(moves):
                 continue
-            need, where = _space_to_reserve(moves), _free_space_key(target, guest.node)
+            need = _space_to_reserve(moves)
+            where = _free_space_key(target, guest.node)
             self._taken[where] = self._taken.get(where, 0) + need
             self._going.update(item.volid for item in items)
             return PlannedMove(

@@ -120,8 +120,9 @@ def audit_zfs_storages(
 
 def _with_content(standard: Standard) -> Standard:
     """Add the default content, disks of VMs and containers, unless the definition already has it."""
-    there = parse_list((standard.row or {}).get("content"))
-    content = standard.wanted.content or (tuple(sorted(there)) if accepted_disk_content(there) == DISKS else CONTENT)
+    present = parse_list((standard.row or {}).get("content"))
+    default = tuple(sorted(present)) if accepted_disk_content(present) == DISKS else CONTENT
+    content = standard.wanted.content or default
     return replace(standard, wanted=replace(standard.wanted, content=content))
 
 
@@ -164,12 +165,15 @@ def _check_definition(result: Audit, standard: Standard) -> Iterator[Finding]:
     try:
         change = plan_storage_change(standard.row, want)
     except Fixed as fixed:
-        pool = fixed.key == "pool"
+        remedy = f"define another ID on {standard.dataset}"
+        wrong_pool = fixed.key == "pool"
+        if wrong_pool:
+            remedy += f", move the disks there with move_disk, and remove {want.id}"
+        relation = "on" if wrong_pool else "of type"
         yield block(
-            "storage-wrong-pool" if pool else "storage-wrong-type",
-            f"{want.id} is {'on' if pool else 'of type'} {fixed.found}, not {fixed.wanted}, and this cannot be changed",
-            f"define another ID on {standard.dataset}"
-            + (f", move the disks there with move_disk, and remove {want.id}" if pool else ""),
+            "storage-wrong-pool" if wrong_pool else "storage-wrong-type",
+            f"{want.id} is {relation} {fixed.found}, not {fixed.wanted}, and this cannot be changed",
+            remedy,
             found=fixed.found,
             wanted=fixed.wanted,
         )
@@ -182,8 +186,8 @@ def _check_definition(result: Audit, standard: Standard) -> Iterator[Finding]:
     ]
     if change.changed:
         yield from _report_drift(change, [item.node for item in missing])
-        options = _repair_options(standard, change)
-        result.repairs += [options] if options else []
+        if options := _repair_options(standard, change):
+            result.repairs.append(options)
 
 
 def _report_drift(change: StorageChange, without: Sequence[str]) -> Iterator[Finding]:
@@ -202,9 +206,10 @@ def _report_drift(change: StorageChange, without: Sequence[str]) -> Iterator[Fin
         found, wanted = (_format_option(key, values or {}) for values in (change.before, change.after))
         expected = "expected" if UNSET in (found, wanted) else "not"
         later = key == "nodes" and without
+        subject = change.id if key == "disable" else f"{key} of {change.id}"
         yield warn(
             "storage-drift",
-            f"{'' if key == 'disable' else f'{key} of '}{change.id} is {found}, {expected} {wanted}",
+            f"{subject} is {found}, {expected} {wanted}",
             f"the role adds {', '.join(without)} when the dataset is there" if later else "the role sets it",
             key=key,
             found=found,
@@ -362,12 +367,12 @@ def _plan_disk_moves(
         )
     if result.moves:
         sources = sorted({move["from_storage"] for move in result.moves})
+        disk_count = format_count(len(result.moves), "disk")
+        guest_count = format_count(len({move["guest"] for move in result.moves}), "guest")
         result.findings.append(
             warn(
                 "disks-not-standard",
-                f"{format_count(len(result.moves), 'disk')} of"
-                f" {format_count(len({move['guest'] for move in result.moves}), 'guest')} must leave storages that are"
-                f" not in the standard: {', '.join(sources)}",
+                f"{disk_count} of {guest_count} must leave storages that are not in the standard: {', '.join(sources)}",
                 "carry out the plan with move_disk",
                 storages=sources,
                 disks=len(result.moves),
@@ -379,10 +384,6 @@ def _plan_disk_moves(
 def _target_storage(standards: Sequence[Standard], disk: DiskOn, dataset: str) -> Standard | None:
     """Return the standard storage for a disk: on the same dataset, else in the same pool, else the first that works."""
     content = DISK_CONTENT[disk.guest.type]
-    fit = (
-        item
-        for item in standards
-        if content in accepted_disk_content(item.wanted.content or CONTENT)
-        and any(node.node == disk.guest.node and node.active for node in item.nodes)
-    )
+    active = (item for item in standards if any(node.node == disk.guest.node and node.active for node in item.nodes))
+    fit = (item for item in active if content in accepted_disk_content(item.wanted.content or CONTENT))
     return min(fit, key=lambda item: storage_preference_key(item.wanted, dataset), default=None)

@@ -66,7 +66,9 @@ def lost_content_by_node(change: StorageChange, everything: Sequence[str]) -> di
     for node in everything:
         before = _disk_content(change.before) if node in nodes_of(change.before, everything) else frozenset()
         after = _disk_content(change.after) if node in nodes_of(change.after, everything) else frozenset()
-        lost = before - after | (before & {"rootdir"} if moved else frozenset())
+        lost = before - after
+        if moved:
+            lost |= before & {"rootdir"}
         if lost:
             found[node] = lost
     return found
@@ -106,7 +108,9 @@ def check_node(item: StorageOnNode, dataset: str, no_pool: str, unhealthy: Sever
     :param no_pool: id of the finding for a missing pool.
     :param unhealthy: how severe a degraded pool is.
     """
-    node, pool, pool_there = item.node, dataset.partition("/")[0], item.health is not None
+    node = item.node
+    pool = dataset.partition("/")[0]
+    pool_there = item.health is not None
     if item.dataset is None:
         yield block(
             "dataset-unproven",

@@ -41,15 +41,12 @@ def as_one_step(plan: Plan, steps: Sequence[Step]) -> Plan:
         seconds=max(step.seconds for step in steps),
         bytes=sum(move.bytes for move in moves.values()),
     )
-    return replace(
-        plan,
-        steps=(step,),
-        moves=tuple(
-            replace(move, step=1, after=tuple(other for other in move.after if other in moves))
-            for move in sorted(moves.values(), key=lambda move: move.start)
-        ),
-        stays=tuple(replace(stay, step=1) for stay in plan.stays if stay.step in numbers),
-    )
+    renumbered = []
+    for move in sorted(moves.values(), key=lambda move: move.start):
+        after = tuple(other for other in move.after if other in moves)
+        renumbered.append(replace(move, step=1, after=after))
+    stays = tuple(replace(stay, step=1) for stay in plan.stays if stay.step in numbers)
+    return replace(plan, steps=(step,), moves=tuple(renumbered), stays=stays)
 
 
 def split_by_node(batch: Batch) -> list[Batch]:
@@ -63,7 +60,9 @@ def split_by_node(batch: Batch) -> list[Batch]:
         part = as_one_step(replace(plan, moves=tuple(moves), stays=()), [replace(plan.steps[0], seconds=seconds)])
         parts.append(replace(batch, plan=part, row=f"{batch.row}.{number}", node=moves[0].target))
     # The last part reports on the whole.
-    return [*parts[:-1], replace(parts[-1], plan=replace(parts[-1].plan, stays=plan.stays), row=batch.row)]
+    last = parts[-1]
+    parts[-1] = replace(last, plan=replace(last.plan, stays=plan.stays), row=batch.row)
+    return parts
 
 
 def _group_by_target(moves: Sequence[Move]) -> Iterator[list[Move]]:

@@ -61,13 +61,13 @@ def resumed_choices(started: UpgradeChoices, given: UpgradeChoices, explicit: Co
     :param explicit: names that count even with their default value, if they can be changed.
     :raises Invalid: it would be another upgrade.
     """
-    usual = UpgradeChoices()
-    new = {
-        item.name: getattr(given, item.name)
-        for item in fields(given)
-        if getattr(given, item.name) not in (getattr(usual, item.name), getattr(started, item.name))
-        or (item.name in explicit and item.name not in _FIXED)
-    }
+    defaults = UpgradeChoices()
+    new = {}
+    for item in fields(given):
+        value = getattr(given, item.name)
+        differs = value not in (getattr(defaults, item.name), getattr(started, item.name))
+        if differs or (item.name in explicit and item.name not in _FIXED):
+            new[item.name] = value
     if fixed := [typed for name, typed in _FIXED.items() if name in new]:
         raise Invalid(
             f"The unfinished upgrade of {', '.join(sorted(started.nodes, key=natural_sort_key)) or 'all nodes'}"

@@ -39,14 +39,15 @@ def with_onboot(plan: Plan, state: ClusterState, keep_stopped: bool = False) -> 
         if stay.guest not in guests or stay.step not in restarts:
             return stay
         lock = guests[stay.guest].lock
-        now, then = ("hibernated", "resume") if lock == "suspended" else ("stopped", "start")
-        why = f"it is {now} and has onboot, so the restart of {stay.node} will {then} it"
+        condition, verb = ("hibernated", "resume") if lock == "suspended" else ("stopped", "start")
+        why = f"it is {condition} and has onboot, so the restart of {stay.node} will {verb} it"
         remedy = "to prevent that, run rolling_upgrade with keep_stopped=true"
         if keep_stopped and lock == "backup":
-            remedy = f"remove the lock ({'qm' if guests[stay.guest].type == 'qemu' else 'pct'} unlock {stay.guest})"
+            tool = "qm" if guests[stay.guest].type == "qemu" else "pct"
+            remedy = f"remove the lock ({tool} unlock {stay.guest})"
             problems.append(f"keep_stopped cannot keep {stay.label} off, because it has a backup lock: {remedy}.")
         elif keep_stopped:
-            why, remedy = f"it stays {now}: its onboot is turned off while {stay.node} restarts", ""
+            why, remedy = f"it stays {condition}: its onboot is turned off while {stay.node} restarts", ""
         return replace(stay, why=why, remedy=remedy, findings=tuple(dict.fromkeys((*stay.findings, ONBOOT))))
 
     stays = tuple(map(with_onboot_reason, plan.stays))

@@ -56,7 +56,7 @@ def count_target_choices(
             allowed = nodes_with_storages(config.storages if config is not None else frozenset())
             if replicas := state.replicas_of(guest):
                 allowed &= replicas
-            allowed &= affinity.lasting(guest.vmid, everywhere)
+            allowed &= affinity.stable_nodes(guest.vmid, everywhere)
             counted[guest.node, allowed - {guest.node}] += 1
     return dict(counted)
 
@@ -180,7 +180,8 @@ def _improve_order(weights: Weights, classes: Mapping[int, Class], order: Sequen
             rest = [item for item in best if item != index]
             fixed = cost - _count_double_moves(affected[index], best)
             first = sum(classes[item] < classes[index] for item in rest)
-            for place in range(first, first + sum(classes[item] == classes[index] for item in rest) + 1):
+            same_class = sum(classes[item] == classes[index] for item in rest)
+            for place in range(first, first + same_class + 1):
                 tried = [*rest[:place], index, *rest[place:]]
                 found = fixed + _count_double_moves(affected[index], tried)
                 if found < cost:

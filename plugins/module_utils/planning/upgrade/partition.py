@@ -31,7 +31,10 @@ class Partition:
         first_size: int,
         grows: bool,
     ) -> None:
-        self._nodes, self._fit, self._first_size, self._grows = nodes, fit, first_size, grows
+        self._nodes = nodes
+        self._fit = fit
+        self._first_size = first_size
+        self._grows = grows
         bits = {name: 1 << number for number, name in enumerate(nodes)}
         masks = [sum(bits[name] for name in group) for group in groups if group <= bits.keys()]
         self._groups_of = {bit: [mask for mask in masks if mask & bit] for bit in bits.values()}
@@ -40,18 +43,21 @@ class Partition:
 
     def count_greedy_rounds(self) -> int:
         """Return how many rounds it takes to fill one after the other, with the first nodes that fit."""
-        waiting, size, number = list(self._groups_of), self._first_size, 0
+        waiting = list(self._groups_of)
+        size = self._first_size
+        number = 0
         while waiting:
             members = 0
             for node in waiting:
                 if members.bit_count() < size and self._may_join(node, members):
                     members |= node
             waiting = [node for node in waiting if not node & members]
-            size += members.bit_count() if self._grows else 0
+            if self._grows:
+                size += members.bit_count()
             number += 1
         return number
 
-    def within(self, number: int) -> list[list[str]] | None:
+    def find_rounds(self, number: int) -> list[list[str]] | None:
         """Return a division into at most ``number`` rounds, in their order; None if none was found."""
         sizes = [self._first_size] * number
         if self._grows:
@@ -72,7 +78,8 @@ class Partition:
         for nodes in rounds:
             if len(nodes) > size:
                 return False
-            size += len(nodes) if self._grows else 0
+            if self._grows:
+                size += len(nodes)
         return True
 
     def _names(self, members: int) -> list[str]:

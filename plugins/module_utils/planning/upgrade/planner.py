@@ -161,10 +161,10 @@ def plan_separation(state: ClusterState, policy: Policy, rules: Iterable[HaRule]
 
     :param homes: where guests came from.
     """
-    state, policy = after_temporary_tasks(state), with_rules_as_preferences(policy, state, rules)
-    return plan_return(
-        state, targets_to_separate(state, policy, node_versions(state, releases_only=True), homes), policy
-    )
+    policy = with_rules_as_preferences(policy, state, rules)
+    state = after_temporary_tasks(state)
+    targets = targets_to_separate(state, policy, node_versions(state, releases_only=True), homes)
+    return plan_return(state, targets, policy)
 
 
 def _goal_version(policy: UpgradePolicy, known: dict[str, Version]) -> Version:
@@ -238,13 +238,14 @@ def _build_plan(
     worked = tuple(
         step.node for step in simulation.steps if step.kind in (StepKind.UPGRADE, StepKind.INSTALL) and not step.skipped
     )
-    around = judge_cluster_scope(state, policy.judge, {node.name for node in state.nodes}, None)
-    problems = findings_as_sentences(policy.judge.blocking(around))
-    for group in rounds_of(simulation.steps) if policy.max_down else ():
-        numbers = {step.number for step in group}
-        moves = [move for move in simulation.moves if move.step in numbers]
-        stays = [stay for stay in simulation.stays if stay.step in numbers]
-        problems += sorted(set(budget_problems(state.guests, policy, moves, stays)) - set(problems))
+    cluster_findings = judge_cluster_scope(state, policy.judge, {node.name for node in state.nodes}, None)
+    problems = findings_as_sentences(policy.judge.blocking(cluster_findings))
+    if policy.max_down:
+        for group in rounds_of(simulation.steps):
+            numbers = {step.number for step in group}
+            moves = [move for move in simulation.moves if move.step in numbers]
+            stays = [stay for stay in simulation.stays if stay.step in numbers]
+            problems += sorted(set(budget_problems(state.guests, policy, moves, stays)) - set(problems))
     renewed = {step.renews for step in simulation.steps if step.moves}
     upgraded = policy.versions_after(node_versions(state, releases_only))
     proof = verify_plan(
@@ -291,8 +292,9 @@ def _moving_seconds_by_round(simulation: UpgradeSimulation) -> Iterable[float]:
         if move.how is How.FAILBACK:
             ends[move.step] = max(ends.get(move.step, 0.0), move.end)
     for group in rounds_of(simulation.steps):
-        step, back = group[0], max(ends.get(item.number, 0.0) for item in group)
-        yield step.seconds + max(0.0, back - step.start - step.seconds - step.work)
+        step = group[0]
+        last_return = max(ends.get(item.number, 0.0) for item in group)
+        yield step.seconds + max(0.0, last_return - step.start - step.seconds - step.work)
 
 
 def _lower_bounds(
@@ -305,7 +307,7 @@ def _lower_bounds(
     restarted = [step.node for step in simulation.steps if step.kind is StepKind.UPGRADE and not step.skipped]
     skipped = {step.node for step in simulation.steps if step.skipped}
     by_home = group_by_key((simulation.homes[vmid], least) for vmid, least in simulation.least.items())
-    # Whom the HA manager brings back moves twice in whatever order; so does everybody who is to be at home in the end.
+    # In any order, a guest moves twice if the HA manager brings it back, or if it has to be at home in the end.
     back = {move.guest for move in simulation.moves if move.how is How.FAILBACK}
     if policy.homing is not Homing.NEVER:
         ends = {move.guest: move.target for move in simulation.moves}

@@ -168,16 +168,16 @@ class UpgradeProgress:
 
     @property
     def all_done(self) -> bool:
-        return len(self.at(NodeStep.DONE)) == len(self.nodes)
+        return len(self.nodes_at(NodeStep.DONE)) == len(self.nodes)
 
-    def at(self, step: NodeStep) -> list[str]:
+    def nodes_at(self, step: NodeStep) -> list[str]:
         """Return the nodes at a step, except those that have failed."""
         return [name for name, node in self.nodes.items() if node.step is step and not node.failure]
 
     def versions_for(self, name: str) -> dict[str, str]:
         """Return the versions that a node has to get; empty for the newest."""
-        own = self.nodes[name].own_versions if name in self.nodes else {}
-        return {package: own.get(package, version) for package, version in self.versions.items()}
+        overrides = self.nodes[name].own_versions if name in self.nodes else {}
+        return {package: overrides.get(package, version) for package, version in self.versions.items()}
 
     def is_major(self, name: str) -> bool:
         """Return whether a node goes from Proxmox VE 8 to 9."""
@@ -187,11 +187,12 @@ class UpgradeProgress:
 def to_record(progress: UpgradeProgress) -> dict[str, Any]:
     """Serialize the progress compactly: without defaults, and guest IDs as their differences."""
     data: dict[str, Any] = serialize(progress)
-    usual = serialize(NodeProgress())
+    defaults = serialize(NodeProgress())
+    nodes = {}
+    for name, row in data["nodes"].items():
+        nodes[name] = {key: value for key, value in row.items() if value != defaults[key]}
     return data | {
-        "nodes": {
-            name: {key: row[key] for key in row if row[key] != usual[key]} for name, row in data["nodes"].items()
-        },
+        "nodes": nodes,
         "affected": _delta_encode(progress.affected),
         "running": _delta_encode(progress.running),
         "proven": _delta_encode(progress.proven),
@@ -211,7 +212,8 @@ def from_record(data: Any) -> UpgradeProgress:
     names = [progress.id, *progress.nodes, *progress.hooks, *progress.renew, *progress.returning, *progress.owed]
     names += [*choices.nodes, *choices.to, *choices.order, *choices.last, *progress.removed]
     names += filter(None, [choices.goal, *(text for node in nodes for text in (node.before, node.after, node.kernel))])
-    names += [progress.target] if progress.target else []
+    if progress.target:
+        names.append(progress.target)
     wrong = [name for name in names if not _NAME.fullmatch(name)]
     wrong += [flag for node in nodes for flag in node.noout if not _FLAG.fullmatch(flag)]
     wrong += [action for owed in progress.owed.values() for action in owed if action not in ACTIONS]

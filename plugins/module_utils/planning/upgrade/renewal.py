@@ -27,7 +27,7 @@ OLD_QEMU = "old-qemu"
 class RenewalTargetSearch(TargetSearch):
     """Finds targets for the VMs of a node that stays in service. No other guest is disturbed for them."""
 
-    def _squeeze(self, unit: tuple[Guest, ...], hindrance: TargetRefusals) -> TargetRefusals | None:
+    def _place_by_making_room(self, unit: tuple[Guest, ...], hindrance: TargetRefusals) -> TargetRefusals | None:
         return hindrance
 
     def refused(self, step: int) -> list[Stay]:
@@ -62,7 +62,8 @@ def nodes_with_older_qemu(state: ClusterState, policy: UpgradePolicy, node: str)
     def qemu(name: str) -> str:
         """Return the QEMU version that the node will have; empty if unknown."""
         facts = state.facts(name)
-        return policy.needs.get(name, NodeNeeds()).qemu or (facts.packages.get(QEMU_PACKAGE, "") if facts else "")
+        installed = facts.packages.get(QEMU_PACKAGE, "") if facts else ""
+        return policy.needs.get(name, NodeNeeds()).qemu or installed
 
     return frozenset(
         other.name for other in state.nodes if qemu(other.name) and is_older_version(qemu(other.name), qemu(node))

@@ -133,7 +133,7 @@ class RoundRules:
         partition = Partition(queue, self.groups, fit, first_size=most, grows=grows)
         first: list[str] = []
         number = partition.count_greedy_rounds()
-        while number > 1 and (rounds := partition.within(number - 1)):
+        while number > 1 and (rounds := partition.find_rounds(number - 1)):
             first, number = rounds[0], len(rounds)
         return first
 
@@ -153,7 +153,7 @@ def _groups_that_keep_a_node(
             copies = online & ((replicas - empty or replicas) | {guest.node})
             groups.setdefault(copies, f"all copies of {guest.label} would be away")
         if guest.vmid in affinity.places and is_running(guest):
-            wanted = affinity.lasting(guest.vmid, online - {guest.node})
+            wanted = affinity.stable_nodes(guest.vmid, online - {guest.node})
             if wanted:
                 names = " or ".join(sorted(wanted, key=natural_sort_key))
                 groups.setdefault(

@@ -98,16 +98,18 @@ class UpgradeSimulation:
         """Plan moves for the VMs that run an older QEMU than their node has. Return whether there are any."""
         # A node that is skipped is left alone, and gets no new QEMU.
         restarted = {step.node for step in self.steps if step.kind is StepKind.UPGRADE}
-        moved, before = {move.guest for move in self.moves}, len(self.steps)
+        moved = {move.guest for move in self.moves}
+        steps_before = len(self.steps)
         for node in sorted(self.policy.needs.keys() - restarted, key=natural_sort_key):
             running = {guest.vmid for guest in self.state.guests_on(node) if is_running(guest)}
             if vms := (self.policy.needs[node].old_vms & running) - moved:
                 self._renew_vms_of_node(node, vms)
-        return len(self.steps) > before
+        return len(self.steps) > steps_before
 
     def _renew_vms_of_node(self, node: str, vms: frozenset[int]) -> None:
         """Add a step that moves the VMs off the node, and one back for those that land on an older QEMU."""
-        number, behind = len(self.steps) + 1, nodes_with_older_qemu(self.state, self.policy, node)
+        number = len(self.steps) + 1
+        behind = nodes_with_older_qemu(self.state, self.policy, node)
         policy = renewal_policy(self.state, self.policy, vms)
         placing = RenewalTargetSearch(self.state, node, self.affinity, policy=policy, levels=self.known, worse=behind)
         placing.place()
@@ -133,13 +135,15 @@ class UpgradeSimulation:
             return pending[:1], ""
         if self.policy.canary and not any(step.round and step.kind is kind for step in self.steps):
             return pending[:1], "the first node goes alone"
-        size = f"parallel_nodes is {most}"
+        size_reason = f"parallel_nodes is {most}"
         if most == AUTO:
             # Guests that find no room on a finished node move twice.
-            most, size = len(self.safe) + 2, "rounds grow with the number of finished nodes"
+            most, size_reason = len(self.safe) + 2, "rounds grow with the number of finished nodes"
         rules = RoundRules(self.state, self.affinity, self.policy, emptied=kind is StepKind.UPGRADE)
         nodes, why = rules.choose(pending, self.known, most, refused, grows=self.policy.parallel_nodes == AUTO)
-        return nodes, "" if len(nodes) == len(pending) else why or size
+        if len(nodes) == len(pending):
+            return nodes, ""
+        return nodes, why or size_reason
 
     def _next_round(self, pending: dict[str, int]) -> tuple[TargetSearch, str]:
         """Return the targets for the guests of the next nodes, and why the nodes are not more."""
@@ -154,7 +158,8 @@ class UpgradeSimulation:
             placing = self._new_target_search(*sorted(nodes, key=natural_sort_key))
             # A single node that does not fit shows early. Among several, the whole result decides which one leaves.
             placing.place_restricted()
-            if len(misfits := self._nodes_that_do_not_fit(placing, alone)) != 1:
+            misfits = self._nodes_that_do_not_fit(placing, alone)
+            if len(misfits) != 1:
                 placing.place()
                 misfits = self._nodes_that_do_not_fit(placing, alone) or self._over_budget(placing, nodes)
             if not misfits:
@@ -171,7 +176,7 @@ class UpgradeSimulation:
         found: dict[str, str] = {}
         for node, stays in group_by_key((stay.node, stay) for stay in self._stays_of_held_guests(placing)).items():
             for stay in stays:
-                if (hindrance := alone(node).hindrance(stay.guest)) is None:
+                if (hindrance := alone(node).why_guest_cannot_leave(stay.guest)) is None:
                     found.setdefault(node, NO_ROOM)
                 elif stay.fate is Fate.HOLDS or self._may_leave_later(stay.guest, hindrance):
                     found.setdefault(node, f"{stay.label} could not leave")
@@ -243,18 +248,19 @@ class UpgradeSimulation:
         for guest in (guest for node in later for guest in self.state.guests_on(node) if is_running(guest)):
             replicas = self.state.replicas_of(guest)
             if replicas or guest.vmid in self.affinity.places:
-                targets = self.affinity.lasting(guest.vmid, replicas or names - {guest.node})
+                targets = self.affinity.stable_nodes(guest.vmid, replicas or names - {guest.node})
                 if targets:
-                    reserved[min(targets, key=lambda name: (name not in self.safe, reserved[name], name))] += (
-                        guest.maxmem
-                    )
+                    target = min(targets, key=lambda name: (name not in self.safe, reserved[name], name))
+                    reserved[target] += guest.maxmem
         return reserved
 
     def _simulate_round(self, placing: TargetSearch, limited_by: str) -> None:
         """Add the moves, upgrades and returns of one round, or skip its node if a guest cannot leave."""
         numbers = {node: number for number, node in enumerate(placing.sources, len(self.steps) + 1)}
         held = [stay_of(item, numbers[item.guest.node], self.policy.pinned) for item in placing.held.values()]
-        self.stays += [*(stay for node, number in numbers.items() for stay in placing.stays(number, node)), *held]
+        for node, number in numbers.items():
+            self.stays += placing.stays(number, node)
+        self.stays += held
         leaving = {item.guest.vmid for item in placing.held.values() if placing.has_to_leave(item.guest)}
         holding = [item for item in held if item.fate is Fate.HOLDS and item.guest in leaving]
         if holding:
@@ -266,13 +272,12 @@ class UpgradeSimulation:
         self.least |= cheapest_moves(placing.movers, (item.judged.facts for item in fresh), self.rates)
         self.homes = {item.guest.vmid: item.guest.node for item in placed} | self.homes
         # A guest that is taken along belongs to the step of the one that takes it.
-        steps = {
-            vmid: numbers.get(placing.placed.get(item.along or vmid, item).guest.node, numbers[placing.source])
-            for vmid, item in placing.placed.items()
-        }
-        self._add_round(
-            placing.sources, StepKind.UPGRADE, limited_by, self._add_moves(placed, numbers[placing.source], steps=steps)
-        )
+        steps = {}
+        for vmid, item in placing.placed.items():
+            leader = placing.placed.get(item.along or vmid, item)
+            steps[vmid] = numbers.get(leader.guest.node, numbers[placing.source])
+        timed = self._add_moves(placed, numbers[placing.source], steps=steps)
+        self._add_round(placing.sources, StepKind.UPGRADE, limited_by, timed)
         for node, number in numbers.items():
             sent = [item for item in placed if item.how is How.MAINTENANCE and steps[item.guest.vmid] == number]
             self._fail_back(node, sent, number)
@@ -282,7 +287,8 @@ class UpgradeSimulation:
         self, nodes: Sequence[str], kind: StepKind, limited_by: str, found: TimedMoves | None = None
     ) -> None:
         """Add a step for each node. The installations start together, when the last guest has left."""
-        start, number = self.time, 1 + max((step.round for step in self.steps), default=0)
+        start = self.time
+        number = 1 + max((step.round for step in self.steps), default=0)
         for node in nodes:
             self.time = start
             self._add_step(node, kind, self.policy.restart if kind is StepKind.UPGRADE else self.policy.install, found)
@@ -316,7 +322,7 @@ class UpgradeSimulation:
     def _home_after(self, nodes: Collection[str], moved: Collection[int] = ()) -> None:
         """Bring guests home with ``homing: each``: those of the nodes, and those that made room and whose node is done.
 
-        Who made room before its own home is worked on waits for that, and so moves only once more.
+        A guest that made room before its own home is worked on waits for that, and so moves only once more.
         """
         if self.policy.homing is Homing.EACH:
             wanted = {vmid for vmid in moved if self.homes[vmid] in self.safe}
@@ -342,6 +348,7 @@ class UpgradeSimulation:
         """Append a step with its moves, and advance the time to its end."""
         moves, end = (found.moves, found.end) if found is not None else ((), self.time)
         moves = tuple(move for move in moves if move.step == len(self.steps) + 1)
+        cheapest = [self.least[move.guest] for move in moves if move.guest in self.least]
         self.steps.append(
             Step(
                 number=len(self.steps) + 1,
@@ -351,11 +358,7 @@ class UpgradeSimulation:
                 start=self.time,
                 seconds=end - self.time,
                 work=work,
-                at_least=seconds_at_least(
-                    [self.least[move.guest] for move in moves if move.guest in self.least],
-                    self.rates,
-                    self.policy.limits,
-                ),
+                at_least=seconds_at_least(cheapest, self.rates, self.policy.limits),
                 bytes=sum(move.bytes for move in moves),
                 maintenance=kind is StepKind.UPGRADE and bool(self.state.ha_resources) and not skipped,
                 skipped=skipped,
@@ -409,11 +412,11 @@ class UpgradeSimulation:
         :param kept: guests that stay away, each for a rule.
         """
         number = len(self.steps) + 1
-        away = {
-            vmid: (guest, node)
-            for vmid, name in sorted(wanted.items())
-            if (guest := self.state.guest(vmid)) and (node := self.state.node(name)) and guest.node != name
-        }
+        away = {}
+        for vmid, name in sorted(wanted.items()):
+            current, home = self.state.guest(vmid), self.state.node(name)
+            if current and home and current.node != name:
+                away[vmid] = (current, home)
         stays: list[Stay] = []
         for vmid, rule in (kept or {}).items():
             guest, node = away.pop(vmid)
@@ -431,7 +434,7 @@ class UpgradeSimulation:
                 why = "guests that belong together were on different nodes before"
             elif self.known[name] < self.known[guest.node]:
                 why = f"{name} runs an older release than {guest.node}; upgrade {name} first"
-            elif vmid in self.affinity.places and name not in self.affinity.lasting(vmid, online):
+            elif vmid in self.affinity.places and name not in self.affinity.stable_nodes(vmid, online):
                 why = f"an HA rule keeps it away from {name}"
             elif judged.blocking:
                 why = judged.blocking[0].with_remedy
@@ -441,15 +444,15 @@ class UpgradeSimulation:
                 placed.append(PlacedGuest(judged, resources_for_move(judged.facts), how=how, along=along))
                 continue
             stays.append(Stay.of(guest, number, why))
-        able = {item.guest.vmid for item in placed}
-        whole: list[PlacedGuest] = []
+        able_to_return = {item.guest.vmid for item in placed}
+        with_all_partners: list[PlacedGuest] = []
         for item in placed:
-            if able.issuperset(self.affinity.unit(item.guest.vmid)):
-                whole.append(item)
+            if able_to_return.issuperset(self.affinity.unit(item.guest.vmid)):
+                with_all_partners.append(item)
             else:
                 stays.append(Stay.of(item.guest, number, "a guest that belongs with it cannot return"))
         gate = Gate(self.state, self.affinity, self.policy.judge.thresholds, accept=self.policy.judge.accept)
-        found = self._add_moves(whole, number, gate)
+        found = self._add_moves(with_all_partners, number, gate)
         stays += [Stay.of(item.guest, number, f"there is no room for it on {item.target}") for item in found.stuck]
         self.stays += stays
         if found.moves or stays:

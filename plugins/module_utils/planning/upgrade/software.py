@@ -62,7 +62,7 @@ def summarize_software(checks: Mapping[str, Checked], progress: UpgradeProgress,
 def _origin(progress: UpgradeProgress, has_file: bool) -> tuple[str, str]:
     """Return where the versions come from, and the same as the reason why a package is held back."""
     if progress.versions:
-        for name in progress.at(NodeStep.DONE):
+        for name in progress.nodes_at(NodeStep.DONE):
             installed = progress.nodes[name].versions
             if installed and not has_file and not differing_versions(installed, progress.versions):
                 return f"the versions that {name} has got", f"to match {name}"

@@ -56,16 +56,16 @@ class Window:
 
     def forecast(self, steps: Sequence[Step], started: int, now: float) -> WindowForecast:
         """Return which nodes this run is expected to upgrade, and which it leaves for later."""
-        reached, why = self.reach(steps, started, now)
+        reached, why = self.reachable_steps(steps, started, now)
         names = [step.node for step in reached if step.node]
         later = [step.node for step in steps if step.node and not step.skipped and step.node not in names]
         if not why:
             fits = f"{self._started}, all nodes start before {self.until_text}." if self.until and names else ""
             return WindowForecast(names, later, fits)
         took = format_duration(max((step.start + step.seconds + step.work for step in reached), default=0))
-        run = (
-            f"{self._started}, this run upgrades {', '.join(names)} in about {took}" if names else "No node is started"
-        )
+        run = "No node is started"
+        if names:
+            run = f"{self._started}, this run upgrades {', '.join(names)} in about {took}"
         return WindowForecast(names, later, f"{run}: {why}. Left for a later run: {format_short_list(later, 10)}.")
 
     @property
@@ -73,14 +73,15 @@ class Window:
         """The words that say when the run starts, for the beginning of a sentence."""
         return f"Started at {self.begins_text}" if self.begins_text else "Started now"
 
-    def reach(self, steps: Iterable[Step], started: int, now: float) -> tuple[list[Step], str]:
+    def reachable_steps(self, steps: Iterable[Step], started: int, now: float) -> tuple[list[Step], str]:
         """Return the steps that would start by the estimates of the plan, and why the others do not."""
         now = now if self.begins is None else self.begins
         reached: list[Step] = []
         starts: dict[int, float] = {}
         for step in steps:
             if step.node and not step.skipped:
-                if why := self.closed(started + len(reached), now + starts.setdefault(step.round, step.start)):
+                round_start = starts.setdefault(step.round, step.start)
+                if why := self.closed(started + len(reached), now + round_start):
                     return reached, why
                 reached.append(step)
         return reached, ""
