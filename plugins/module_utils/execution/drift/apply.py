@@ -48,7 +48,8 @@ def run(
 
     :raises MobilityError: drift is left; its details are the whole result.
     """
-    wanted, allow = read_wanted(options["wanted"]), parse_allow(options["allow"])
+    wanted = read_wanted(options["wanted"])
+    allow = parse_allow(options["allow"])
     accept = parse_accept(options, [*move_kinds(), *disk_kinds()])
     options = {**options, "accept": sorted(accept.intersection(move_kinds()))}
     policy = parse_move_policy(options)
@@ -109,7 +110,8 @@ def run(
 def _compare_completely(session: Session, wanted: Wanted) -> Comparison:
     """Compare the cluster with what is wanted, and refuse if a part of it is hidden."""
     seen = session.retry(lambda: read_comparison(session, wanted))
-    for why in seen.found.hidden.values():
+    if seen.found.hidden:
+        why = next(iter(seen.found.hidden.values()))
         raise PermissionDenied(f"Not all of the cluster can be seen, so nothing is repaired. {why}")
     return seen
 
@@ -155,10 +157,8 @@ def _show_plan(work: ApplyRun, steps: Sequence[ApplyStep], plan: str) -> dict[st
         "duration_s": round(sum(step.seconds for step in planned)),
     }
     if steps:
-        work.say(
-            f"Plan {plan}: {len(planned)} of {format_count(len(steps), 'step')} can be"
-            f" taken{_format_effort(**estimate)}"
-        )
+        effort = _format_effort(**estimate)
+        work.say(f"Plan {plan}: {len(planned)} of {format_count(len(steps), 'step')} can be taken{effort}")
     for step in steps:
         _show_step(work, step)
     if why := consent.why_id_is_needed(work.seen, [step for step in steps if not step.why]):
@@ -181,8 +181,11 @@ def _show_step(work: ApplyRun, step: ApplyStep) -> None:
 
 def _format_effort(bytes: int, duration_s: float) -> str:
     """Return a suffix with the bytes to copy and the duration; empty if both are negligible."""
-    parts = [f"about {format_size(bytes)} to copy"] if bytes else []
-    parts += [f"about {format_duration(duration_s)}"] if duration_s >= 1 else []
+    parts = []
+    if bytes:
+        parts.append(f"about {format_size(bytes)} to copy")
+    if duration_s >= 1:
+        parts.append(f"about {format_duration(duration_s)}")
     return f": {', '.join(parts)}" if parts else ""
 
 
@@ -192,11 +195,12 @@ def _result(
     """Return the module's result, with the steps, the remaining drift and the diff."""
     left = verdict(after)
     stuck = [step for step in steps if step.state not in (DONE, PLANNED)]
-    still = set() if check else {(item.area, item.subject) for item in after if item.state != OK}
-    repaired = [item for item in before if item.state == DRIFTED and (item.area, item.subject) not in still]
+    still_wrong = set() if check else {(item.area, item.subject) for item in after if item.state != OK}
+    repaired = [item for item in before if item.state == DRIFTED and (item.area, item.subject) not in still_wrong]
+    changing_state = PLANNED if check else DONE
     return {
         **left,
-        "changed": any(step.state == (PLANNED if check else DONE) for step in steps),
+        "changed": any(step.state == changing_state for step in steps),
         "done": left["state"] == OK and not stuck,
         "summary": _summary(steps, left, allow, check),
         "steps": [step.as_dict() for step in steps],
@@ -209,17 +213,21 @@ def _result(
 
 def _summary(steps: Sequence[ApplyStep], left: Mapping[str, Any], allow: frozenset[str], check: bool) -> str:
     """Return sentences on the remaining drift and on the steps done, failed and not allowed."""
-    of = {state: [step for step in steps if step.state == state] for state in (DONE, PLANNED, NOT_ALLOWED)}
-    parts = [f"{format_count(len(of[DONE]), 'step')} done."] if of[DONE] else []
-    parts += [f"{format_count(len(of[PLANNED]), 'step')} would be taken."] if check and of[PLANNED] else []
-    if stuck := [step for state in (FAILED, IMPOSSIBLE) for step in steps if step.state == state]:
+    states = (DONE, PLANNED, NOT_ALLOWED, FAILED, IMPOSSIBLE)
+    by_state = {state: [step for step in steps if step.state == state] for state in states}
+    parts = []
+    if by_state[DONE]:
+        parts.append(f"{format_count(len(by_state[DONE]), 'step')} done.")
+    if check and by_state[PLANNED]:
+        parts.append(f"{format_count(len(by_state[PLANNED]), 'step')} would be taken.")
+    stuck = [*by_state[FAILED], *by_state[IMPOSSIBLE]]
+    if stuck:
         verb = "Failed" if stuck[0].state == FAILED else "Not possible"
         parts.append(f"{verb}{and_more(len(stuck) - 1)}: {stuck[0].what}. {stuck[0].why}")
-    if of[NOT_ALLOWED]:
-        needs = ",".join(word for word in ALLOWANCES if any(word in step.needs for step in of[NOT_ALLOWED]))
-        parts.append(
-            f"For {format_count(len(of[NOT_ALLOWED]), 'more step' if parts else 'step')}, run this with allow={needs}."
-        )
+    if by_state[NOT_ALLOWED]:
+        needs = ",".join(word for word in ALLOWANCES if any(word in step.needs for step in by_state[NOT_ALLOWED]))
+        noun = "more step" if parts else "step"
+        parts.append(f"For {format_count(len(by_state[NOT_ALLOWED]), noun)}, run this with allow={needs}.")
     elif stuck and not stuck[0].needs <= allow:
         parts.append(f"It also needs allow={','.join(stuck[0].as_dict()['needs'])}.")
     state = left["summary"] if left["state"] == OK or check else f"The cluster is not as wanted yet. {left['summary']}"

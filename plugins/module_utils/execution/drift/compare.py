@@ -38,7 +38,7 @@ def run(session: Session, wanted: Wanted, speeds: PortSpeeds) -> dict[str, Any]:
         "cluster": cluster_row(seen),
         **verdict(list(compared_items(seen, speeds))),
         "uncovered": guests_without_rule(seen.found, seen.rules) if wanted.rules is not None else [],
-        "not_compared": [area for area, said in _wanted_areas(wanted).items() if not said],
+        "not_compared": [area for area, is_wanted in _wanted_areas(wanted).items() if not is_wanted],
         "warnings": warnings_about(seen),
     }
 
@@ -77,8 +77,8 @@ def _wanted_areas(wanted: Wanted) -> dict[str, bool]:
 def compared_items(seen: Comparison, speeds: PortSpeeds) -> Iterator[Item]:
     """Yield an item for each thing that is compared, with what is wanted and what was found."""
     wanted, found = seen.wanted, seen.found
-    for area, said in _wanted_areas(wanted).items():
-        if said and area in found.hidden:
+    for area, is_wanted in _wanted_areas(wanted).items():
+        if is_wanted and area in found.hidden:
             yield Item(area, "all", UNKNOWN, wanted="as the variables say", found=found.hidden[area])
     if wanted.storages is not None:
         yield from storage_items(found, seen.storages, seen.leaving, wanted.exact)
@@ -111,11 +111,11 @@ def verdict(items: list[Item]) -> dict[str, Any]:
     order = (DRIFTED, UNKNOWN, OK)
     items = sorted(items, key=lambda item: order.index(item.state))
     counts = Counter(item.state for item in items)
-    parts = [
-        f"{counts[state]} {words} ({format_short_list([item.subject for item in items if item.state == state], 3)})"
-        for state, words in ((DRIFTED, "drifted"), (UNKNOWN, "unknown"))
-        if counts[state]
-    ]
+    parts = []
+    for state, word in ((DRIFTED, "drifted"), (UNKNOWN, "unknown")):
+        subjects = [item.subject for item in items if item.state == state]
+        if subjects:
+            parts.append(f"{len(subjects)} {word} ({format_short_list(subjects, 3)})")
     total = format_count(len(items), "item")
     return {
         "state": items[0].state if items else OK,

@@ -3,7 +3,7 @@
 """What ``apply`` owes while it changes a storage ID: guests to start again, and replication jobs to enable again.
 
 A node deletes each replica whose volume ID the guest no longer has, on the storages that the job has used before. With
-two IDs for one dataset, that is the guest's only replica. So its jobs rest from the change until the old ID is gone.
+two IDs for one dataset, that is the guest's only replica. So its jobs stay disabled until the old ID is gone.
 """
 
 from __future__ import annotations
@@ -47,8 +47,10 @@ def describe_unfinished(found: FoundCluster) -> Iterator[str]:
     if record.problem:
         yield f"its record cannot be read: {record.problem}"
     if record.stopped:
-        yield f"it has shut down {format_short_list([str(guest.vmid) for guest in record.stopped])}"
+        vmids = [str(guest.vmid) for guest in record.stopped]
+        yield f"it has shut down {format_short_list(vmids)}"
     if record.disabled_rules:
         yield f"it has disabled the HA rules {format_short_list(record.disabled_rules)}"
     if paused := paused_jobs(record):
-        yield f"it has disabled the replication jobs {format_short_list([job for job, _storage in paused.values()])}"
+        jobs = [job for job, _storage in paused.values()]
+        yield f"it has disabled the replication jobs {format_short_list(jobs)}"

@@ -72,7 +72,8 @@ class DiskDeparture:
         :param planned: the definition of the target, if it has yet to be written.
         :raises MobilityError: the guest could not leave.
         """
-        decision, seen = None, read_resources(self.run.session, _FRESH_S)
+        decision = None
+        seen = read_resources(self.run.session, _FRESH_S)
         if self.item.keys:
             decision = decide_disks(self.run.session, replace(self._request(), allow_stop=True, planned=planned), seen)
         work = decision.work if decision is not None else None
@@ -163,18 +164,20 @@ class DiskDeparture:
 
     def _disable_jobs(self) -> list[RecordFlag]:
         """Record and disable the guest's replication jobs, and return their flags."""
-        session, item, lease = self.run.session, self.item, self.run.own()
+        session, item = self.run.session, self.item
+        lease = self.run.own()
         jobs = [job for job in read.replication_jobs(session) if job.guest == item.guest.vmid and not job.disabled]
         flags = [pause_flag(job, item.source) for job in jobs]
-        every = tuple(dict.fromkeys([*lease.record.flags, *flags]))
-        lease.save(step=f"changing {item.source} to {item.target}", flags=every)
+        all_flags = tuple(dict.fromkeys([*lease.record.flags, *flags]))
+        lease.save(step=f"changing {item.source} to {item.target}", flags=all_flags)
         for job in jobs:
             write_job_change(session, JobChange(job, replace(job, disabled=True)))
         return flags
 
     def _await_quiet_jobs(self) -> None:
         """Wait until none of the guest's paused replication jobs is running."""
-        session, guest, lease = self.run.session, self.item.guest, self.run.own()
+        session, guest = self.run.session, self.item.guest
+        lease = self.run.own()
 
         def no_job_is_running() -> bool:
             lease.keep_alive()
@@ -189,7 +192,8 @@ class DiskDeparture:
 
     def _move(self, host: Host | None) -> None:
         """Move the disks, and rewrite the storage ID of the volumes that the API cannot reach."""
-        run, item, guest, lease = self.run, self.item, self.item.guest, self.run.own()
+        run, item, guest = self.run, self.item, self.item.guest
+        lease = run.own()
         if self.stops:
             debt = make_debt(guest.vmid, guest.node, run.seen.found.state.config(guest.vmid))
             lease.save(step=f"moving disks of {guest.vmid}", stopped=tuple({*lease.record.stopped, debt}))

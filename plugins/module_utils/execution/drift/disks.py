@@ -57,20 +57,21 @@ class StorageRemovalSteps:
         """Add a step for each guest, one for each setting that names the storage, and one that removes it."""
         run, found = self.run, self.run.seen.found
         row = future_row(found, run.seen.storages, target) if target else {}
-        same = row.get("type") == ZFS and row.get("pool") == found.zfs[source].get("pool")
-        definition = self.defined.get(target)
+        same_dataset = row.get("type") == ZFS and row.get("pool") == found.zfs[source].get("pool")
+        defining = [self.defined[target]] if target in self.defined else []
         leaving = [
             DiskDeparture(run, item, _needs_shutdown(item)) for item in guests_leaving_storage(found, source, row)
         ]
         moves = [self._guest_step(departure, row) for departure in leaving]
         settings = list(reference_steps(run, source, target))
-        removal = _removal_step(run, source, target, same, [departure.item for departure in leaving])
+        removal = _removal_step(run, source, target, same_dataset, [departure.item for departure in leaving])
 
-        # These only start if nothing is known to block the removal: disabled jobs, and a
-        # second ID of a dataset, are no state to stay in.
-        resting = [step for step, departure in zip(moves, leaving, strict=True) if departure.needs_jobs_paused]
-        is_new_id = same and target not in found.definitions
-        gated = [*resting, *settings, *([definition] if definition is not None and is_new_id else [])]
+        # The gated steps only start if nothing is known to block the removal, because the cluster
+        # must not be left with disabled jobs, or with a second ID of a dataset.
+        pausing = [step for step, departure in zip(moves, leaving, strict=True) if departure.needs_jobs_paused]
+        gated = [*pausing, *settings]
+        if same_dataset and target not in found.definitions:
+            gated += defining
         needs = frozenset().union(*(step.needs for step in (*moves, removal)))
         why = next((step.why for step in (*moves, *settings, removal) if step.why), "")
         for step in gated:
@@ -78,12 +79,12 @@ class StorageRemovalSteps:
             step.why = step.why or why
 
         for step in (*moves, *settings):
-            step.depend_on([definition] if definition is not None else [])
-        earlier = moves[: len(moves) - len(resting)]
-        for step in (*resting, *settings):
+            step.depend_on(defining)
+        earlier = moves[: len(moves) - len(pausing)]
+        for step in (*pausing, *settings):
             step.depend_on(earlier)
             earlier = [step]
-        removal.depend_on([*([definition] if definition is not None else []), *moves, *settings])
+        removal.depend_on([*defining, *moves, *settings])
 
         self.steps += [*moves, *settings, removal]
         self.removals[source] = removal
@@ -134,7 +135,8 @@ class StorageRemovalSteps:
         if not moves or moves[0].renamed:
             return
         guest, place = moves[0].guest, moves[0].target
-        where = (place.pool or place.id).partition("/")[0], "" if place.shared else guest.node
+        pool = (place.pool or place.id).partition("/")[0]
+        where = (pool, "" if place.shared else guest.node)
         earlier = self._taken.get(where)
         total = SpaceNeed.total([*(move.needs for move in moves), earlier or SpaceNeed()])
         short = total.shortage(place.avail)
@@ -170,7 +172,8 @@ def _describe_departure(departure: DiskDeparture) -> str:
         return f"Move {volumes} off {item.source}"
     how = ["only the ID changes" if item.renamed else "a copy; the source is deleted"]
     if departure.stops:
-        how.append(f"the {'container' if item.guest.type == 'lxc' else 'VM'} is shut down and started again")
+        kind = "container" if item.guest.type == "lxc" else "VM"
+        how.append(f"the {kind} is shut down and started again")
     if departure.is_replicated:
         how.append("its replication pauses" if item.renamed else "its replicas are made again")
     return f"Move {volumes} from {item.source} to {item.target} ({'; '.join(how)})"
@@ -215,10 +218,8 @@ def _removal_step(run: ApplyRun, source: str, target: str, same: bool, leaving: 
         needs=frozenset({REMOVALS}),
     )
     if unread := unread_guests(run.seen.found, source):
-        step.why = (
-            f"It is unknown whether {format_short_list([guest.label for guest in unread])} use it. Bring their nodes"
-            " back."
-        )
+        labels = format_short_list([guest.label for guest in unread])
+        step.why = f"It is unknown whether {labels} use it. Bring their nodes back."
         return step
     run.rehearse(step, partial(_rehearse_removal, run, source, target, same, leaving))
     return step
@@ -248,7 +249,10 @@ def _rehearse_removal(run: ApplyRun, storage: str, target: str, same: bool, leav
     configs = filter(None, (run.seen.found.state.config(item.guest.vmid) for item in leaving))
     moving = {disk.volid for config in configs for disk in config.all_disks}
     for finding in result["findings"]:
-        if finding["id"] == "storage-in-use" and (left := sorted(set(finding["evidence"]["volumes"]) - moving)):
+        if finding["id"] != "storage-in-use":
+            continue
+        left = sorted(set(finding["evidence"]["volumes"]) - moving)
+        if left:
             raise Blocked(
                 f"{format_short_list(left)} on {finding['node']} is in no configuration. Attach or delete it first."
             )

@@ -32,7 +32,8 @@ def run(session: Session, previous: Mapping[str, Any] | None = None) -> dict[str
     :raises MobilityError: the file would be incomplete, or hold a passing state.
     """
     require_privileges(read_rights(session), ["export_info"], "for a complete export")
-    resources, known = read_resources(session), known_identities(previous or {})
+    resources = read_resources(session)
+    known = known_identities(previous or {})
     new = [guest.vmid for guest in resources.guests if guest.vmid not in known or not known[guest.vmid].has_marks]
     occupants = read_occupants(session, resources, known.items(), also=new)
     base = refresh_variables(previous, resources, occupants) if previous is not None else None
@@ -58,8 +59,9 @@ def run(session: Session, previous: Mapping[str, Any] | None = None) -> dict[str
 
 def _require_settled(found: FoundCluster) -> None:
     """Refuse to export a cluster that is partly hidden, or has temporary changes of unfinished work."""
-    for why in filter(None, [*found.hidden.values(), why_unknown(found.state, "ha")]):
-        raise PermissionDenied(f"The export would be incomplete. {why}")
+    for why in [*found.hidden.values(), why_unknown(found.state, "ha")]:
+        if why:
+            raise PermissionDenied(f"The export would be incomplete. {why}")
     for owed in owed_settings(found.records):
         raise Conflict(f"The file would take a temporary change for your wish. {owed.refusal}")
     if any(map(holding_recovery_node, found.state.replication_jobs)):

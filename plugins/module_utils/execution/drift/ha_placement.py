@@ -28,10 +28,11 @@ from .run import MOVES, REMOVALS, STOPS, ApplyRun, ApplyStep
 def _missing_ha_rules(run: ApplyRun, state: ClusterState) -> Iterator[tuple[PlacementRule, HaRule]]:
     """Yield each wanted HA rule that the cluster lacks or has in another form, with its placement rule."""
     for rule in run.seen.placement:
-        if rule.ha:
-            yield from (
-                (rule, wanted) for wanted in as_ha_rules(state, rule) if not has_equivalent_ha_rule(state, wanted)
-            )
+        if not rule.ha:
+            continue
+        for wanted in as_ha_rules(state, rule):
+            if not has_equivalent_ha_rule(state, wanted):
+                yield rule, wanted
 
 
 def refused_rules(run: ApplyRun, state: ClusterState) -> dict[PlacementRule, str]:
@@ -90,16 +91,16 @@ def ha_rule_steps(run: ApplyRun, found: FoundCluster, earlier: Mapping[int, Sequ
     :param found: the cluster by then.
     :param earlier: the steps that each guest waits for.
     """
-    state, refused = found.state, refused_rules(run, found.state)
+    state = found.state
+    refused = refused_rules(run, found.state)
     rules = {rule.id: rule for rule in state.ha_rules}
     waiting = list(_missing_ha_rules(run, state))
     steps: list[ApplyStep] = []
     parts: dict[PlacementRule, list[ApplyStep]] = {}
     while waiting:
         # Proxmox VE judges each write by itself, so a guest has to leave one rule before it joins another.
-        rule, wanted = next(
-            (pair for pair in waiting if not ha_rule_refusal(state, pair[1], rules.values())), waiting[0]
-        )
+        accepted = (pair for pair in waiting if not ha_rule_refusal(state, pair[1], rules.values()))
+        rule, wanted = next(accepted, waiting[0])
         waiting.remove((rule, wanted))
         step = _writing_step(run, found, rule, wanted)
         step.why = refused.get(rule) or step.why or ha_rule_refusal(state, wanted, rules.values())
@@ -109,7 +110,8 @@ def ha_rule_steps(run: ApplyRun, found: FoundCluster, earlier: Mapping[int, Sequ
         for part in parts.setdefault(rule, []):
             # Half a rule is never written.
             step.depend_on([part])
-            part.needs, part.why = step.needs, part.why or step.why
+            part.needs = step.needs
+            part.why = part.why or step.why
         parts[rule].append(step)
         steps.append(step)
         if not step.why:
@@ -135,7 +137,9 @@ def _required_allowances(state: ClusterState, wanted: HaRule) -> frozenset[str]:
     needs = set()
     for guest in filter(None, map(state.guest_of, wanted.sids)):
         if any(wanted.prefers(node, guest.node) for node in wanted.nodes):
-            needs |= {MOVES, STOPS} if guest.type == "lxc" and guest.running else {MOVES}
+            needs.add(MOVES)
+            if guest.type == "lxc" and guest.running:
+                needs.add(STOPS)
     before = find_ha_rule(state, wanted)
     if before is not None and set(before.sids) - set(wanted.sids):
         # Other guests lose the rule.

@@ -76,12 +76,7 @@ def _apply_new_names(result: Refreshed, seen: Resources, occupants: Occupants) -
     roster = Roster(seen.guests, names, {vmid: occupants.sameness(vmid, one) for vmid, one in known.items()})
     for variable in ("replication_rules", "pve_placement"):
         if isinstance(rules := result.variables.get(variable), list):
-            result.variables[variable] = [
-                {**rule, "guests": _renamed(rule["guests"], roster)}
-                if isinstance(rule, Mapping) and "guests" in rule
-                else rule
-                for rule in rules
-            ]
+            result.variables[variable] = [_rule_with_new_names(rule, roster) for rule in rules]
     unsure = roster.unsure()
     if unsure:
         # The comparison then takes them as they are, and the update writes their new lines.
@@ -96,6 +91,12 @@ def _apply_new_names(result: Refreshed, seen: Resources, occupants: Occupants) -
     ]
 
 
+def _rule_with_new_names(rule: Any, roster: Roster) -> Any:
+    if isinstance(rule, Mapping) and "guests" in rule:
+        return {**rule, "guests": _renamed(rule["guests"], roster)}
+    return rule
+
+
 def _renamed(guests: Any, roster: Roster) -> Any:
     """Return the guests of a rule as they are written, with the new names."""
     if isinstance(guests, Mapping):
@@ -104,8 +105,11 @@ def _renamed(guests: Any, roster: Roster) -> Any:
         return [_renamed(word, roster) for word in guests]
     if not isinstance(guests, str):
         return guests
-    words = re.split(r"([,\s]+)", guests)
-    return "".join(guest.name if word and (guest := roster.find_by_former_name(word)) else word for word in words)
+    words = []
+    for word in re.split(r"([,\s]+)", guests):
+        guest = roster.find_by_former_name(word) if word else None
+        words.append(guest.name if guest else word)
+    return "".join(words)
 
 
 def _on_existing_nodes(rule: Any, nodes: Collection[str], notes: list[str]) -> Any:

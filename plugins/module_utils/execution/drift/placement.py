@@ -99,10 +99,8 @@ def placement_steps(
 
 def _describe_goal(broken: Sequence[PlacementRule]) -> str:
     """Return the title of a step that moves guests so that these rules hold."""
-    return (
-        f"Move guests so that {format_short_list([repr(rule.name) for rule in broken])}"
-        f" {singular_or_plural(broken, 'holds', 'hold')}"
-    )
+    names = format_short_list([repr(rule.name) for rule in broken])
+    return f"Move guests so that {names} {singular_or_plural(broken, 'holds', 'hold')}"
 
 
 def _why_unmovable(run: ApplyRun, rule: PlacementRule) -> str:
@@ -137,9 +135,10 @@ def _obstacle(movers: MoveBuilder, broken: Sequence[PlacementRule]) -> Finding |
 
 def _move_step(run: ApplyRun, plan: Plan) -> ApplyStep:
     """Return the checked step that carries out the moves of the plan."""
+    restarted = _restarted_containers(plan)
     moves = []
     for move in sorted(plan.moves, key=lambda move: move.guest):
-        stops = " (the container is shut down and started again)" if move.guest in _restarted_containers(plan) else ""
+        stops = " (the container is shut down and started again)" if move.guest in restarted else ""
         moves.append(f"{move.label} to {move.target}{stops}")
     routes = {move.label: (move.source, move.target, move.mode) for move in plan.moves}
     step = ApplyStep(
@@ -147,7 +146,7 @@ def _move_step(run: ApplyRun, plan: Plan) -> ApplyStep:
         f"Move {join_with_and(moves)}",
         partial(_move, run, plan),
         facts=("move guests", routes, run.policy.judge.storage_map),
-        needs=frozenset({MOVES, STOPS} if _restarted_containers(plan) else {MOVES}),
+        needs=frozenset({MOVES, STOPS} if restarted else {MOVES}),
         why=refusal_of(plan) if plan.problems else "",
         warnings=[
             f"Moving {move.label} warns of {join_with_and(move.warnings)}." for move in plan.moves if move.warnings

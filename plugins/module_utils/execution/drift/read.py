@@ -50,7 +50,10 @@ def read_found_cluster(
     state = collect_snapshot(session, SnapshotParts(_PARTS | more))
     if state.quorate is False:
         raise NoQuorum(f"{session.host} has no quorum, so what it knows may be out of date. Bring the nodes back.")
-    hidden = {area: why for area, parts in _NEEDS.items() if (why := why_unknown(state, *parts))}
+    hidden = {}
+    for area, parts in _NEEDS.items():
+        if why := why_unknown(state, *parts):
+            hidden[area] = why
     if path := hidden_guests_path(session):
         hidden |= dict.fromkeys((REPLICAS, PLACEMENT), f"This account has NoAccess on {path}.")
     options: dict[str, Any] = {}
@@ -58,7 +61,8 @@ def read_found_cluster(
         options = datacenter_options(session)
         networks = node_networks(session)
     except PermissionDenied as refusal:
-        hidden[NETWORK], networks = refusal.message, ()
+        hidden[NETWORK] = refusal.message
+        networks = ()
     reviewed = review_all(session, Records(session).all(), Resources(state.guests, state.nodes))
     records = tuple(item.record for item in reviewed)
     return FoundCluster(
@@ -86,5 +90,5 @@ def with_doubtful_replicas(session: Session, found: FoundCluster, rules: Rules) 
 
 def why_unknown(state: ClusterState, *parts: str) -> str:
     """Return why one of these parts could not be read for the cluster as a whole; empty if all could."""
-    whole = (item for item in state.unknown if item.node is None and item.vmid is None)
-    return next((item.why for item in whole if item.part in parts), "")
+    cluster_wide = (item for item in state.unknown if item.node is None and item.vmid is None)
+    return next((item.why for item in cluster_wide if item.part in parts), "")

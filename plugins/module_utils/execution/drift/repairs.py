@@ -63,7 +63,9 @@ class RepairSteps:
 
     def _take_all(self) -> dict[str, str]:
         """Repair the replicas of all planned steps, and return why some are still broken, by job ID."""
-        run, problems, possible = self.run, {}, []
+        run = self.run
+        problems = {}
+        possible = []
         due = [self._jobs[job_id] for job_id, step in self.steps.items() if step.state == PLANNED]
         for repair in plan_repairs(run.session, due):
             job_id = repair.replica.job.id

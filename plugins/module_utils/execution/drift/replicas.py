@@ -72,7 +72,8 @@ class ReplicaSteps:
         """Add the steps that write a guest's jobs and remove its extra replicas."""
         guest = item.guest
         self.items[guest.vmid] = item
-        why, take = self._obstacle(item), partial(self._take, guest.vmid)
+        why = self._obstacle(item)
+        take = partial(self._take, guest.vmid)
         facts = (guest.label, guest.node, _settings(item.jobs), _settings(item.wanted_jobs))
         if item.missing or item.changed or item.outside:
             size = guest.maxdisk * len(item.missing)
@@ -170,7 +171,8 @@ class ReplicaSteps:
         for plan in planned.plans:
             self.additions[plan.guest.vmid].warnings += plan.gaps
         for finding in planned.cannot:
-            step, definition = self.additions[finding.guest or 0], future.storage(finding.storage or "")
+            step = self.additions[finding.guest or 0]
+            definition = future.storage(finding.storage or "")
             if finding.id == NO_BASE:
                 step.needs |= {REPAIRS}
                 step.warnings.append(f"{finding.message}. These volumes are set aside.")
@@ -203,7 +205,8 @@ class ReplicaSteps:
         found = run.session.retry(partial(read_found_cluster, run.session))
         now = {item.guest.vmid: item for item in compare_replicas(found, run.seen.rules, run.seen.wanted.exact)}
         paused = paused_guests(apply_record_of(found))
-        problems, ruled = {}, []
+        problems = {}
+        ruled = []
         for vmid, planned in self.items.items():
             adds, removes = _is_due(self.additions.get(vmid)), _is_due(self.removals.get(vmid))
             item = now.get(vmid)
@@ -372,24 +375,25 @@ def _await_jobs(run: ApplyRun, vmids: frozenset[int]) -> dict[int, str]:
         run.show([])
         state = collect_snapshot(run.session, SnapshotParts(_JOBS, Selector(vmids)))
         online = {node.name for node in state.nodes if node.online}
-        unfinished[:] = [job for job in state.replication_jobs if job.removing or not (job.last_sync or job.disabled)]
-        for job in list(unfinished):
-            if job.removing and job.target not in online:
-                unfinished.remove(job)
+        unfinished.clear()
+        for job in state.replication_jobs:
+            if job.removing:
+                if job.target in online:
+                    unfinished.append(job)
+            elif not job.last_sync and not job.disabled:
+                unfinished.append(job)
         return not any(job.running or (not job.fail_count and {job.source, job.target} <= online) for job in unfinished)
 
-    wait(
-        over,
-        run.session.clock,
-        run.deadline,
-        POLL_S,
-        lambda: f"replication: {format_short_list([job.id for job in unfinished])}",
-    )
+    def describe_wait() -> str:
+        job_ids = [job.id for job in unfinished]
+        return f"replication: {format_short_list(job_ids)}"
+
+    wait(over, run.session.clock, run.deadline, POLL_S, describe_wait)
     return {job.guest: _describe_unfinished_job(run, job) for job in unfinished}
 
 
 def _describe_unfinished_job(run: ApplyRun, job: ReplicationJob) -> str:
-    what = f"The {'removal of the' if job.removing else 'first'} copy on {job.target}"
+    what = f"The removal of the copy on {job.target}" if job.removing else f"The first copy on {job.target}"
     if job.fail_count:
         return f"{what} failed: {read_failure(run.session, job).with_cure}"
     return f"{what} is not complete yet. Proxmox VE goes on with it; replication_audit shows when it is."
@@ -444,7 +448,8 @@ def _restrict_ha_to_holders(run: ApplyRun, holders: Mapping[str, tuple[str, ...]
             raise Conflict(f"{sid} has moved, or its jobs have changed, since the plan was made. Run this again.")
     resources, rules, kind = policy.read_ha(run.session)
     judgement = plan_replica_ha_rules(holders, resources, rules)
-    for other in judgement.contradictions:
+    if judgement.contradictions:
+        other = judgement.contradictions[0]
         raise Conflict(f"{other.why}; {other.remedy}.")
     if kind == "rule":
         policy.create_rules(run.session, judgement)

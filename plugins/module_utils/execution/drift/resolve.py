@@ -74,7 +74,8 @@ def read_comparison(session: Session, wanted: Wanted, *, lenient: bool = False) 
     found = replace(
         found, networks=with_address_evidence(session, found.networks, networks_in(wanted.options), Care.ASK_SHELL)
     )
-    guests, nodes = found.state.guests, [node.name for node in found.state.nodes]
+    guests = found.state.guests
+    nodes = [node.name for node in found.state.nodes]
     storages = tuple(_resolve_storage(found, want, nodes, wanted.exact) for want in wanted.storages or ())
     _check_targets(found, wanted)
     marked = {vmid: known for vmid, known in wanted.identities.items() if known.marks}
@@ -207,8 +208,12 @@ def _resolve_replication_rules(
     )
     lenient = REPLICAS in found.hidden or unsure
     typed = [parse_guests(row.get("guests"), f"{_rule_label(row['name'])}: guests") for row in rows]
-    selections = [chooser.without_gone_guests(REPLICAS, row["name"], own) for row, own in zip(rows, typed, strict=True)]
-    rows = [_with_resolved_nodes(row, nodes) | {"guests": own} for row, own in zip(rows, selections, strict=True)]
+    selections = [
+        chooser.without_gone_guests(REPLICAS, row["name"], selected) for row, selected in zip(rows, typed, strict=True)
+    ]
+    rows = [
+        _with_resolved_nodes(row, nodes) | {"guests": selected} for row, selected in zip(rows, selections, strict=True)
+    ]
     _refuse_listed_twice(chooser.index, rows)
     request = from_options({"rules": resolve_queries(session, rows)})
     _check_schedules(session, request)
@@ -249,7 +254,8 @@ def _refuse_listed_twice(index: GuestIndex, rows: Sequence[Mapping[str, Any]]) -
 
 def _rule_label(name: str, area: str = REPLICAS) -> str:
     """Return the words that name a replication or placement rule in a message."""
-    return f"{'Replication' if area == REPLICAS else 'Placement'} rule '{name}'"
+    kind = "Replication" if area == REPLICAS else "Placement"
+    return f"{kind} rule '{name}'"
 
 
 def _with_resolved_nodes(row: Mapping[str, Any], nodes: Sequence[str]) -> dict[str, Any]:
@@ -267,7 +273,7 @@ def _with_resolved_nodes(row: Mapping[str, Any], nodes: Sequence[str]) -> dict[s
 
 def _check_schedules(session: Session, request: PolicyRequest) -> None:
     rules = (rule for _selector, rule in request.rules)
-    names = {own.schedule: rule.name for rule in rules for own in (rule.settings, *rule.per_replica.values())}
+    names = {settings.schedule: rule.name for rule in rules for settings in (rule.settings, *rule.per_replica.values())}
     for schedule, name in names.items():
         if schedule is not None and parse_schedule(schedule) is None:
             try:
@@ -278,7 +284,9 @@ def _check_schedules(session: Session, request: PolicyRequest) -> None:
 
 def _refuse_apart_from_data(placement: Sequence[PlacementRule], rules: Rules) -> None:
     """Refuse a placement rule that allows a guest none of the nodes with its data."""
-    for place in (place for place in placement if place.nodes):
+    for place in placement:
+        if not place.nodes:
+            continue
         for vmid in sorted(place.guests):
             rule = rules.get(vmid)
             if rule is not None and all(map(place.nodes.isdisjoint, rule.sets)):

@@ -34,12 +34,9 @@ def record_steps(run: ApplyRun) -> Iterator[ApplyStep]:
         )
     if record.stopped:
         guests = [found.state.guest(item.vmid) or Guest(item.vmid, "", item.node) for item in record.stopped]
-        yield ApplyStep(
-            STORAGES,
-            f"Start again: {join_with_and([guest.label for guest in guests])}",
-            partial(_start_stopped_guests, run),
-            facts=("start", [guest.label for guest in guests]),
-        )
+        labels = [guest.label for guest in guests]
+        what = f"Start again: {join_with_and(labels)}"
+        yield ApplyStep(STORAGES, what, partial(_start_stopped_guests, run), facts=("start", labels))
     yield from enabling_steps(run)
 
 
@@ -59,7 +56,8 @@ def resume_steps(
     record = apply_record_of(found)
     paused = paused_jobs(replace(record, flags=(*record.flags, *planned)))
     steps = {}
-    for storage, flags in sorted(group_by_key((storage, flag) for flag, (_job, storage) in paused.items()).items()):
+    by_storage = group_by_key((storage, flag) for flag, (_job, storage) in paused.items())
+    for storage, flags in sorted(by_storage.items()):
         jobs = sorted(paused[flag][0] for flag in flags)
         step = ApplyStep(
             REPLICAS,

@@ -35,8 +35,11 @@ def parse_allow(typed: Any) -> frozenset[str]:
 
     :raises Invalid: a word is unknown.
     """
-    found = {f"{word.lower().removesuffix('s')}s": word for word in names_in(typed or (), "allow")}
-    for word in found.keys() - set(ALLOWANCES):
+    # The singular is accepted too.
+    found = {word.lower().removesuffix("s") + "s": word for word in names_in(typed or (), "allow")}
+    unknown = found.keys() - set(ALLOWANCES)
+    if unknown:
+        word = next(iter(unknown))
         raise Invalid(f"allow takes {', '.join(ALLOWANCES)}, not {found[word]}.{suggest_name(word, ALLOWANCES)}")
     return frozenset(found)
 
@@ -45,14 +48,14 @@ def parse_allow(typed: Any) -> frozenset[str]:
 class ApplyStep:
     """A change, as it is listed. A run takes no other steps than those of its plan.
 
-    :ivar what: it does, for people.
+    :ivar what: a description for people.
     :ivar facts: its kind, and all that it changes, before and after. The ID of the plan is made of them.
-    :ivar needs: words of ``allow``.
-    :ivar why: it is impossible, or has failed.
+    :ivar needs: the words that ``allow`` must have.
+    :ivar why: the reason why it is impossible, or has failed.
     :ivar after: steps without which it is not taken.
-    :ivar bytes: that it copies, an estimate.
-    :ivar seconds: that it takes, an estimate.
-    :ivar replicas: how many it removes.
+    :ivar bytes: an estimate of how much it copies.
+    :ivar seconds: an estimate of how long it takes.
+    :ivar replicas: how many replicas it removes.
     """
 
     area: str

@@ -42,8 +42,10 @@ def definition_steps(run: ApplyRun) -> dict[str, ApplyStep]:
             steps[want.id] = _definition_step(run, f"Define {want.id} on {want.pool} ({values})", want, change)
         elif change.changed:
             # The definition may name a node that is gone, which zfs_storage would refuse.
-            own = widened if "nodes" in (*change.put, *change.delete) else replace(widened, nodes=None)
-            steps[want.id] = _definition_step(run, f"Change {want.id}: {describe_storage_change(change)}", own, change)
+            to_write = widened if "nodes" in (*change.put, *change.delete) else replace(widened, nodes=None)
+            steps[want.id] = _definition_step(
+                run, f"Change {want.id}: {describe_storage_change(change)}", to_write, change
+            )
     return steps
 
 
@@ -53,7 +55,8 @@ def _nodes_taken_out(run: ApplyRun, want: ZfsDefinition) -> list[str]:
     if row is None or not want.nodes or row.get("pool") != want.pool:
         return []
     members = [node.name for node in run.seen.found.state.nodes]
-    return [name for name in members if name in (parse_list(row.get("nodes")) or members) and name not in want.nodes]
+    present = parse_list(row.get("nodes")) or members
+    return [name for name in members if name in present and name not in want.nodes]
 
 
 def _with_present_nodes(run: ApplyRun, want: ZfsDefinition) -> ZfsDefinition:
@@ -151,8 +154,8 @@ def option_steps(run: ApplyRun) -> Iterator[ApplyStep]:
         values = ", ".join(f"{key.replace('.', ' ')} to {value}" for key, value in others.items())
         yield _option_step(run, f"Set {values}", others)
     if lifted:
-        there = flat_migration_options(run.seen.found.options)
-        values = ", ".join(f"{key.replace('.', ' ')} (was {there[key]})" for key in lifted)
+        current = flat_migration_options(run.seen.found.options)
+        values = ", ".join(f"{key.replace('.', ' ')} (was {current[key]})" for key in lifted)
         step = _option_step(run, f"Unset {values}", lifted)
         step.needs = _CONSENT
         yield step

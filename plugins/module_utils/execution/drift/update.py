@@ -85,21 +85,22 @@ class Update:
 
     def _update_storages(self) -> None:
         seen = self.seen
-        own, now = dict(self.variables.get("zfs_storage_standard") or {}), self.exported.get("zfs_storage_standard", {})
+        in_file = dict(self.variables.get("zfs_storage_standard") or {})
+        exported = self.exported.get("zfs_storage_standard", {})
         for want in seen.storages:
-            if want.id not in now:
-                del own[want.id]
+            if want.id not in exported:
+                del in_file[want.id]
                 continue
             try:
                 change = plan_storage_change(seen.found.zfs[want.id], want)
             except Fixed:
-                own[want.id] = now[want.id]
+                in_file[want.id] = exported[want.id]
                 continue
-            own[want.id] = _with_values(own[want.id], now[want.id], [*change.put, *change.delete])
+            in_file[want.id] = _with_values(in_file[want.id], exported[want.id], [*change.put, *change.delete])
         new = [name for name in seen.leaving if name not in seen.wanted.absent]
         if seen.wanted.exact:
             new += unlisted_storages(seen.found, seen.storages, seen.leaving)
-        self._set("zfs_storage_standard", own | {name: now[name] for name in sorted(new)})
+        self._set("zfs_storage_standard", in_file | {name: exported[name] for name in sorted(new)})
 
     def _update_network(self) -> None:
         """Set the variables of the migration network options that differ to their exported values."""
@@ -192,17 +193,23 @@ class Update:
         resolved = {rule.name: rule for rule in self.seen.placement}
         rules = []
         for number, written in enumerate(self.variables.get("pve_placement") or (), 1):
-            rule, name = dict(written), str(written.get("name", number))
+            rule = dict(written)
+            name = str(written.get("name", number))
             self._remove_guests(rule, self._gone)
-            own = resolved.get(name)
-            kept = as_ha_rules(self.seen.found.state, own) if own is not None and own.ha else []
-            now = of_ha.pop(rule_id(name), None)
+            placement_rule = resolved.get(name)
+            kept = (
+                as_ha_rules(self.seen.found.state, placement_rule)
+                if placement_rule is not None and placement_rule.ha
+                else []
+            )
+            exported = of_ha.pop(rule_id(name), None)
             for part in kept:
-                same = of_ha.pop(part.id, None)
-                now = now or (same if len(kept) == 1 else None)
-            if own is not None and now is None and not rule_holds(self.seen.found, own):
+                exported_part = of_ha.pop(part.id, None)
+                if not exported:
+                    exported = exported_part if len(kept) == 1 else None
+            if placement_rule is not None and exported is None and not rule_holds(self.seen.found, placement_rule):
                 self.notes.append(f"'{name}' stays, although it does not hold. pve.mobility.apply moves the guests.")
-            rules.append(self._follow_ha_rule(rule, name, kept, now))
+            rules.append(self._follow_ha_rule(rule, name, kept, exported))
         if self.seen.wanted.exact:
             rules += of_ha.values()
         self._set("pve_placement", [rule for rule in rules if rule.get("guests") != []])
@@ -236,9 +243,8 @@ def _with_values(own: Mapping[str, Any], now: Mapping[str, Any], keys: Collectio
 
 def _reshape(rule: Rule, shape: Rule, exact: bool) -> None:
     """Give a rule the replicas and settings that all its guests have now. A name that the export made follows."""
-    if isinstance(rule.get("replicas"), list) and rule.get("name") == exported_rule_name(
-        rule["replicas"], rule.get("schedule", "")
-    ):
+    replicas = rule.get("replicas")
+    if isinstance(replicas, list) and rule.get("name") == exported_rule_name(replicas, rule.get("schedule", "")):
         rule["name"] = exported_rule_name(shape["replicas"], shape["schedule"])
     if _unordered(rule.get("replicas")) != _unordered(shape["replicas"]):
         rule["replicas"] = shape["replicas"]
@@ -285,4 +291,6 @@ def _digits_to_ints(words: list[str]) -> list[int | str]:
 
 def _unordered(value: Any) -> Any:
     """Return a value in a form that compares equal whatever the order of a list; None if it is empty."""
-    return sorted(map(str, value)) if isinstance(value, list) else value or None
+    if isinstance(value, list):
+        return sorted(map(str, value))
+    return value or None

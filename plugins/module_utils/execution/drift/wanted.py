@@ -89,10 +89,10 @@ def read_wanted(variables: Any) -> Wanted:
     """
     given = options_in(variables or {}, VARIABLES, "wanted")
     exact = yes_or_no(given.get("pve_exact", False), "pve_exact")
-    unsaid: dict[str, Any] = {"zfs_storage_standard": {}, "replication_rules": []} if exact else {}
+    defaults: dict[str, Any] = {"zfs_storage_standard": {}, "replication_rules": []} if exact else {}
     if not _has_content(given):
         raise Invalid(NOTHING_WANTED)
-    given = unsaid | given
+    given = defaults | given
     storages = _parse_storages(given.get("zfs_storage_standard"))
     links = {
         name: _parse_number(given.get(_NETWORK + name, 0), float, _NETWORK + name) for name in ("min_speed", "min_mtu")
@@ -126,8 +126,8 @@ def _has_content(given: Mapping[str, Any]) -> bool:
 
     Those alone are what remains of a file that was cut short, unless it is the export of a bare cluster.
     """
-    said = {name for name, value in given.items() if value} - {"pve_exact"}
-    return bool(said - {"pve_cluster"}) or ("pve_cluster" in said and "pve_guests" in given)
+    filled = {name for name, value in given.items() if value} - {"pve_exact"}
+    return bool(filled - {"pve_cluster"}) or ("pve_cluster" in filled and "pve_guests" in given)
 
 
 def _parse_cluster_identity(value: Any) -> dict[str, str]:
@@ -146,9 +146,9 @@ def _parse_storages(value: Any) -> tuple[ZfsDefinition, ...] | None:
 def _parse_network_options(given: Mapping[str, Any], exact: bool) -> Options:
     """Return the wanted options of the cluster for migration, replication and bandwidth limits."""
     found: dict[str, str | None] = dict.fromkeys(KEYS if exact else ())
-    own = {sub: given[_NETWORK + sub] for sub in ("type", "network") if _NETWORK + sub in given}
-    if own or exact:
-        found |= _parse_type_and_network({"type": "secure"} | own, "migration", _NETWORK)
+    migration = {sub: given[_NETWORK + sub] for sub in ("type", "network") if _NETWORK + sub in given}
+    if migration or exact:
+        found |= _parse_type_and_network({"type": "secure"} | migration, "migration", _NETWORK)
     name = f"{_NETWORK}replication"
     replication = options_in(given.get(name, {}), PROPERTIES["replication"].subs, name)
     if replication and exact:
@@ -156,7 +156,8 @@ def _parse_network_options(given: Mapping[str, Any], exact: bool) -> Options:
     found |= _parse_type_and_network(replication, "replication", f"{name}.")
     name = f"{_NETWORK}bwlimit"
     for sub, value in options_in(given.get(name, {}), PROPERTIES["bwlimit"].subs, name).items():
-        found[f"bwlimit.{sub}"] = f"{_parse_number(value, parse_rate_kib, f'{name}.{sub}'):.15g}"
+        limit = _parse_number(value, parse_rate_kib, f"{name}.{sub}")
+        found[f"bwlimit.{sub}"] = f"{limit:.15g}"
     return found
 
 
@@ -175,13 +176,13 @@ def _parse_replication_rules(value: Any, exact: bool) -> list[dict[str, Any]] | 
         return None
     if not isinstance(value, list | tuple):
         raise Invalid("replication_rules must be a list of rules, such as [{guests: 100, replicas: [pve1, pve2]}].")
-    return [
-        (_JOB_DEFAULTS if exact else {}) | _parse_replication_rule(row, number) for number, row in enumerate(value, 1)
-    ]
+    defaults = _JOB_DEFAULTS if exact else {}
+    return [defaults | _parse_replication_rule(row, number) for number, row in enumerate(value, 1)]
 
 
 def _parse_replication_rule(row: Any, number: int) -> dict[str, Any]:
-    name = " ".join(str((isinstance(row, Mapping) and row.get("name")) or f"rule {number}").split())
+    given_name = row.get("name") if isinstance(row, Mapping) else None
+    name = " ".join(str(given_name or f"rule {number}").split())
     about = f"Replication rule '{name}'"
     rule = _parse_job_settings(options_in(row, _RULE, about), about) | {"name": name}
     if "guests" in row and not rule.get("guests"):

@@ -20,7 +20,8 @@ _TRIES = 10
 
 def acquire_lock(cluster: ClusterSteps) -> Steps:
     """Wait for the lock, and return its lease; None if this user cannot write it anywhere."""
-    records, failures = Records(cluster.session), 0
+    records = Records(cluster.session)
+    failures = 0
     while True:
         try:
             return (yield from cluster.ask(lambda: records.acquire(LOCK_KIND, discard=True, lease_s=_LEASE_S)))

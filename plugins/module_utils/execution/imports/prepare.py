@@ -61,7 +61,8 @@ class ImportPlan:
     @property
     def name(self) -> str:
         found = self.vm or self.guest
-        return (found.name if found is not None else self.request.wish.name) or self.source.removeprefix(f"{ANY_ESXI}:")
+        name = found.name if found is not None else self.request.wish.name
+        return name or self.source.removeprefix(f"{ANY_ESXI}:")
 
 
 class ImportPlanner:
@@ -116,7 +117,8 @@ class ImportPlanner:
 
     def _apply_placement_rules(self, plan: ImportPlan, nodes: Sequence[str]) -> ImportPlan:
         """Return the plan for the node that suits the placement rules best. Only now the name of the VM is known."""
-        request, new = plan.request, self._as_guest(plan)
+        request = plan.request
+        new = self._as_guest(plan)
         earlier = [self._as_guest(other) for plans in self._planned.values() for other in plans if other.guest is None]
         guests = {guest.vmid: guest for guest in (*self.seen.guests, *earlier, new)}
         names = [node.name for node in self.seen.nodes]
@@ -128,8 +130,13 @@ class ImportPlanner:
             """Return the placement rules that the VM would break on the node."""
             return [rule for rule in rules if rule.breach(counts[rule], node)]
 
+        def badness(node: str) -> tuple[bool, int]:
+            """Return whether the VM would break a strict rule on the node, and how many rules in all."""
+            breaches = broken(node)
+            return any(rule.strict for rule in breaches), len(breaches)
+
         open_nodes = (node for node in nodes if not self._is_closed(node))
-        best = min([plan.node, *open_nodes], key=lambda node: (any(r.strict for r in broken(node)), len(broken(node))))
+        best = min([plan.node, *open_nodes], key=badness)
         if best != plan.node:
             with ignoring(NotFound):
                 rows = [self._catalog.find([best], wanted)[1] for wanted in request.source]
@@ -138,7 +145,8 @@ class ImportPlanner:
             return plan
         for rule in broken(plan.node):
             message = f"{plan.name} would be on {plan.node}, against the placement rule '{rule.name}'"
-            plan.findings.append((STRICT if rule.strict else YIELDS).found(message, node=plan.node, rule=rule.name))
+            kind = STRICT if rule.strict else YIELDS
+            plan.findings.append(kind.found(message, node=plan.node, rule=rule.name))
         return plan
 
     def _as_guest(self, plan: ImportPlan) -> Guest:
@@ -157,12 +165,13 @@ class ImportPlanner:
         found = []
         for host in hosts:
             with ignoring(NotFound):
-                there = replace(request, source=(f"{host}:{name}",))
+                on_host = replace(request, source=(f"{host}:{name}",))
                 if len(hosts) > 1:
-                    self._catalog.find(self._candidate_nodes(there)[:1], there.source[0])
-                found.append(there)
+                    self._catalog.find(self._candidate_nodes(on_host)[:1], on_host.source[0])
+                found.append(on_host)
         if len(found) > 1:
-            raise Invalid(f"{name} is not unique: give {' or '.join(item.source[0] for item in found)} as its source.")
+            choices = " or ".join(item.source[0] for item in found)
+            raise Invalid(f"{name} is not unique: give {choices} as its source.")
         if not found:
             raise NotFound(f"None of the ESXi storages ({', '.join(hosts)}) has a VM {name}.")
         return found[0]
@@ -179,9 +188,8 @@ class ImportPlanner:
         :raises NotFound: there is none.
         """
         if request.node is not None:
-            return [
-                find_node(self.seen, match_ignoring_case(request.node, [node.name for node in self.seen.nodes])).name
-            ]
+            spelled = match_ignoring_case(request.node, [node.name for node in self.seen.nodes])
+            return [find_node(self.seen, spelled).name]
         wanted = {item.partition(":")[0] for item in request.source} | set(request.wish.storages.values())
         defined = self._storages
         if missing := sorted(wanted - defined.keys()):
@@ -212,36 +220,42 @@ class ImportPlanner:
         siblings = [f"{vm.guest.vmid} {vm.name}" for vm in related if vm is not known]
         siblings += [plan.name for plan in self._planned.get(source.source, ())]
         rows = self.session.get(f"/nodes/{node}/storage", {"format": True}, fresh=FRESH)
-        there = parse_storage_places(rows, self.session.get("/storage", fresh=FRESH))
-        vm = plan_new_vm(without_identity(source) if siblings else source, request.wish, there)
-        working = _working_storage(request, source, there, vm)
+        places = parse_storage_places(rows, self.session.get("/storage", fresh=FRESH))
+        vm = plan_new_vm(without_identity(source) if siblings else source, request.wish, places)
+        working = _working_storage(request, source, places, vm)
         bridges = bridges_of(self.session, node, [card.bridge for card in vm.cards if card.bridge], FRESH)
         others = self.imported.namesakes(self.seen.named(vm.name), vm.name, source.source)
         owner = self.seen.guest(request.vmid) if request.vmid and known is None else None
         config = self.session.get(f"{known.guest.path}/config") if known is not None else {}
+        maybe_cache = self._memory_not_used_by_guests(node)
         copied = Counter[str]()
         for disk in vm.disks:
             copied[disk.storage] += disk.source.size if disk.key in config else 0
+        unreadable = unreadable_disks(self.session, node, source)
+        outdated = None
+        if known and RESTART.id not in request.accept:
+            outdated = why_disks_may_be_outdated(self.session, node, known.note, config, source)
         facts = ImportFacts(
             source=source,
             vm=vm,
             node=node,
-            places=there,
+            places=places,
             taken={name: self._taken[self._storage_key(name, node)] - copied[name] for name in vm.needs()},
             memory=self._free.get(node) if request.start or request.live else None,
-            maybe_cache=self._memory_not_used_by_guests(node),
+            maybe_cache=maybe_cache,
             bridges=bridges,
-            unreadable=unreadable_disks(self.session, node, source),
+            unreadable=unreadable,
             working=working,
             namesake=others[0].label if others else self._claimed.get(vm.name),
             owner=owner.label if owner is not None else self._claimed.get(request.vmid),
             unread=() if known is not None else tuple(guest.label for guest in self.imported.unread),
             sibling=siblings[0] if siblings and known is None else None,
             maybe_renamed=not request.vmid and not all(item.note.name for item in related),
-            outdated=why_disks_may_be_outdated(self.session, node, known.note, config, source)
-            if known and RESTART.id not in request.accept
-            else None,
+            outdated=outdated,
         )
+        if working == source.source.partition(":")[0]:
+            working = None
+        findings = list(judge_import(facts)) if request.preflight != "skip" else []
         return ImportPlan(
             request=request,
             source=source.source,
@@ -250,8 +264,8 @@ class ImportPlanner:
             original=source,
             note=known.note if known is not None else None,
             vm=vm,
-            working=working if working != source.source.partition(":")[0] else None,
-            findings=list(judge_import(facts)) if request.preflight != "skip" else [],
+            working=working,
+            findings=findings,
         )
 
     def reserve(self, plan: ImportPlan) -> None:
@@ -277,12 +291,8 @@ def _working_storage(
     if request.working or not source.archive:
         return request.working
     first = [source.source.partition(":")[0], *vm.needs()]
-    able = (
-        name
-        for name in [*first, *sorted(there)]
-        if name in there
-        and there[name].can.files
-        and there[name].active
-        and "images" in accepted_disk_content(there[name].content)
-    )
-    return next(able, None)
+    for name in [*first, *sorted(there)]:
+        place = there.get(name)
+        if place is not None and place.can.files and place.active and "images" in accepted_disk_content(place.content):
+            return name
+    return None

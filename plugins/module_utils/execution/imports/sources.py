@@ -84,8 +84,10 @@ class SourceCatalog:
             except ApiError as error:
                 failure = error
                 continue
-            if len(rows := listed.get(wanted, [])) > 1:
-                raise Invalid(f"{wanted} is not unique: use one of {', '.join(str(row['volid']) for row in rows)}.")
+            rows = listed.get(wanted, [])
+            if len(rows) > 1:
+                choices = ", ".join(str(row["volid"]) for row in rows)
+                raise Invalid(f"{wanted} is not unique: use one of {choices}.")
             if rows:
                 return node, rows[0]
         if failure is not None:
@@ -102,7 +104,8 @@ class SourceCatalog:
         """
         volids = [str(row["volid"]) for row in rows]
         storage, _colon, volume = volids[0].partition(":")
-        if not (described := [row["volid"] for row in rows if row.get("format") in _DESCRIBED]):
+        described = [row["volid"] for row in rows if row.get("format") in _DESCRIBED]
+        if not described:
             disks = (ForeignDisk(f"scsi{at}", volid, self._size(node, volid)) for at, volid in enumerate(volids))
             name = posixpath.splitext(posixpath.basename(volume))[0]
             vm = ForeignVm(
@@ -115,9 +118,8 @@ class SourceCatalog:
             vm = parse_foreign_vm(volids[0], row, parse_int(rows[0], "size") if rows[0]["format"] == "ova" else 0)
         split = tuple(disk.volid for disk in vm.disks if self._is_split(node, disk.volid))
         sizes = [parse_int(self._file(node, disk.volid), "size") for disk in vm.disks]
-        return replace(
-            vm, split=split, file_bytes=vm.archive or (sum(sizes) if all(sizes) else 0), version=self.version(node, vm)
-        )
+        known_size = sum(sizes) if all(sizes) else 0
+        return replace(vm, split=split, file_bytes=vm.archive or known_size, version=self.version(node, vm))
 
     def version(self, node: str, vm: ForeignVm) -> str:
         """Return a digest of its disks, and of the sizes and times of its files. An ESXi host reports no times."""
@@ -162,15 +164,23 @@ def source_matches_name(source: str, wanted: str) -> bool:
 def _names(row: Mapping[str, Any]) -> set[str]:
     """Return the volume ID, and what people call it: the storage with the name on ESXi, or with that of a file."""
     storage, _colon, volume = str(row["volid"]).partition(":")
-    file = posixpath.basename(volume)
-    stem = [posixpath.splitext(file)[0]] if row.get("format") in _DESCRIBED else []
-    return {f"{storage}:{name}" for name in (volume, *([row["name"]] if row.get("name") else [file, *stem]))}
+    names = [volume]
+    if row.get("name"):
+        names.append(row["name"])
+    else:
+        file = posixpath.basename(volume)
+        names.append(file)
+        if row.get("format") in _DESCRIBED:
+            names.append(posixpath.splitext(file)[0])
+    return {f"{storage}:{name}" for name in names}
 
 
 def unreadable_disks(session: Session, node: str, vm: ForeignVm) -> dict[str, str]:
     """Return why disks on an ESXi host cannot be read, by volume. Raw device mappings and encrypted disks cannot."""
+    if not vm.on_esxi:
+        return {}
     found = {}
-    for disk in vm.disks if vm.on_esxi else ():
+    for disk in vm.disks:
         try:
             session.get(f"/nodes/{node}/storage/{disk.volid.partition(':')[0]}/content/{disk.volid}")
         except (NodeUnreachable, PermissionDenied):

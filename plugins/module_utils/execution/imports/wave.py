@@ -57,21 +57,26 @@ class Wave:
         """Yield a row of progress for each running import, then one for the whole wave."""
         for item in self.started:
             yield from item.rows()
-        every, sent = [*self.started, *self.queue], sum(item.sent for item in self.started)
-        size = sum(item.row["size"] for item in every)
+        imports = [*self.started, *self.queue]
+        sent = sum(item.sent for item in self.started)
+        size = sum(item.row["size"] for item in imports)
+        eta_s = None
+        if sent:
+            elapsed = self.group.clock.monotonic() - self.since
+            eta_s = round((size - sent) * elapsed / sent)
         yield {
             "vmid": None,
             "name": "wave",
             "state": "total",
             "held_by": (),
             "syncing": 0,
-            "guests": len(every),
-            "done": sum(item.known for item in every),
+            "guests": len(imports),
+            "done": sum(item.known for item in imports),
             "moving": sum(item.copying for item in self.started),
-            "failed": sum(item.row["state"] == "failed" for item in every),
+            "failed": sum(item.row["state"] == "failed" for item in imports),
             "bytes": size,
             "sent": sent,
-            "eta_s": round((size - sent) * (self.group.clock.monotonic() - self.since) / sent) if sent else None,
+            "eta_s": eta_s,
         }
 
     def poll(self) -> None:
@@ -136,7 +141,8 @@ def import_wave(
             why = error.message.removeprefix(f"{_REFUSED}: ")
             failure = {"state": "failed", "problem": why}
         rows.append(_row(plan) | failure)
-        ready += [(plan, rows[-1])] if not failure else []
+        if not failure:
+            ready.append((plan, rows[-1]))
     start = session.clock.monotonic()
     done = _run_imports(planner, ready, brief=True, parallel=parallel, report=report, check=check)
     size = sum(row["size"] for plan, row in ready if plan.vm is not None)
@@ -192,14 +198,21 @@ def _check_vms_at_end(session: Session, rows: Sequence[dict[str, Any]]) -> None:
 
 def _row(plan: ImportPlan) -> dict[str, Any]:
     """Return the result for a VM before anything is done."""
-    disks, note = plan.vm.disks if plan.vm is not None else (), plan.note
+    disks = plan.vm.disks if plan.vm is not None else ()
+    note = plan.note
     proof = note.proof if note is not None and not plan.stopped else ""
+    if note is None or note.vmid is not None:
+        state = "planned"
+    elif proof:
+        state = "boots"
+    else:
+        state = "imported"
     return {
         "source": plan.source,
         "name": plan.name,
         "vmid": plan.guest.vmid if plan.guest is not None else None,
         "node": plan.node,
-        "state": "planned" if note is None or note.vmid is not None else "boots" if proof else "imported",
+        "state": state,
         "stopped": plan.stopped,
         **describe_hardware(plan.vm),
         "size": sum(disk.source.size for disk in disks),
@@ -220,9 +233,12 @@ def _require_privileges(session: Session, requests: Sequence[ImportRequest]) -> 
     :raises PermissionDenied: one is missing.
     """
     uses = ["import_vm"]
-    uses += ["import_vm.start"] if any(item.start or item.live for item in requests) else []
-    uses += ["import_vm.proof"] if any(item.proof and not item.outside for item in requests) else []
-    rights, storages = read_rights(session), {name for item in requests for name in item.wish.storages.values()}
+    if any(item.start or item.live for item in requests):
+        uses.append("import_vm.start")
+    if any(item.proof and not item.outside for item in requests):
+        uses.append("import_vm.proof")
+    rights = read_rights(session)
+    storages = {name for item in requests for name in item.wish.storages.values()}
     require_privileges(rights, uses, "to import VMs", storage=sorted(storages))
     sources = {name.partition(":")[0] for item in requests for name in item.source}
     hosts = [item.id for item in read.storages(session) if item.type == ESXI and sources & {item.id, ANY_ESXI}]
@@ -237,7 +253,8 @@ def _summary(rows: Sequence[Mapping[str, Any]], size: int, rate: float, check: b
         cannot = f" {found['failed']} cannot be imported." if found["failed"] else ""
         return f"{found['planned']} of {format_count(len(rows), 'VM')} would be imported: {time}.{cannot}"
     without = f", {found['imported']} imported without proof" if found["imported"] else ""
-    without += f", {found['stopped']} imported earlier and stopped since" if found["stopped"] else ""
+    if found["stopped"]:
+        without += f", {found['stopped']} imported earlier and stopped since"
     failed = f", {found['failed']} not imported" if found["failed"] else ""
     verb = "boots" if 1 in (found["boots"], len(rows)) else "boot"
     return f"{found['boots']} of {format_count(len(rows), 'VM')} {verb}{without}{failed}."

@@ -112,7 +112,8 @@ class ZfsHost:
 
     def datasets(self, below: str = "") -> Datasets:
         """Return all datasets, or those below one and relative to it: none if that does not exist."""
-        listing, where = ("zfs", "list", "-H", "-r", "-t"), [below] if below else []
+        listing = ("zfs", "list", "-H", "-r", "-t")
+        where = [below] if below else []
         names = self.run(*listing, "filesystem,volume", "-o", "name", *where, absent="does not exist")
         found: dict[str, dict[str, str]] = {name: {} for name in names.splitlines()}
         snapshots = self.run(*listing, "snapshot", "-s", "creation", "-o", "name,guid", *where) if found else ""
@@ -164,13 +165,12 @@ class JobCopies:
     def newest_first(self, vmid: int) -> Iterator[SavedCopy]:
         """Yield the saved copies of a guest, the newest first, reading each only when it is needed."""
         for time in sorted(self._times.get(vmid, ()), reverse=True):
-            guest_type, snapshot = self._types[vmid, time], self.snapshot(time)
+            guest_type = self._types[vmid, time]
             config = self.config(vmid, guest_type, time)
             values = dict(line.partition(": ")[::2] for line in current_lines(config))
             # A guest can also have volumes that are named after another one.
             datasets = self._datasets_by_time[time]
-            used = {name: self._sizes.get(f"{name}@{snapshot}", ("-", "-"))[0] for name in datasets}
-            sizes = {name: self._sizes.get(name, ("-", "-")) for name in datasets}
+            used, blocks = self._used_and_block_sizes(datasets, self.snapshot(time))
             yield SavedCopy(
                 vmid=vmid,
                 name=values.get("name" if guest_type == "qemu" else "hostname", ""),
@@ -180,24 +180,39 @@ class JobCopies:
                 type=guest_type,
                 datasets=tuple(datasets),
                 volumes=volume_lines(guest_type, config),
-                used={name: int(size) for name, size in used.items() if size.isdigit() and sizes[name][0] != "-"},
-                blocks={name: int(block) for name, (_used, block) in sizes.items() if block.isdigit()},
+                used=used,
+                blocks=blocks,
             )
+
+    def _used_and_block_sizes(self, datasets: Sequence[str], snapshot: str) -> tuple[dict[str, int], dict[str, int]]:
+        """Return the bytes of data in a snapshot of each dataset, and the block sizes, as far as they are known."""
+        used, blocks = {}, {}
+        for name in datasets:
+            in_snapshot, _block = self._sizes.get(f"{name}@{snapshot}", ("-", "-"))
+            in_dataset, block = self._sizes.get(name, ("-", "-"))
+            if in_snapshot.isdigit() and in_dataset != "-":
+                used[name] = int(in_snapshot)
+            if block.isdigit():
+                blocks[name] = int(block)
+        return used, blocks
 
     @cached_property
     def _datasets_by_time(self) -> dict[str, list[str]]:
-        near = ((name, held) for name, held in self.datasets.items() if name.count("/") <= 1)
-        return group_by_key((time, name) for name, held in near for time in job_snapshot_times(held, self.job))
+        upper_levels = ((name, snapshots) for name, snapshots in self.datasets.items() if name.count("/") <= 1)
+        return group_by_key(
+            (time, name) for name, snapshots in upper_levels for time in job_snapshot_times(snapshots, self.job)
+        )
 
     @cached_property
     def _types(self) -> dict[tuple[int, str], str]:
         """The type of each guest, by its ID and the time of a copy."""
-        return {
-            (vmid, time): "lxc" if leaf_name(name).startswith(("subvol-", "basevol-")) else "qemu"
-            for time, names in self._datasets_by_time.items()
-            for name in names
-            if (vmid := dataset_owner(name)) is not None
-        }
+        types = {}
+        for time, names in self._datasets_by_time.items():
+            for name in names:
+                vmid = dataset_owner(name)
+                if vmid is not None:
+                    types[vmid, time] = "lxc" if leaf_name(name).startswith(("subvol-", "basevol-")) else "qemu"
+        return types
 
     @cached_property
     def _times(self) -> dict[int, list[str]]:

@@ -20,7 +20,8 @@ from .hosts import Command, JobCopies, ZfsHost, validate_option
 
 def run(command: Command, options: Mapping[str, Any]) -> dict[str, Any]:
     """List the datasets and copies on the server, and return the result of ``offsite_info``."""
-    dataset, job = validate_option("dataset", options["dataset"]), validate_option("name", options["name"])
+    dataset = validate_option("dataset", options["dataset"])
+    job = validate_option("name", options["name"])
     server = JobCopies(server=ZfsHost(command), dataset=dataset, job=job)
     copies: list[SavedCopy] = []
     if (vmid := single_vmid(options["guest"])) is not None:

@@ -110,10 +110,10 @@ def run(
     before = {vmid: line for line in cron.splitlines() for vmid in own_jobs(zsync_jobs(line), wanted.name)}
     jobs = NodeJobs(node=node, wanted=wanted, check=check, lines=dict(before))
     kept = jobs.remove(rows.keys() - set(vmids), scope)
-    if vmids and (there := jobs.read_server(min(vmids), server_facts)) is not None:
-        for vmid, layout in _plan_layouts(
-            node, wanted, {vmid: rows.get(vmid) for vmid in sorted(vmids)}, there
-        ).items():
+    on_server = jobs.read_server(min(vmids), server_facts) if vmids else None
+    if on_server is not None:
+        wanted_rows = {vmid: rows.get(vmid) for vmid in sorted(vmids)}
+        for vmid, layout in _plan_layouts(node, wanted, wanted_rows, on_server).items():
             jobs.repair(vmid, rows.get(vmid), layout)
             jobs.warn_of_decryption(vmid, layout)
             if jobs.failed and jobs.failed[-1]["kind"] in (_UNREACHABLE, _REFUSED):
@@ -146,19 +146,21 @@ def _plan_layouts(
 
     :param rows: the job of each guest.
     """
-    name, here, copies = node.node_name(), node.datasets(), datasets_by_owner(there)
+    name = node.node_name()
+    here = node.datasets()
+    copies = datasets_by_owner(there)
     pools = {row["storage"]: row["pool"] for row in node.api("/storage") if row["type"] == "zfspool"}
     found = dict.fromkeys(rows, CopyLayout(obstacle=CopyObstacle("not_found", f"it is not on {name}")))
     for vmid, row in rows.items():
         for kind in ("qemu", "lxc"):
             if config := node.text(config_path(name, kind, vmid)):
                 disks = disks_of(kind, volume_lines(kind, config))
-                own = {
+                guest_copies = {
                     key: held
                     for disk in filter(is_sent, disks)
                     for key, held in copies.get(dataset_owner(disk.volid), {}).items()
                 }
-                found[vmid] = plan_layout(wanted, disks, pools, here=here, there=own, running=_is_running(row))
+                found[vmid] = plan_layout(wanted, disks, pools, here=here, there=guest_copies, running=_is_running(row))
                 break
     return found
 
@@ -243,11 +245,12 @@ class NodeJobs:
         keys = [key for key, name in layout.sources.items() if self._is_encrypted("", name)]
         if not keys:
             return
-        there = self._is_encrypted(*split_destination(self.wanted.destination))
-        if not there:
+        server_encrypts = self._is_encrypted(*split_destination(self.wanted.destination))
+        if not server_encrypts:
+            verb = "may" if server_encrypts is None else "does"
             self.warnings.append(
-                f"ZFS encrypts {join_with_and(keys)} of {vmid}, but {'may' if there is None else 'does'} not encrypt"
-                f" the copies in {self.wanted.destination}. Choose an encrypted dataset there."
+                f"ZFS encrypts {join_with_and(keys)} of {vmid}, but {verb} not encrypt the copies in"
+                f" {self.wanted.destination}. Choose an encrypted dataset there."
             )
 
     def _is_encrypted(self, address: str, dataset: str) -> bool | None:
@@ -269,7 +272,8 @@ class NodeJobs:
     def apply(self, step: JobStep, layout: CopyLayout) -> bool:
         """Carry out a step, unless in check mode. Return whether it is done."""
         job = replace(self.wanted, by_storage=layout.by_storage)
-        for words in [] if self.check else self._commands(step, job, layout):
+        commands = [] if self.check else self._commands(step, job, layout)
+        for words in commands:
             code, output, errors = self.node.command(words)
             if code != 0:
                 problem = explain_failure(output + errors, job.destination, step.vmid)
@@ -282,32 +286,34 @@ class NodeJobs:
         self.done.append(step)
         if step.action == "remove":
             del self.lines[step.vmid]
+        elif step.action == "disable":
+            self.lines[step.vmid] = f"#{self.lines[step.vmid]}"
         else:
-            self.lines[step.vmid] = f"#{self.lines[step.vmid]}" if step.action == "disable" else job.line(step.vmid)
+            self.lines[step.vmid] = job.line(step.vmid)
         return True
 
     def _commands(self, step: JobStep, job: OffsiteJob, layout: CopyLayout) -> list[list[str]]:
         """Return the commands that carry out a step."""
-        own = ["--source", str(step.vmid), "--name", job.name]
+        which_job = ["--source", str(step.vmid), "--name", job.name]
         address, dataset = split_destination(job.destination)
         server = ZfsHost(self.node.command, address)
         renames = [["zfs", "rename", "-p", f"{dataset}/{old}", f"{dataset}/{new}"] for old, new in layout.renames]
         return {
-            "remove": [["pve-zsync", "destroy", *own]],
+            "remove": [["pve-zsync", "destroy", *which_job]],
             "rename": [server.words(words) for words in renames],
             # A failed first copy would remove the job again, with exit code 0. With --skip, the step "copy" makes it.
             "create": [["pve-zsync", "create", *job.options(step.vmid), "--skip"], _edit_cron_command(job, step.vmid)],
             "change": [_edit_cron_command(job, step.vmid)],
-            "enable": [["pve-zsync", "enable", *own]],
-            "disable": [["pve-zsync", "disable", *own]],
+            "enable": [["pve-zsync", "enable", *which_job]],
+            "disable": [["pve-zsync", "disable", *which_job]],
             "copy": [["pve-zsync", "sync", *job.options(step.vmid)]],
         }[step.action]
 
 
 def _edit_cron_command(wanted: OffsiteJob, vmid: int) -> list[str]:
     """Return the command that replaces a job's cron line, and keeps whether it is disabled."""
-    mine = rf"--source {vmid} .*--name {re.escape(wanted.name)} "
-    return ["sed", "-i", "-E", "-e", rf"s|^(#?).*{mine}.*$|\1{wanted.line(vmid)}|g", f"/{ZSYNC_CRON}"]
+    job_pattern = rf"--source {vmid} .*--name {re.escape(wanted.name)} "
+    return ["sed", "-i", "-E", "-e", rf"s|^(#?).*{job_pattern}.*$|\1{wanted.line(vmid)}|g", f"/{ZSYNC_CRON}"]
 
 
 def explain_failure(text: str, destination: str, vmid: int) -> dict[str, str]:

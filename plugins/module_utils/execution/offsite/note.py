@@ -36,7 +36,8 @@ def run(
     :param copied: these jobs work, so disks that were moved until now have ended none of them.
     :param unchecked: guests of which that is not known.
     """
-    job, records = validate_option("name", job), Records(session)
+    job = validate_option("name", job)
+    records = Records(session)
     found = records.all()
     # Later runs only look for disks that have moved since this note, so it has to keep what is known now.
     before = set(offsite_places_with_moves(session, found, {place.node for place in noted_offsite_jobs(found)}))

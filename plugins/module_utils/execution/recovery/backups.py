@@ -34,29 +34,21 @@ def report_newest_backups(run: Recovery, items: Sequence[Casualty]) -> None:
         guest, row = item.guest, run.result.of(item.guest)
         found = []
         with_id = [
-            (int(one.get("ctime") or 0), node, one["volid"])
-            for node, one in backups
-            if str(one.get("vmid")) == str(guest.vmid) and guest_type_of_backup(one["volid"]) in ("", guest.type)
+            (int(backup.get("ctime") or 0), node, backup["volid"])
+            for node, backup in backups
+            if str(backup.get("vmid")) == str(guest.vmid) and guest_type_of_backup(backup["volid"]) in ("", guest.type)
         ]
         if with_id:
             time, node, volid = max(with_id)
-            source = _identify_backup(run, item, node, volid) or match_copy_to_guest(
-                item.config, time, deleted_at.get(guest.vmid, 0)
-            )
+            source = _identify_backup(run, item, node, volid)
+            source = source or match_copy_to_guest(item.config, time, deleted_at.get(guest.vmid, 0))
             if source is Sameness.SAME:
                 found.append((time, "backup", f" on {node}", _restore_command(run, item, node, volid)))
             else:
-                row.notes.append(
-                    f"{volid} {'is' if source is Sameness.ANOTHER else 'may be'} of an earlier guest with its ID"
-                )
+                verb = "is" if source is Sameness.ANOTHER else "may be"
+                row.notes.append(f"{volid} {verb} of an earlier guest with its ID")
         for copy in (copy for copy in copies if copy.guest.vmid == guest.vmid):
-            places = (
-                (node, one.id)
-                for node in _online_nodes(run)
-                for one in _usable_storages(run, item, node)
-                if one.type == ZFS
-            )
-            node, storage = next(places, ("NODE", "STORAGE"))
+            node, storage = _first_zfs_storage(run, item)
             values = {"guest": guest.vmid, "node": node, "storage": storage, "host": copy.host, "dataset": copy.dataset}
             values |= {"job": copy.name, "powered_off": run.node}
             words = " ".join(f"-e {shlex.quote(f'{key}={value}')}" for key, value in values.items())
@@ -70,6 +62,15 @@ def report_newest_backups(run: Recovery, items: Sequence[Casualty]) -> None:
             row.notes.append("no backup or offsite copy of it was found")
     if unread:
         run.result.notes.append(f"There may be newer backups on {', '.join(unread)}, which could not be read.")
+
+
+def _first_zfs_storage(run: Recovery, item: Casualty) -> tuple[str, str]:
+    """Return a node and a ZFS storage of it that can take the guest, or placeholders if there is none."""
+    for node in _online_nodes(run):
+        for storage in _usable_storages(run, item, node):
+            if storage.type == ZFS:
+                return node, storage.id
+    return "NODE", "STORAGE"
 
 
 def _identify_backup(run: Recovery, item: Casualty, node: str, volid: str) -> Sameness | None:
@@ -96,7 +97,10 @@ def _list_backups(run: Recovery, unread: list[str]) -> Iterator[tuple[str, dict[
     """
     for storage in (item for item in run.state.storages if "backup" in item.content):
         nodes = [node for node in _online_nodes(run) if storage.on(node)]
-        for node in nodes[:1] if storage.shared else nodes:
+        if storage.shared:
+            # Every node lists the same backups.
+            nodes = nodes[:1]
+        for node in nodes:
             rows = run.shell.api(f"/nodes/{node}/storage/{storage.id}/content", "--content", "backup")
             if rows is None:
                 unread.append(f"{storage.id} of {node}")

@@ -20,7 +20,8 @@ def unused_clones(run: Recovery, node: str, datasets: NodeDatasets, disks: Itera
         return frozenset()
     state = read_state(run.session, "guest_configs", "tasks", "replication")
     storages = {item.where: item.id for item in state.storages if item.type == ZFS}
-    users, unused = VolumeUsers(state), set()
+    users = VolumeUsers(state)
+    unused = set()
     for clone in clones:
         parent, _slash, name = clone.rpartition("/")
         if parent in storages and clone in datasets:

@@ -135,7 +135,9 @@ class Recovery(Report):
         if unsaved is not None:
             changes["data"] = {"unsaved": serialize(_sorted(unsaved))} if unsaved else {}
             changes["cordoned"] = (self.node,) if any(copy.node == self.node for copy in unsaved) else ()
-        changes |= {name: _sorted(changes[name]) for name in ("away", "stopped") if name in changes}
+        for name in ("away", "stopped"):
+            if name in changes:
+                changes[name] = _sorted(changes[name])
         record = replace(self.record, **changes)
         record = replace(record, step=self._phase(record).step(self.node))
         retiring = not record.settled and is_retiring(record) != is_retiring(self.record)
@@ -156,7 +158,8 @@ class Recovery(Report):
 
     def note_held_jobs(self) -> None:
         """Add a note to the result about replication jobs that stay disabled."""
-        if (held := sorted(held_jobs(self.record))) and not self.result.failures:
+        held = sorted(held_jobs(self.record))
+        if held and not self.result.failures:
             self.result.notes.append(
                 f"Replication stays held ({format_short_list(held)}). Run this again when all nodes of those jobs are"
                 " online."
@@ -175,9 +178,13 @@ class Recovery(Report):
 
     def vmids_to_discard(self) -> frozenset[int]:
         """Return the guests whose old data the option ``discard`` gives up."""
-        typed, guests = self.request.discard, self.state.guests
-        if str(typed).lower() not in ("true", "yes", "all"):
-            guests = () if str(typed).lower() in ("false", "no") else select_guests(typed, guests, "discard")
+        discard = self.request.discard
+        word = str(discard).lower()
+        if word in ("false", "no"):
+            return frozenset()
+        guests = self.state.guests
+        if word not in ("true", "yes", "all"):
+            guests = select_guests(discard, guests, "discard")
         return frozenset(guest.vmid for guest in guests)
 
     def vmids_accepting_old_copy(self) -> frozenset[int]:
@@ -194,7 +201,9 @@ class Recovery(Report):
 
     def remember_places(self, guests: Iterable[Guest]) -> None:
         """In check mode, remember the nodes on which the guests really are."""
-        for guest in guests if self.check else ():
+        if not self.check:
+            return
+        for guest in guests:
             self.unmoved.setdefault(guest.vmid, guest)
 
     def stored_guest(self, vmid: int) -> Guest | None:
@@ -206,7 +215,8 @@ class Recovery(Report):
         wanted = list(guests)
         commands = [("cat", config_path(guest.node, guest.type, guest.vmid)) for guest in wanted]
         found = []
-        for guest, output in zip(wanted, self.shell.run(self.shell.here, *commands) if wanted else (), strict=True):
+        outputs = self.shell.run(self.shell.here, *commands) if wanted else []
+        for guest, output in zip(wanted, outputs, strict=True):
             if not output.rc:
                 found.append(parse_casualty(guest, output.text, self.request.boot_order))
             # The HA manager may have taken it just now.

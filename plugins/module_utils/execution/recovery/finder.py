@@ -47,8 +47,8 @@ class DiskFinder:
         """Return the storages of these disks that are configured for the node, but not active there."""
         state = self._run.state
         storages = filter(None, map(state.storage, sorted({disk.storage or "" for disk in disks})))
-        meant = (storage for storage in storages if storage.nodes is None or node in storage.nodes)
-        return [storage.id for storage in meant if not self._is_active(node, storage.id)]
+        configured = (storage for storage in storages if storage.nodes is None or node in storage.nodes)
+        return [storage.id for storage in configured if not self._is_active(node, storage.id)]
 
     def present(self, config: GuestConfig, node: str) -> tuple[Dataset, ...]:
         """Return the guest's ZFS disks that the node has, with the details that tell whose data they hold."""

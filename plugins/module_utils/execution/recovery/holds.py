@@ -42,9 +42,9 @@ def holds_for(run: Recovery, rescue: Rescue) -> list[Hold]:
     jobs = jobs_of(run, rescue.guest)
     if rescue.state == "planned":
         # Reversed, a job that is marked for removal would delete the old disks, even if it is disabled.
-        every = effective_jobs(run.state.jobs_of(rescue.guest.vmid), rescue.guest.node)
+        all_jobs = effective_jobs(run.state.jobs_of(rescue.guest.vmid), rescue.guest.node)
         needed = (rescue.target, *rescue.newer_on)
-        jobs += [replace(job, source=rescue.guest.node) for job in every if job.removing and job.target in needed]
+        jobs += [replace(job, source=rescue.guest.node) for job in all_jobs if job.removing and job.target in needed]
     if rescue.state == "ha":
         # With several replicas, it is not known yet which job that will be.
         return [(job, run.node) for job in jobs if len(jobs) == 1]
@@ -52,10 +52,13 @@ def holds_for(run: Recovery, rescue: Rescue) -> list[Hold]:
         return []
     newer = [(job, job.target) for job in jobs if job.target in rescue.newer_on]
     # If HA has taken the guest to another replica first, that job is reversed already.
-    turned = {job.id for job in run.state.jobs_of(rescue.guest.vmid) if job.target == run.node}
-    if turned and all(job.source != run.node for job in run.state.jobs_of(rescue.guest.vmid)) and not rescue.newer_on:
-        return [(job, run.node) for job in jobs if job.id in turned]
-    return newer + [(job, run.node) for job in jobs if job.target in (rescue.target, run.node) or job.id in turned]
+    configured = run.state.jobs_of(rescue.guest.vmid)
+    reversed_ids = {job.id for job in configured if job.target == run.node}
+    if reversed_ids and all(job.source != run.node for job in configured) and not rescue.newer_on:
+        return [(job, run.node) for job in jobs if job.id in reversed_ids]
+    return newer + [
+        (job, run.node) for job in jobs if job.target in (rescue.target, run.node) or job.id in reversed_ids
+    ]
 
 
 def holds_for_others(run: Recovery) -> list[Hold]:
@@ -63,9 +66,12 @@ def holds_for_others(run: Recovery) -> list[Hold]:
 
     What that node has is no copy of theirs.
     """
-    state, found = run.state, []
+    state = run.state
+    if not state.quorate:
+        return []
+    found: list[Hold] = []
     guests = (state.guest(job.guest) for job in state.replication_jobs if run.node in (job.source, job.target))
-    for node in sorted({guest.node for guest in guests if guest} - state.offline - {run.node}) if state.quorate else ():
+    for node in sorted({guest.node for guest in guests if guest} - state.offline - {run.node}):
         with ignoring(ApiError):
             jobs = run.session.retry(partial(read.replication_on, run.session, node))
             replicas = (judge_replica(state, job) for job in jobs if job.target == run.node and not job.removing)
@@ -98,10 +104,11 @@ def change_job(run: Recovery, before: ReplicationJob | None, after: ReplicationJ
 
 def release(run: Recovery, nodes: Collection[str]) -> list[ReplicationJob]:
     """Keep what only these nodes have, and enable the held jobs to them. Return those jobs."""
-    held, resumed = held_jobs(run.record) & {job.id for job in run.state.replication_jobs}, []
-    every = (job for guest in run.state.guests for job in jobs_of(run, guest))
+    held = held_jobs(run.record) & {job.id for job in run.state.replication_jobs}
+    resumed = []
+    all_jobs = (job for guest in run.state.guests for job in jobs_of(run, guest))
     # The job of a guest that is still on the dead node will lead there once the guest is recovered.
-    jobs = [job for job in every if job.target in nodes and job.source in nodes]
+    jobs = [job for job in all_jobs if job.target in nodes and job.source in nodes]
     blocked = _prepare_for_replication(run, nodes, jobs)
     run.save(unsaved=[copy for copy in unsaved_copies(run.record) if copy.node not in nodes or copy in blocked])
     for job in jobs:
@@ -117,10 +124,8 @@ def release(run: Recovery, nodes: Collection[str]) -> list[ReplicationJob]:
     run.save(held=held - ids, awaited=awaited_jobs(run.record) | ids if run.request.state == "returned" else None)
     if resumed:
         listed = format_short_list([job.id for job in resumed])
-        run.result.notes.append(
-            f"{'Would enable' if run.check else 'Enabled'} {format_count(len(resumed), 'replication job')} again:"
-            f" {listed}."
-        )
+        verb = "Would enable" if run.check else "Enabled"
+        run.result.notes.append(f"{verb} {format_count(len(resumed), 'replication job')} again: {listed}.")
     return resumed
 
 
@@ -129,7 +134,8 @@ def _prepare_for_replication(
 ) -> set[RecordedGuest]:
     """Prepare the nodes for the guests that have old disks there, or a held job to them. Return where that failed."""
     unsaved = {copy for copy in unsaved_copies(run.record) if copy.node in nodes}
-    held, discard = held_jobs(run.record), run.vmids_to_discard()
+    held = held_jobs(run.record)
+    discard = run.vmids_to_discard()
     replicated = {RecordedGuest(job.guest, job.target) for job in jobs}
     waiting = {RecordedGuest(job.guest, job.target) for job in jobs if job.id in held}
 
@@ -138,7 +144,8 @@ def _prepare_for_replication(
         """Return the datasets of a node, read only once."""
         return NodeDisks(run, node, {copy.vmid for copy in unsaved if copy.node == node})
 
-    blocked, finder = set(), DiskFinder(run)
+    blocked = set()
+    finder = DiskFinder(run)
     for copy in sorted(unsaved | waiting, key=lambda item: (item.vmid, item.node)):
         guest = run.state.guest(copy.vmid)
         if guest is None:

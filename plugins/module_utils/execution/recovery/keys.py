@@ -18,7 +18,8 @@ from .context import Recovery
 
 def with_loaded_keys(run: Recovery, items: Iterable[Casualty]) -> list[Casualty]:
     """Return the guests whose disks can be opened, and fail the others. Proxmox VE would wait 300 s for each."""
-    datasets, found = cache(partial(run.shell.datasets, run.state)), []
+    datasets = cache(partial(run.shell.datasets, run.state))
+    found = []
     for item in items:
         node = item.guest.node
         names = [dataset_name(run.state, disk) for disk in item.config.disks if disk.kind is not DiskKind.UNUSED]

@@ -163,20 +163,21 @@ def _replicable(run: Recovery, guest: Guest, disks: Sequence[Dataset]) -> list[D
 
 
 def _advice_to_free_space(run: Recovery, guest: Guest, old: NodeDisks, plans: Sequence[OldDisk]) -> str:
-    ways = "Its old disks are unchanged. " if any(plan.kept_as for plan in plans) else ""
-    ways += "Free that space, and run this again."
-    choice = [plan for plan in plans if plan.kept_as and plan.since]
-    if not choice:
-        return ways
-    clones = {name for plan in choice for item in plan.pinned for name in item.clones}
-    if clones - unused_clones(run, old.node, old.datasets, (old.datasets[plan.dataset] for plan in choice)):
-        return ways
-    steps = [command for plan in choice for command in unpin_commands(old.datasets[plan.dataset], plan.pinned)]
+    """Return sentences on how to make room for a new copy, or how to do without one."""
+    advice = "Its old disks are unchanged. " if any(plan.kept_as for plan in plans) else ""
+    advice += "Free that space, and run this again."
+    discardable = [plan for plan in plans if plan.kept_as and plan.since]
+    if not discardable:
+        return advice
+    clones = {name for plan in discardable for item in plan.pinned for name in item.clones}
+    if clones - unused_clones(run, old.node, old.datasets, (old.datasets[plan.dataset] for plan in discardable)):
+        return advice
+    steps = [command for plan in discardable for command in unpin_commands(old.datasets[plan.dataset], plan.pinned)]
     steps = [f"run {' && '.join(steps)} on {old.node}"] if steps else []
-    if any(plan.beyond != 0 for plan in choice):
-        size = format_size(max(2**20, sum(plan.beyond or 0 for plan in choice)))
+    if any(plan.beyond != 0 for plan in discardable):
+        size = format_size(max(2**20, sum(plan.beyond or 0 for plan in discardable)))
         steps.append(f"give up the {size} that {old.node} wrote after the last copy (discard={guest.vmid})")
-    return f"{ways} Or, so that only changes are sent, {' and '.join(steps)}."
+    return f"{advice} Or, so that only changes are sent, {' and '.join(steps)}."
 
 
 def _why_kept(plan: OldDisk, node: str, *, discard: bool) -> list[str]:

@@ -118,8 +118,9 @@ class WaitingReceivers:
             if waiting:
                 disks = format_short_list([item.dataset or item.disk for item in waiting])
                 run.result.changed = True
+                verb = "Would end" if run.check else "Ended"
                 run.result.notes.append(
-                    f"{'Would end' if run.check else 'Ended'} {format_count(len(waiting), 'receiver')} on {node} that"
+                    f"{verb} {format_count(len(waiting), 'receiver')} on {node} that"
                     f" waited for {run.node}. Otherwise Proxmox VE would roll {disks} back later."
                 )
         self._report_endangered_guests()
@@ -166,7 +167,8 @@ class WaitingReceivers:
         run = self._run
         for node, why in self.unsafe.items():
             taken = [job.guest for job in run.state.replication_jobs if run.node in (job.source, job.target)]
-            if there := [guest.label for guest in run.state.guests_on(node) if guest.vmid in taken]:
+            endangered = [guest.label for guest in run.state.guests_on(node) if guest.vmid in taken]
+            if endangered:
                 run.result.failures.append(
-                    f"{why}. A disk of {format_short_list(there)} could be set back: run this again."
+                    f"{why}. A disk of {format_short_list(endangered)} could be set back: run this again."
                 )

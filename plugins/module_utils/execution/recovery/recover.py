@@ -193,7 +193,8 @@ def _describe_misplaced(run: Recovery, misplaced: Sequence[Misplaced]) -> None:
     for one in misplaced:
         row = run.result.of(one.guest)
         if one.obstacle:
-            row.state, row.start, row.problem = "blocked", one.item.start, f"{one.situation}, and {one.obstacle}"
+            row.state, row.start = "blocked", one.item.start
+            row.problem = f"{one.situation}, and {one.obstacle}"
         elif row.problem:
             row.problem = f"{one.situation}, and {row.problem}"
             row.notes.append(
@@ -213,7 +214,8 @@ def _require_off_and_quorum(run: Recovery, rescues: Sequence[Rescue], owed: Sequ
     waiting = [rescue for rescue in rescues if rescue.state == "ha"] if run.state.quorate is False else []
     # Restoring a backup needs a quorum too, but that is no reason to fence.
     stated = bool(rescues and run.state.quorate is False and run.request.powered_off and not run.request.fencing)
-    if not run.result.needs_proof and run.node in run.state.offline and (planned or owed or waiting or stated):
+    plan_needs_proof = planned or owed or waiting or stated
+    if plan_needs_proof and not run.result.needs_proof and run.node in run.state.offline:
         run.result.needs_proof = True
         require_off(run)
         require_quorum(run)
@@ -230,7 +232,8 @@ def _plan_rescues(
     named = {item.guest.vmid: item.guest for item in items}
     for vmid in named:
         run.result.guests.pop(vmid, None)
-    state = run.state = replace(run.state, guests=tuple(named.get(one.vmid, one) for one in run.state.guests))
+    run.state = replace(run.state, guests=tuple(named.get(one.vmid, one) for one in run.state.guests))
+    state = run.state
     chosen = run.chosen()
     owed = owed_starts(run, chosen.difference(tried))
     holders = {name for vmid in named for job in state.jobs_of(vmid) for name in (job.source, job.target)}
@@ -297,7 +300,8 @@ def _decide_starts(run: Recovery, items: Sequence[Casualty]) -> list[Casualty]:
     found = []
     for item in items:
         ran = known[item.guest.vmid]
-        missed = (item.config.onboot if ran is None else ran) and not item.config.template
+        probably_ran = item.config.onboot if ran is None else ran
+        missed = probably_ran and not item.config.template
         start = {"auto": missed, "all": not item.config.template, "none": False}[run.request.start]
         found.append(replace(item, ran=bool(ran), missed=missed, start=start))
     return found
@@ -305,10 +309,13 @@ def _decide_starts(run: Recovery, items: Sequence[Casualty]) -> list[Casualty]:
 
 def _add_plan_to_result(run: Recovery, rescue: Rescue) -> None:
     """Fill in a guest's row of the result from its plan: target, age of its data, and notes."""
-    row, hook = run.result.of(rescue.guest), rescue.item.config.hookscript
+    row = run.result.of(rescue.guest)
+    hook = rescue.item.config.hookscript
     row.state, row.problem, row.start = rescue.state, rescue.problem, rescue.item.start
     if rescue.target:
-        row.target, row.missing, row.data, row.loss_s = rescue.target, list(rescue.missing), "shared", 0
+        row.target = rescue.target
+        row.missing = list(rescue.missing)
+        row.data, row.loss_s = "shared", 0
     if rescue.snapshot is not None:
         end = min(filter(None, (run.result.died_at, run.state.collected_at)), default=0)
         row.data, row.data_time = "replica", rescue.snapshot.time
@@ -318,7 +325,8 @@ def _add_plan_to_result(run: Recovery, rescue: Rescue) -> None:
     if rescue.state != "planned":
         return
     if rescue.stale_lock:
-        row.notes.append(f"its stale lock ({rescue.stale_lock}) {'would be' if run.check else 'is'} removed")
+        verb = "would be" if run.check else "is"
+        row.notes.append(f"its stale lock ({rescue.stale_lock}) {verb} removed")
     elif rescue.item.elsewhere:
         row.notes.append("it stays locked (migrate), because it may run in another cluster")
     if any(step.size for step in rescue.keep) and run.check:
@@ -353,33 +361,29 @@ def _record_planned_moves(
     configs = {rescue.guest.vmid: rescue.item.config for rescue in planned}
     leaving = debts_for_departures(run.records, record, dict.fromkeys(configs, run.node), configs.get)
     debts = dict(zip(leaving, planned, strict=True))
-    run.save(
-        away={*record.away, *debts},
-        stopped=stopped - debts.keys() | {debt for debt, rescue in debts.items() if rescue.item.start},
-        unsaved={
-            *unsaved_copies(record),
-            *(
-                RecordedGuest(debt.vmid, debt.node)
-                for debt, one in debts.items()
-                if one.disks or one.missing or one.create
-            ),
-        },
-    )
+    to_start = {debt for debt, rescue in debts.items() if rescue.item.start}
+    unsaved = set(unsaved_copies(record))
+    for debt, rescue in debts.items():
+        if rescue.disks or rescue.missing or rescue.create:
+            unsaved.add(RecordedGuest(debt.vmid, debt.node))
+    run.save(away={*record.away, *debts}, stopped=(stopped - debts.keys()) | to_start, unsaved=unsaved)
 
 
 def _start_in_rounds(run: Recovery, planned: Sequence[Rescue], owed: Sequence[Casualty]) -> None:
     """Move the guests to their targets, and start them in groups by their boot order."""
     starter = Starter(run)
     running = [rescue for rescue in planned if rescue.item.start]
-    rounds = sorted(group_by_key((item.turn, item) for item in (*owed, *(rescue.item for rescue in running))).items())
+    to_start = [*owed, *(rescue.item for rescue in running)]
+    rounds = sorted(group_by_key((item.turn, item) for item in to_start).items())
     for number, (turn, items) in enumerate(rounds, 1):
         for item in items:
             run.result.of(item.guest).start_order = number
-        own = [rescue for rescue in running if rescue.item.turn == turn]
+        in_round = [rescue for rescue in running if rescue.item.turn == turn]
         ready = [item for item in owed if item.turn == turn]
-        starter.start(ready + _take_over_guests(run, [rescue for rescue in own if not rescue.keep]))
-        for rescue in (rescue for rescue in own if rescue.keep):
-            starter.start(_take_over_guests(run, [rescue]))
+        starter.start(ready + _take_over_guests(run, [rescue for rescue in in_round if not rescue.keep]))
+        for rescue in in_round:
+            if rescue.keep:
+                starter.start(_take_over_guests(run, [rescue]))
         if number < len(rounds):
             starter.end_round(items)
     starter.give_back_running(_take_over_guests(run, [rescue for rescue in planned if not rescue.item.start]))
@@ -391,7 +395,8 @@ def _take_over_guests(run: Recovery, rescues: Sequence[Rescue]) -> list[Casualty
     taken = []
     for target, group in group_by_key((rescue.target, rescue) for rescue in rescues).items():
         now = run.records.now()
-        for rescue in group if run.check else _move_to_target(run, target, group, now):
+        arrived = group if run.check else _move_to_target(run, target, group, now)
+        for rescue in arrived:
             taken.append(replace(rescue.item, guest=replace(rescue.guest, node=target)))
             run.result.add_set_back(rescue, now)
     return taken
@@ -433,7 +438,9 @@ def _report_duplicate_guests(run: Recovery) -> None:
     """
     guests = filter(None, (run.state.guest(debt.vmid) for debt in run.record.away))
     taken = {guest.vmid: guest for guest in guests if guest.node != run.node and not guest.lock}
-    for vmid in sorted(run.shell.running_on(run.node, taken)) if taken else ():
+    if not taken:
+        return
+    for vmid in sorted(run.shell.running_on(run.node, taken)):
         guest = taken[vmid]
         run.result.failures.append(
             f"{guest.label} belongs to {guest.node}, but runs on {run.node}. Restart {run.node} now, and do not start"
@@ -462,11 +469,13 @@ def _warn_of_failback(run: Recovery, vmids: Sequence[int]) -> None:
     if not found:
         return
     commands = " && ".join(dict.fromkeys(failback_command(guest, rule, on=False) for guest, rule in found))
-    advice = f"To keep that, turn failback off until the recovery has ended: {commands}"
+    if run.check:
+        advice = "Without --check, this shows how to keep it."
+    else:
+        advice = f"To keep that, turn failback off until the recovery has ended: {commands}"
+    labels = format_short_list([guest.label for guest, _rule in found])
     run.result.notes.append(
-        f"HA moves {format_short_list([guest.label for guest, _rule in found])} back as soon as {run.node} returns,"
-        f" which overwrites what {run.node} wrote last."
-        f" {'Without --check, this shows how to keep it.' if run.check else advice}"
+        f"HA moves {labels} back as soon as {run.node} returns, which overwrites what {run.node} wrote last. {advice}"
     )
     run.advised = [guest.vmid for guest, _rule in found]
 
@@ -476,20 +485,21 @@ def _note_next_steps(run: Recovery) -> None:
     node, notes = run.node, run.result.notes
     if held := sorted(held_jobs(run.record)):
         jobs = f"{format_count(len(held), 'job')}: {format_short_list(held)}"
-        notes.append(f"Replication {'would be' if run.check else 'is'} held, to keep what {node} wrote last ({jobs}).")
+        verb = "would be" if run.check else "is"
+        notes.append(f"Replication {verb} held, to keep what {node} wrote last ({jobs}).")
     unsaved = [copy.vmid for copy in unsaved_copies(run.record) if copy.node == node]
     if node in run.state.offline:
         _warn_of_failback(run, [*unsaved, *(guest.vmid for guest in run.state.guests_on(node))])
     if run.check or run.record.settled:
         return
-    if off := [str(row.vmid) for row in run.result.guests.values() if row.state == "stopped" and not row.start]:
+    off = [str(row.vmid) for row in run.result.guests.values() if row.state == "stopped" and not row.start]
+    if off:
         notes.append(f"To start guests that stay off, run this again with -e start=all -e guests={off[0]}.")
     if node not in run.state.offline:
         notes.append(f"To end the recovery: {recover_node_command(node, 'returned')}")
         return
-    if run.state.voting.nodes.get(node, 0) >= run.state.voting.needed or (
-        run.state.quorate and run.state.spare_votes() < 0
-    ):
+    has_majority_alone = run.state.voting.nodes.get(node, 0) >= run.state.voting.needed
+    if has_majority_alone or (run.state.quorate and run.state.spare_votes() < 0):
         notes.append(
             f"Only switch {node} on when it can reach the others: with a quorum of its own, it would start its guests."
         )

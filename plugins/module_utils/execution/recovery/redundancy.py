@@ -38,7 +38,7 @@ def restore_redundancy(run: Recovery) -> list[ReplicationJob]:
     # By this comment, the next run knows that the job exists.
     mark = f"replaces the copy on {run.node}"
     arriving: dict[str, list[Dataset]] = defaultdict(list)
-    old_jobs, alone = [], []
+    old_jobs, without_replica = [], []
     for guest in guests:
         jobs = holds.jobs_of(run, guest)
         old = next(job for job in jobs if job.target == run.node)
@@ -52,22 +52,25 @@ def restore_redundancy(run: Recovery) -> list[ReplicationJob]:
         originals = (dataset_of(judged, disk.volid) for disk in replicated_disks(judged, guest.vmid))
         disks = [datasets[guest.node][name] for name in originals if name in datasets[guest.node]]
         taken = {guest.node, *(job.target for job in run.state.jobs_of(guest.vmid))}
+        allowed = run.request.to or names
+        candidates = [node.name for node in online if node.name not in taken and not node.cordon]
         free = [
-            node.name
-            for node in online
-            if node.name not in taken and not node.cordon and node.name in (run.request.to or names)
-            if _can_take(judged, replace(old, target=node.name), disks, arriving[node.name])
+            name
+            for name in candidates
+            if name in allowed and _can_take(judged, replace(old, target=name), disks, arriving[name])
         ]
         if not free:
             others = (judge_replica(judged, job) for job in jobs if job is not old)
-            alone += [] if any(replica.proven for replica in others) else [guest.label]
+            if not any(replica.proven for replica in others):
+                without_replica.append(guest.label)
             continue
         target = min(free, key=lambda name: sum(job.target == name for job in run.state.replication_jobs))
         arriving[target] += disks
         numbers = {job.number for job in run.state.jobs_of(guest.vmid)}
+        free_number = next(number for number in itertools.count() if number not in numbers)
         new = replace(
             old,
-            id=f"{guest.vmid}-{next(number for number in itertools.count() if number not in numbers)}",
+            id=f"{guest.vmid}-{free_number}",
             target=target,
             disabled=old.disabled and old.id not in held_jobs(run.record),
             comment="; ".join(filter(None, (with_holder(old, "").comment, mark))),
@@ -77,12 +80,11 @@ def restore_redundancy(run: Recovery) -> list[ReplicationJob]:
             run.session.retry(partial(read.replication_jobs, run.session, guest))
         holds.change_job(run, None, new)
         waiting.append(new)
-        run.result.notes.append(
-            f"{'Would create' if run.check else 'Created'} job {new.id} to replicate {guest.label} to {target}."
-        )
-    if alone:
+        verb = "Would create" if run.check else "Created"
+        run.result.notes.append(f"{verb} job {new.id} to replicate {guest.label} to {target}.")
+    if without_replica:
         run.result.warnings.append(
-            f"No other node has the storage and the space for a replica of {format_short_list(alone)}."
+            f"No other node has the storage and the space for a replica of {format_short_list(without_replica)}."
         )
     failed = await_copies(run, waiting)
     return [job for job in old_jobs if job.guest not in failed]

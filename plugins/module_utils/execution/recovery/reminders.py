@@ -52,13 +52,17 @@ def _failback_reminders(run: Recovery, before: Collection[LeftBehind]) -> list[L
     Until the recovery has ended, the operator may still follow the advice.
     """
     found = [LeftBehind(FAILBACK, vmid, run.node) for vmid in run.advised]
-    for item in (item for item in before if item.kind == FAILBACK):
+    for item in before:
+        if item.kind != FAILBACK:
+            continue
         guest = run.state.guest(item.vmid)
         if item.node != run.node or run.request.state == "recovered" or not run.record.settled:
             found.append(item)
-        elif guest and run.request.state != "abandoned" and (turn_on := enable_failback_command(run.state, guest)):
-            found.append(item)
-            run.result.notes.append(f"Turn the failback of {guest.label} on again: {turn_on}")
+        elif guest and run.request.state != "abandoned":
+            turn_on = enable_failback_command(run.state, guest)
+            if turn_on:
+                found.append(item)
+                run.result.notes.append(f"Turn the failback of {guest.label} on again: {turn_on}")
     return found
 
 

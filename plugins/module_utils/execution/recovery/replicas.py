@@ -52,7 +52,8 @@ def await_copies(run: Recovery, jobs: Iterable[ReplicationJob]) -> set[int]:
     """Run the jobs that have no good copy yet, and wait. Return the guests for which that failed."""
     if run.check:
         return set()
-    session, failed = run.session, set[int]()
+    session = run.session
+    failed: set[int] = set()
     current = [job for job in _read_job_states(run, list(jobs)) if not job.disabled]
     waiting = {replica.job.id: replica.job for replica in _judge_replicas(run, current) if not _is_good(replica)}
     runs = {job.id: AwaitedRun.next_of(job) for job in waiting.values()}
@@ -83,10 +84,11 @@ def await_copies(run: Recovery, jobs: Iterable[ReplicationJob]) -> set[int]:
                     finished.append(now)
         return not waiting
 
+    def describe_wait() -> str:
+        return f"replication ({format_short_list(sorted(waiting))})"
+
     until = session.clock.monotonic() + run.request.timeout if run.request.timeout else None
-    if waiting and not wait(
-        done, session.clock, until, POLL, lambda: f"replication ({format_short_list(sorted(waiting))})"
-    ):
+    if waiting and not wait(done, session.clock, until, POLL, describe_wait):
         for job in list(waiting.values()):
             give_up(job, "has not finished in time, and goes on")
     # A run that ends between the looks at its two nodes leaves them without a common snapshot.
@@ -100,7 +102,8 @@ def await_copies(run: Recovery, jobs: Iterable[ReplicationJob]) -> set[int]:
 
 def _read_job_states(run: Recovery, jobs: Collection[ReplicationJob]) -> list[ReplicationJob]:
     """Return the jobs with their state, which only the nodes of their guests know."""
-    ids, found = {job.id for job in jobs}, []
+    ids = {job.id for job in jobs}
+    found: list[ReplicationJob] = []
     for source in sorted({job.source for job in jobs}):
         reported = run.session.retry(partial(read.replication_on, run.session, source))
         found += [job for job in reported if job.id in ids]

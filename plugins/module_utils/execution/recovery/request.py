@@ -22,7 +22,7 @@ from ..replication.info import facts_by_host
 class RecoveryRequest:
     """The options of the module ``recover_node``; durations in seconds.
 
-    :ivar move: what each move home is asked for with.
+    :ivar move: the options with which each guest is moved home.
     """
 
     node: str

@@ -60,8 +60,10 @@ class GuestOutcome:
 
     def describe_outcome(self) -> str:
         """Return the outcome as a phrase that follows the guest's label."""
-        if self.state in ("blocked", "no_copy", "failed"):
-            return f"{'failed' if self.state == 'failed' else 'cannot be recovered'}: {self.problem}"
+        if self.state == "failed":
+            return f"failed: {self.problem}"
+        if self.state in ("blocked", "no_copy"):
+            return f"cannot be recovered: {self.problem}"
         planned = f"would start on {self.target} in round {self.start_order}"
         what = {
             "planned": planned if self.start else f"would go to {self.target} and stay off",
@@ -77,8 +79,11 @@ class GuestOutcome:
             what += "; on shared storage, loses nothing"
         elif self.data_time:
             what += f"; data of {format_utc(self.data_time)}"
-            what += f", loses up to {format_duration(self.loss_s)}" if self.loss_s is not None else ""
-        return what + (f"; without {join_with_and(self.missing)}" if self.missing else "")
+            if self.loss_s is not None:
+                what += f", loses up to {format_duration(self.loss_s)}"
+        if self.missing:
+            what += f"; without {join_with_and(self.missing)}"
+        return what
 
 
 @dataclass(slots=True)
@@ -112,7 +117,10 @@ class RecoveryResult:
     def add_set_back(self, rescue: Rescue, now: int) -> None:
         """Add the disks that had newer data than the snapshot which the guest starts from."""
         for step in rescue.steps:
-            if rescue.snapshot and step.needed and (beyond := step.disk.beyond(step.to)) != 0:
+            if not rescue.snapshot or not step.needed:
+                continue
+            beyond = step.disk.beyond(step.to)
+            if beyond != 0:
                 old = OldDisk(
                     dataset=step.disk.name, beyond=beyond, since=rescue.snapshot.time, kept_as=step.kept_as(now)
                 )
@@ -124,7 +132,8 @@ class RecoveryResult:
         tally = ", ".join(f"{counts[state]} {words}" for state, words in _COUNTED.items() if counts[state])
         summary = f"{self.headline} {format_count(len(rows), 'guest')}: {tally}." if rows else self.headline
         # A guest that was off and stays where it is has lost nothing yet.
-        bad = [row for row in rows if row.problem and (row.start or row.state not in ("blocked", "no_copy"))]
+        with_problem = [row for row in rows if row.problem]
+        bad = [row for row in with_problem if row.start or row.state not in ("blocked", "no_copy")]
         moved = [row for row in rows if row.target and row.state not in ("blocked", "failed", "away")]
         return {
             "changed": self.changed,
@@ -161,7 +170,14 @@ def _disk_line(row: Mapping[str, Any], check: bool) -> str:
     where, size = f"{row['dataset']} on {row['node']}", row["beyond_bytes"]
     if size == 0 and not row["kept_as"]:
         return f"{where} holds nothing beyond the last copy."
-    amount = "an unknown amount" if size is None else format_size(size) if size >= 2**20 else "less than 1 MiB"
+    if size is None:
+        amount = "an unknown amount"
+    elif size >= 2**20:
+        amount = format_size(size)
+    else:
+        amount = "less than 1 MiB"
     since = f"beyond the copy of {format_utc(row['since'])}" if row["since"] else "that the guest does not have"
     fate = f"kept as {row['kept_as']}" if row["kept_as"] else "discarded"
-    return f"{where} holds {amount} {since}: {'would be ' if check else ''}{fate}."
+    if check:
+        fate = f"would be {fate}"
+    return f"{where} holds {amount} {since}: {fate}."

@@ -44,7 +44,8 @@ def retire_node(run: Recovery) -> None:
     starter.finish()
     give_back_to_ha(run)
     for one in misplaced:
-        row, origin = result.of(one.guest), node if member else one.guest.node
+        row = result.of(one.guest)
+        origin = node if member else one.guest.node
         row.state, row.start = "blocked", one.item.start
         row.problem = f"{one.situation} (see {recover_node_command(origin)})"
     removed = restore_redundancy(run)
@@ -74,8 +75,11 @@ def retire_node(run: Recovery) -> None:
         away=set(run.record.away) & set(unsettled_starts(run)),
         stopped=unsettled_starts(run),
     )
-    done = f"{'Would remove' if run.check else 'Removed'} {format_count(len(removed), 'replication job')} to {node}."
-    result.headline = done if removed else f"No replication job to {node} was removed."
+    if removed:
+        verb = "Would remove" if run.check else "Removed"
+        result.headline = f"{verb} {format_count(len(removed), 'replication job')} to {node}."
+    else:
+        result.headline = f"No replication job to {node} was removed."
     run.note_held_jobs()
     kinds = sorted({mapping.kind for mapping in run.state.mappings})
     mappings = {kind: session.retry(partial(session.get, f"/cluster/mapping/{kind}")) for kind in kinds}
@@ -100,7 +104,9 @@ def _leftover_files(run: Recovery) -> Iterator[tuple[str, str]]:
 
     ``pvecm delnode`` leaves them. They are listed unless they are known to be gone.
     """
-    node, keys, folder = run.node, "/etc/pve/priv/authorized_keys", f"/etc/pve/nodes/{run.node}"
+    node = run.node
+    keys = "/etc/pve/priv/authorized_keys"
+    folder = f"/etc/pve/nodes/{node}"
     has_key = has_folder = True
     if run.state.node(node) is None:
         listed, found = run.shell.run(run.shell.here, ("cat", keys), ("realpath", "-e", folder))

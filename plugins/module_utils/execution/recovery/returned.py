@@ -42,9 +42,10 @@ def reintegrate_node(run: Recovery) -> None:
     online = {item.name for item in run.state.nodes if item.online}
     if node not in online:
         raise Blocked(f"{node} is not back yet. Run this again when it is online, or use state=retired if it is lost.")
-    if run.record.settled and (
-        marked := [job.id for job in run.state.replication_jobs if holding_recovery_node(job) == node]
-    ):
+    marked = []
+    if run.record.settled:
+        marked = [job.id for job in run.state.replication_jobs if holding_recovery_node(job) == node]
+    if marked:
         raise Blocked(
             f"A recovery of {node} holds replication ({format_short_list(marked)}), but its record cannot be seen from"
             " here. Run this with the token and on the controller that started it, or give it up with state=abandoned."
@@ -63,10 +64,12 @@ def reintegrate_node(run: Recovery) -> None:
     starter.finish()
     guests = list(filter(None, (run.state.guest(debt.vmid) for debt in run.record.away)))
     away = [guest for guest in guests if guest.node != node]
-    if twins := sorted(run.shell.running_on(node, (guest.vmid for guest in away if not guest.lock))):
+    twins = sorted(run.shell.running_on(node, (guest.vmid for guest in away if not guest.lock)))
+    if twins:
+        vmids = format_short_list([str(vmid) for vmid in twins])
         raise Blocked(
-            f"{format_short_list([str(vmid) for vmid in twins])} still {singular_or_plural(twins, 'runs', 'run')} on"
-            f" {node} too: it was never off. Restart {node} now, check the disks on shared storage, and run this again."
+            f"{vmids} still {singular_or_plural(twins, 'runs', 'run')} on {node} too: it was never off. Restart {node}"
+            " now, check the disks on shared storage, and run this again."
         )
     resumed = holds.release(run, online)
     going = [guest for guest in away if guest.vmid in chosen - misplaced]
@@ -74,9 +77,8 @@ def reintegrate_node(run: Recovery) -> None:
     held = {job.guest for job in jobs if job.id in held_jobs(run.record)}
     unsaved = {copy.vmid for copy in unsaved_copies(run.record) if copy.node == node}
     waiting = held | unsaved | _await_copies(run, [*resumed, *jobs])
-    kept_home = resolve_placement(
-        run.request.policy, run.state.guests, run.state.nodes, lenient=True
-    ).judge.placement.home
+    resolved = resolve_placement(run.request.policy, run.state.guests, run.state.nodes, lenient=True)
+    kept_home = resolved.judge.placement.home
     homeward = [guest for guest in going if run.request.move_home or guest.vmid in kept_home]
     visitors = {debt.vmid: debt.home for debt in run.record.away if debt.home not in ("", node)}
     homeward = [guest for guest in homeward if guest.vmid not in visitors]
@@ -120,18 +122,20 @@ def _note_kept_datasets(run: Recovery) -> None:
     Only a disk that shares a snapshot with one of the guest is known to have a successor.
     """
     kept = [row for row in run.result.old_disks if row["kept_as"]]
-    if alone := [row["kept_as"] for row in kept if not row["since"]]:
+    if without_successor := [row["kept_as"] for row in kept if not row["since"]]:
         run.result.notes.append(
-            f"No disk of a guest continues {format_short_list(alone)}, so that may be the only copy of its data."
+            f"No disk of a guest continues {format_short_list(without_successor)}, so that may be the only copy of its"
+            " data."
         )
-    if succeeded := [row for row in kept if row["since"]]:
-        which = "The other kept" if alone else "Kept"
-        choice = any(row["beyond_bytes"] != 0 for row in succeeded)
-        run.result.notes.append(
+    if with_successor := [row for row in kept if row["since"]]:
+        which = "The other kept" if without_successor else "Kept"
+        note = (
             f"{which} datasets stay until you remove them, and their disks are replicated in full. pve.mobility.status"
             " lists them."
-            + (" With discard=all, only changes are sent, and that data is lost." if run.check and choice else "")
         )
+        if run.check and any(row["beyond_bytes"] != 0 for row in with_successor):
+            note += " With discard=all, only changes are sent, and that data is lost."
+        run.result.notes.append(note)
 
 
 def _move_home(run: Recovery, guests: Sequence[Guest]) -> None:
@@ -153,6 +157,7 @@ def _move_home(run: Recovery, guests: Sequence[Guest]) -> None:
         if move.get("failed"):
             row.problem = move["msg"].rstrip(".")
             continue
-        row.state, row.target, row.problem = "returning" if run.check else "home", run.node, None
+        row.state = "returning" if run.check else "home"
+        row.target, row.problem = run.node, None
         if run.check and guest.type == "lxc" and guest.running:
             row.notes.append("a container restarts when it moves")

@@ -83,7 +83,8 @@ def _plan_move_to_disks(run: Recovery, finder: DiskFinder, one: Misplaced) -> Re
     try:
         for node in (node.name for node in state.nodes if node.online and node.name != item.guest.node):
             if not finder.lacking(item.config, node):
-                datasets, locked = finder.present(item.config, node), tuple(finder.locked(item.config, node))
+                datasets = finder.present(item.config, node)
+                locked = tuple(finder.locked(item.config, node))
                 holders.append(Holder(node=node, datasets=datasets, is_target=node in targets, locked=locked))
     except Lost as error:
         return Rescue(item=item, state="blocked", problem=f"a node cannot be searched: {error.message.rstrip('.')}")

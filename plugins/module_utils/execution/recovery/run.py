@@ -59,20 +59,26 @@ def run(
         error.message += f" {cut} Run this again, or switch it on to go on without a recovery."
         raise
     result |= {"changed": True, "summary": f"{cut} {result['summary']}", "lines": [cut, *result["lines"]]}
-    return result | ({"msg": f"{result['msg']} {cut}"} if result.get("failed") else {})
+    if result.get("failed"):
+        result["msg"] = f"{result['msg']} {cut}"
+    return result
 
 
 def _run_recovery(
     session: Session, request: RecoveryRequest, host: Host, report: Report, check: bool
 ) -> dict[str, Any]:
     """Read the cluster, carry out the requested state under its record, and return the result."""
-    uses = ["recover_node", *(["recover_node.returned"] if request.state == "returned" and request.move_home else [])]
+    uses = ["recover_node"]
+    if request.state == "returned" and request.move_home:
+        uses.append("recover_node.returned")
     require_privileges(read_rights(session), uses, "to recover a node")
     session = with_trusted_hosts(session, request.node, said_dead=request.state == "recovered")
-    state = read_state(session, *(["backup"] if request.state == "retired" else []))
+    more_parts = ["backup"] if request.state == "retired" else []
+    state = read_state(session, *more_parts)
     if request.state == "recovered":
         state = _with_removed_nodes(state)
-    seen, records = Resources(state.guests, state.nodes), Records(session, place=request.record)
+    seen = Resources(state.guests, state.nodes)
+    records = Records(session, place=request.record)
     node = match_ignoring_case(request.node, [item.name for item in state.nodes])
     record = session.retry(lambda: records.find(KIND, node))
     jobs = [job for job in state.replication_jobs if node in (job.source, job.target)]
@@ -102,9 +108,13 @@ def _run_recovery(
         )
         try:
             recovery.review_debts()
-            {"recovered": recover, "returned": reintegrate_node, "retired": retire_node, "abandoned": _abandon}[
-                request.state
-            ](recovery)
+            actions = {
+                "recovered": recover,
+                "returned": reintegrate_node,
+                "retired": retire_node,
+                "abandoned": _abandon,
+            }
+            actions[request.state](recovery)
             if record is not None and recovery.record.settled and not check and request.state != "abandoned":
                 # Releasing removes an empty record that an interrupted run has left.
                 recovery.own()
@@ -172,9 +182,8 @@ def _abandon(recovery: Recovery) -> None:
                 write_job_change(recovery.session, JobChange(job, with_holder(job, "")))
             lease.close()
     result.changed, recovery.record = True, WorkRecord(KIND, node)
-    result.headline = (
-        f"The {record.title} {'would be' if recovery.check else 'is'} abandoned. Guests stay where they are."
-    )
+    verb = "would be" if recovery.check else "is"
+    result.headline = f"The {record.title} {verb} abandoned. Guests stay where they are."
     if disabled := [job.id for job in jobs if job.disabled]:
         result.notes.append(
             f"These replication jobs stay disabled: {', '.join(disabled)}. Enabling one (pvesr enable ID, or the role"
@@ -186,6 +195,5 @@ def _abandon(recovery: Recovery) -> None:
             f"HA may still ignore {format_short_list(list(services))}. To end that, run on a node: {commands}"
         )
     if record.stopped:
-        result.notes.append(
-            f"These guests were not started: {format_short_list([str(debt.vmid) for debt in record.stopped], 100)}."
-        )
+        vmids = format_short_list([str(debt.vmid) for debt in record.stopped], 100)
+        result.notes.append(f"These guests were not started: {vmids}.")

@@ -61,7 +61,9 @@ class GuestLanes:
 
     def rows(self) -> Iterable[Row]:
         """Yield a row of progress for each guest that is being worked on."""
-        for guest in self.group.items if self.doing else ():
+        if not self.doing:
+            return
+        for guest in self.group.items:
             yield {"vmid": guest.vmid, "name": guest.name, "state": "booting", "doing": f"{self.doing} {guest.node}"}
 
 
@@ -112,17 +114,19 @@ class Starter:
         run = self.run
         taken = [item.guest.vmid for item in items if item.guest.node != run.node]
         # A node that joins after this look finds their configurations gone, and cannot start them any more.
-        twins = run.shell.running_on(run.node, taken) if taken and not run.check and run.is_back() else set()
+        if not taken or run.check or not run.is_back():
+            return {}
+        twins = run.shell.running_on(run.node, taken)
         return {item.guest.vmid: self._give_back(item.guest) for item in items if item.guest.vmid in twins}
 
     def end_round(self, items: Iterable[Casualty]) -> None:
         """Wait for the guests that can prove their boot, and for the delay in their startup option."""
         clock = self.run.session.clock
-        own = [self.started[item.guest.vmid] for item in items if item.guest.vmid in self.started]
+        in_round = [self.started[item.guest.vmid] for item in items if item.guest.vmid in self.started]
         self._await_boots(
-            [item for item, _began in own if self._proof(item) or item.config.agent or item.guest.type == "lxc"]
+            [item for item, _began in in_round if self._proof(item) or item.config.agent or item.guest.type == "lxc"]
         )
-        until = max((began + item.delay_s for item, began in own), default=0.0)
+        until = max((began + item.delay_s for item, began in in_round), default=0.0)
         wait(lambda: self.run.show(()), clock, until, 5.0, "the startup delay of the guests before")
 
     def finish(self) -> None:
@@ -153,7 +157,9 @@ class Starter:
         if read.is_running(run.session, guest) or run.shell.run(run.shell.here, ("mv", *paths))[0].rc:
             row.fail(f"it belongs to {guest.node}, but runs on {run.node}: restart {run.node} now")
             return False
-        row.state, row.target, row.data, row.data_time, row.loss_s = "home", run.node, None, None, None
+        row.state, row.target = "home", run.node
+        row.data = None
+        row.data_time = row.loss_s = None
         run.state = replace(run.state, guests=read_resources(run.session).guests)
         return True
 
@@ -199,7 +205,8 @@ def run_inside(run: Recovery, guest: Guest, command: str) -> None:
 
     :raises TaskFailed: it fails.
     """
-    if (output := run.shell.run(guest.node, container_command(guest.vmid, command))[0]).rc:
+    output = run.shell.run(guest.node, container_command(guest.vmid, command))[0]
+    if output.rc:
         raise TaskFailed(output.text)
 
 

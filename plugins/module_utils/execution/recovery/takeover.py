@@ -23,9 +23,13 @@ def takeover_command(rescue: Rescue, now: int) -> str:
     # Proxmox VE would create them too, but only after it has waited 300 s for their devices.
     lines += [shlex.join(["zfs", "create", "-V", "4M", name]) for name in rescue.create]
     lines.append(shlex.join(["mv", old, new]))
-    # A line that becomes a comment shows in the notes of the guest. Snapshots follow the first bracket.
-    scripts = [f"1,/^\\[/s/^({'|'.join(rescue.missing)}):/#recover_node removed \\1:/"] if rescue.missing else []
-    scripts += ["/^lock:/d"] if rescue.stale_lock else []
+    scripts = []
+    if rescue.missing:
+        # A line that becomes a comment shows in the notes of the guest. Snapshots follow the first bracket.
+        keys = "|".join(rescue.missing)
+        scripts.append(f"1,/^\\[/s/^({keys}):/#recover_node removed \\1:/")
+    if rescue.stale_lock:
+        scripts.append("/^lock:/d")
     if scripts:
         lines.append(shlex.join(["sed", "-i", "-E", *(word for script in scripts for word in ("-e", script)), new]))
     return " && ".join(lines)

@@ -31,18 +31,18 @@ def with_trusted_hosts(session: Session, node: str, *, said_dead: bool) -> Sessi
     :raises Blocked: no other host can say that it is dead.
     """
     views = _viewpoints(session)
-    own = [view for view in views if said_dead and view.node.lower() == node.lower()]
-    others = [view for view in views if view not in own]
-    if not any(view.quorate for view in others) and any(view.quorate for view in own):
+    of_dead_node = [view for view in views if said_dead and view.node.lower() == node.lower()]
+    others = [view for view in views if view not in of_dead_node]
+    if not any(view.quorate for view in others) and any(view.quorate for view in of_dead_node):
         if not others:
             return session
         raise Blocked(
-            f"{own[0].node} is online and has a quorum, so there is nothing to recover. It is {others[0].node} that has"
-            " lost the cluster: see pvecm status there."
+            f"{of_dead_node[0].node} is online and has a quorum, so there is nothing to recover. It is"
+            f" {others[0].node} that has lost the cluster: see pvecm status there."
         )
-    if own and not others:
+    if of_dead_node and not others:
         raise Blocked(
-            f"Only {own[0].node} itself answers, and it has no quorum. Add a surviving node to api_host"
+            f"Only {of_dead_node[0].node} itself answers, and it has no quorum. Add a surviving node to api_host"
             " (PVE_MOBILITY_HOSTS)."
         )
     best = max(others, key=lambda view: (view.quorate, len(view.members)))

@@ -33,7 +33,9 @@ def join(side: Side, guest: Guest, name: str, pool: str | None, source: Side, no
     if job.vmids:
         side.write(side.session.put, f"{BACKUPS}/{name}", {"vmid": _join_vmids(job.vmids | {guest.vmid})})
         return
-    if job.id or not (row := _read_job(source, name)):
+    # A job that exists here and has no list of guests cannot take the guest, and must not be copied again.
+    row = {} if job.id else _read_job(source, name)
+    if not row:
         raise NotFound("The job was changed or removed during the move. Add the guest to a job.")
     settings = {key: _as_parameter(value) for key, value in row.items() if key not in _NOT_SETTINGS}
     left_out = {key: "only root@pam may set it" for key in _ROOT_ONLY if key in settings}
@@ -49,7 +51,8 @@ def leave(side: Side, guest: Guest, name: str, notes: list[str]) -> None:
 
     :param notes: gets changes that outlast the guest.
     """
-    job, path = parse_backup_job(_read_job(side, name)), f"{BACKUPS}/{name}"
+    job = parse_backup_job(_read_job(side, name))
+    path = f"{BACKUPS}/{name}"
     if not job.covers(guest.vmid, guest.node, None):
         return
     if job.everything:

@@ -104,7 +104,8 @@ def _apply(side: Side, guest: Guest, changes: list[_Change]) -> Steps:
     for name, change, arguments in changes:
         try:
             skipped = yield from side.ensure(change, guest, *arguments)
-            done += [] if skipped else [name]
+            if not skipped:
+                done.append(name)
         except (ApiError, Raced) as error:
             problems[name] = error.message.rstrip(".")
     return done, problems
@@ -152,13 +153,18 @@ def _leave_ha(side: Side, guest: Guest, had: Belongings) -> None:
     """Remove the guest from HA and from its HA rules."""
     with _ignoring_refusal("not HA managed"):
         side.write(side.session.delete, f"{RESOURCES}/{guest.sid}")
+    if all(rule.group for rule in had.rules):
+        return
     # Before 9.1, rules keep a resource that was removed.
-    for row in side.session.get(RULES) if any(not rule.group for rule in had.rules) else ():
+    for row in side.session.get(RULES):
         rule = parse_ha_rule(row)
+        if guest.sid not in rule.sids:
+            continue
         others = [sid for sid in rule.sids if sid != guest.sid]
-        if guest.sid in rule.sids and len(others) < (2 if rule.type == TOGETHER_OR_APART else 1):
+        fewest_members = 2 if rule.type == TOGETHER_OR_APART else 1
+        if len(others) < fewest_members:
             side.write(side.session.delete, f"{RULES}/{rule.id}")
-        elif guest.sid in rule.sids:
+        else:
             side.write(side.session.put, f"{RULES}/{rule.id}", {"type": rule.type, "resources": ",".join(others)})
 
 
@@ -187,18 +193,28 @@ def _join_rule(side: Side, guest: Guest, rule: HaRule, comment: str | None) -> b
     elif rule.type == TOGETHER_OR_APART and len(members) < 2:
         return True
     else:
-        values = {
-            "rule": rule.id,
-            "type": rule.type,
-            "resources": ",".join(sorted(members)),
-            "nodes": ",".join(f"{name}:{rank}" if rank else name for name, rank in rule.nodes.items()) or None,
-            "affinity": "negative" if not rule.positive else "positive" if rule.type == TOGETHER_OR_APART else None,
-            "strict": rule.strict or None,
-            "disable": rule.disabled or None,
-            "comment": comment,
-        }
-        side.write(session.post, RULES, values)
+        side.write(session.post, RULES, _new_rule_parameters(rule, members, comment))
     return False
+
+
+def _new_rule_parameters(rule: HaRule, members: Iterable[str], comment: str | None) -> dict[str, Any]:
+    """Return the parameters of the request that creates an HA rule with these members."""
+    affinity = None
+    if not rule.positive:
+        affinity = "negative"
+    elif rule.type == TOGETHER_OR_APART:
+        affinity = "positive"
+    nodes = [f"{name}:{rank}" if rank else name for name, rank in rule.nodes.items()]
+    return {
+        "rule": rule.id,
+        "type": rule.type,
+        "resources": ",".join(sorted(members)),
+        "nodes": ",".join(nodes) or None,
+        "affinity": affinity,
+        "strict": rule.strict or None,
+        "disable": rule.disabled or None,
+        "comment": comment,
+    }
 
 
 def _pool_writer(side: Side) -> Session:

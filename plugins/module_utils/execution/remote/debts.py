@@ -49,7 +49,9 @@ class TransferRecord:
     """
 
     def __init__(self, session: Session, request: RemoteRequest, stack: ExitStack) -> None:
-        self._records, self._request, self._stack = Records(session, place=request.record), request, stack
+        self._records = Records(session, place=request.record)
+        self._request = request
+        self._stack = stack
         self.found = session.retry(lambda: self._records.find(KIND))
         self._records.require_available(self.found, take_over=request.take_over, discard=request.abandon)
         self._lease: Lease | None = None
@@ -114,8 +116,9 @@ class TransferRecord:
             return
         transfers = tuple(self.open.values())
         data = RecordedTransfers(self.target, self._ca, transfers, rules=tuple(self.rules.values()))
+        labels = format_short_list([item.origin.label for item in transfers]) or "guests"
         self.lease().save(
-            step=f"moving {format_short_list([item.origin.label for item in transfers]) or 'guests'} to {self.target}",
+            step=f"moving {labels} to {self.target}",
             flags=tuple(RecordFlag("detached", str(item.vmid)) for item in self.detached()),
             data=serialize(data) if transfers or self.rules else {},
         )
@@ -131,9 +134,12 @@ def _validate(transfer: Transfer) -> None:
 
     :raises Malformed: the record was edited.
     """
-    names, valid = [transfer.source, transfer.target], transfer.type in ("qemu", "lxc")
+    names = [transfer.source, transfer.target]
+    valid = transfer.type in ("qemu", "lxc")
     for vmid, part in ((transfer.vmid, transfer.had), (transfer.target_vmid, transfer.gets)):
         names += [*part.backups, *(rule.id for rule in part.rules)]
-        valid &= set(part.ha or ()) <= set(HA_SETTINGS) and all(job.id == f"{vmid}-{job.number}" for job in part.jobs)
+        known_settings = set(part.ha or ()) <= set(HA_SETTINGS)
+        if not known_settings or not all(job.id == f"{vmid}-{job.number}" for job in part.jobs):
+            valid = False
     if not valid or not all(map(_NAME.fullmatch, names)):
         raise Malformed(f"guest {transfer.vmid} has invalid values")

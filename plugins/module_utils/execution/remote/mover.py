@@ -82,7 +82,11 @@ class RemoteMover(StepRunner):
         yield from source.ask(self.debts.save)
         try:
             replicated = bool(self.survey.here.state.jobs_of(guest.vmid))
-            parts = ["replication"] * replicated + ["HA"] * (had.ha is not None)
+            parts = []
+            if replicated:
+                parts.append("replication")
+            if had.ha is not None:
+                parts.append("HA")
             self.doing = f"removing {' and '.join(parts)} on the source" if parts else ""
             for pause in belongings.detach(source, guest, had, replicated):
                 yield pause
@@ -107,7 +111,8 @@ class RemoteMover(StepRunner):
         self.result.runs_on = "source" if now.guest.status == "running" else "nowhere"
         if (now.config.digest, now.guest.status) != (departure.copy.config.digest, departure.guest.status):
             raise Conflict("Its configuration or status has changed since it was checked. Run this again.")
-        if (yield from target.ask(read_resources, target.session)).guest(transfer.target_vmid) is not None:
+        resources = yield from target.ask(read_resources, target.session)
+        if resources.guest(transfer.target_vmid) is not None:
             raise Conflict(f"The ID {transfer.target_vmid} is taken in cluster {target.name}. Set target_vmid.")
         yield from target.ask(require_uncordoned, target.session, transfer.target)
         endpoint = yield from target.ask(self.survey.endpoint, transfer.target)
@@ -140,7 +145,8 @@ class RemoteMover(StepRunner):
 
         :param patiently: a request without an answer may yet start it.
         """
-        for pause in (5.0, 15.0, 30.0, 0.0) if patiently else (0.0,):
+        pauses = [5.0, 15.0, 30.0, 0.0] if patiently else [0.0]
+        for pause in pauses:
             attempt = yield from self.source.ask(newest_attempt, self.source.session, self.transfer.origin)
             if attempt is not None and attempt.log.upid.text != self.transfer.earlier_task:
                 return attempt
@@ -149,8 +155,11 @@ class RemoteMover(StepRunner):
 
     def _follow(self, attempt: Attempt, memory: int = 0) -> Steps:
         """Follow the task's log and progress until it ends. Long copies are polled less often."""
-        session, progress = self.source.session, Progress(memory=memory)
-        self.progress, self.result.task, began = progress, attempt.log.upid.text, session.clock.monotonic()
+        session = self.source.session
+        progress = Progress(memory=memory)
+        self.progress = progress
+        self.result.task = attempt.log.upid.text
+        began = session.clock.monotonic()
         while attempt.exitstatus is None:
             elapsed = session.clock.monotonic() - began
             yield max(SHORTEST_POLL_S, min(elapsed, progress.eta or elapsed / 3, LONGEST_POLL_S))
@@ -161,7 +170,8 @@ class RemoteMover(StepRunner):
 
     def _resume(self, check: bool) -> Steps:
         """Follow and settle an earlier move, or in check mode only report how it stands."""
-        result, recorded = self.result, self.transfer.vmid in self.debts.open
+        result = self.result
+        recorded = self.transfer.vmid in self.debts.open
         attempt = yield from self._find_task()
         if attempt is not None:
             yield from self.source.ask(attempt.read_on, self.source.session)
@@ -186,7 +196,8 @@ class RemoteMover(StepRunner):
             result.state = "stayed" if self.survey.request.abandon else "planned"
             result.notes.append("An earlier attempt would be undone. A new move is only checked after that.")
         elif result.current_disks == "target":
-            result.state, result.source_copy = "there", "deleted" if old is None else "kept"
+            result.state = "there"
+            result.source_copy = "deleted" if old is None else "kept"
             if recorded:
                 result.notes.append("Its unfinished move would be completed.")
             if not self.settlement.delete or old is None or old.config.protection:
@@ -196,14 +207,18 @@ class RemoteMover(StepRunner):
 
     def _settle(self, attempt: Attempt | None) -> Steps:
         """Complete or undo the move after its task, and drop it from the record if nothing is left to do."""
-        result, self.settlement.attempt = self.result, attempt
+        result = self.result
+        self.settlement.attempt = attempt
         followed = result.task is not None
-        cause = f"The task failed: {attempt.cause.rstrip('.')}." if attempt and followed and not attempt.good else ""
+        cause = ""
+        if attempt and followed and not attempt.good:
+            cause = f"The task failed: {attempt.cause.rstrip('.')}."
         try:
             yield from self.settlement.run()
         finally:
             if cause:
-                (result.notes if result.state == "moved" else result.problems).insert(0, cause)
+                sentences = result.notes if result.state == "moved" else result.problems
+                sentences.insert(0, cause)
             if not self.settlement.owed:
                 self.debts.open.pop(self.transfer.vmid, None)
         if followed and result.state == "stayed" and not result.problems:

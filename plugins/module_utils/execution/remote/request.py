@@ -96,7 +96,8 @@ def _target_connection(options: Mapping[str, Any]) -> connection.Connection:
     except Invalid as problem:
         raise Invalid(f"target_cluster: {problem.message}") from None
     simulated = os.environ.get("PVE_MOBILITY_REHEARSAL_TARGET", "").split(",")
-    if os.environ.get("PVE_MOBILITY_REHEARSAL") and (real := [host for host in target.hosts if host not in simulated]):
+    real = [host for host in target.hosts if host not in simulated]
+    if real and os.environ.get("PVE_MOBILITY_REHEARSAL"):
         raise Invalid(
             f"target_cluster: {real[0]} is not simulated, so a rehearsal does not contact it. Describe the target under"
             " remote in the cluster file, and set target_cluster to its name."
@@ -107,11 +108,14 @@ def _target_connection(options: Mapping[str, Any]) -> connection.Connection:
 def _parse_mapping(value: Any, option: str) -> dict[str, str]:
     """Read a dictionary, or ``old:new,old=new,default`` as text or list. ``1`` keeps all names, as in Proxmox VE."""
     if isinstance(value, Mapping):
-        value = [f"{old}:{'' if new is None else new}" for old, new in value.items()]
+        value = [f"{old}:" if new is None else f"{old}:{new}" for old, new in value.items()]
     text = ",".join(map(str, value)) if isinstance(value, list) else str(value or "")
     found: dict[str, str] = {}
     for word in re.findall(r"[^,;\s]+", re.sub(r"\s*([:=])\s*", r"\1", text)):
-        old, new = ["", *re.split("[:=]", word, maxsplit=1)][-2:]
+        parts = re.split("[:=]", word, maxsplit=1)
+        # A single name is the default.
+        old = parts[0] if len(parts) == 2 else ""
+        new = parts[-1]
         if not new or old in found:
             raise Invalid(f"{option}: {old or 'the default'} needs exactly one value. Write old:new,old2:new2.")
         found[old] = new

@@ -66,10 +66,10 @@ class TransferResult:
 
     def sentences(self) -> list[str]:
         """Return what happened, where the guest is, and what is left to do."""
-        there = self.target + (f" as {self.target_vmid}" if self.target_vmid != self.vmid else "")
+        destination = self.target + (f" as {self.target_vmid}" if self.target_vmid != self.vmid else "")
         runs = {
             "source": f"Runs on {self.source} (source)",
-            "target": f"Runs on {there} (target)",
+            "target": f"Runs on {destination} (target)",
             "both": "Runs in BOTH clusters",
             "nowhere": "Does not run",
         }.get(self.runs_on, "It is unknown where it runs")
@@ -78,14 +78,16 @@ class TransferResult:
             disks = "it is unknown which disks are current"
         fate = "deleted" if self.source_copy == "deleted" else "kept, locked"
         if self.state == "planned":
-            lines = [f"Would move from {self.source} to {there}. The source would be {fate}."]
+            lines = [f"Would move from {self.source} to {destination}. The source would be {fate}."]
         elif self.state == "running":
-            lines = [f"Is still moving from {self.source} to {there}."]
+            lines = [f"Is still moving from {self.source} to {destination}."]
         elif self.state in GOOD:
-            places = {"target": f"Runs on {there}", "unknown": f"Is on {there}"}
-            where = places.get(self.runs_on, f"Is on {there}, not running")
-            unknown = "The source has no guest of this name, and no log of its move"
-            lines = [f"{where}. {f'The source on {self.source} is {fate}' if self.source else unknown}."]
+            places = {"target": f"Runs on {destination}", "unknown": f"Is on {destination}"}
+            where = places.get(self.runs_on, f"Is on {destination}, not running")
+            if self.source:
+                lines = [f"{where}. The source on {self.source} is {fate}."]
+            else:
+                lines = [f"{where}. The source has no guest of this name, and no log of its move."]
         else:
             lines = [f"{runs}; {disks}."]
         lists = {

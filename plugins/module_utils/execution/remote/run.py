@@ -45,8 +45,10 @@ def remote_migrate(
     """Move guests to another cluster, and return the result, which has all guests after a failure too."""
     with contextlib.ExitStack() as stack:
         debts = TransferRecord(session, request, stack)
-        sides = [Side(one, shell, guard=debts.guard) for one in (session, session.to(request.target_cluster))]
-        work = RemoteMoves(request, debts, report, source=sides[0], target=sides[1], check=check)
+        target_session = session.to(request.target_cluster)
+        source = Side(session, shell, guard=debts.guard)
+        target = Side(target_session, shell, guard=debts.guard)
+        work = RemoteMoves(request, debts, report, source=source, target=target, check=check)
         try:
             work.run()
         except MobilityError as error:
@@ -110,8 +112,11 @@ class RemoteMoves:
         for row, end in zip(rows, map(look.end_of, starts), strict=True):
             if end.sentence:
                 row.runs_on = "unknown" if end.end is End.UNKNOWN else "nowhere"
-                said = f"In {self.target.name}, {end.sentence}.{start_instructions([end])}"
-                (row.problems if end.failed else row.notes).append(said)
+                sentence = f"In {self.target.name}, {end.sentence}.{start_instructions([end])}"
+                if end.failed:
+                    row.problems.append(sentence)
+                else:
+                    row.notes.append(sentence)
 
     def _survey(self) -> Survey:
         """Read both clusters, and require a quorum in each."""
@@ -127,9 +132,12 @@ class RemoteMoves:
 
     def _arrived(self, guests: Iterable[Guest]) -> dict[str, Guest]:
         """Return those of the guests that are in the target, by their old HA service ID."""
-        rows = ((guest, self.results[guest.vmid]) for guest in guests if guest.vmid in self.results)
-        there = ((guest, row) for guest, row in rows if row.state in ("moved", "there"))
-        return {guest.sid: Guest(row.target_vmid, guest.type, row.target) for guest, row in there}
+        arrived = {}
+        for guest in guests:
+            row = self.results.get(guest.vmid)
+            if row is not None and row.state in ("moved", "there"):
+                arrived[guest.sid] = Guest(row.target_vmid, guest.type, row.target)
+        return arrived
 
     def _note_already_moved(self, survey: Survey, old: Guest, new: Guest) -> None:
         """Add the result for a guest that has moved earlier and whose source is deleted."""
@@ -161,9 +169,10 @@ class RemoteMoves:
 
     def _give_up(self) -> None:
         """Drop all unfinished moves from the record, and report what each guest had on the source."""
-        for vmid, transfer in self.debts.open.items() if not self.check else ():
-            had = ", ".join(transfer.had.names()) or "nothing to restore"
-            self.results[vmid].problems.append(f"Its move was given up. On the source it had: {had}.")
+        if not self.check:
+            for vmid, transfer in self.debts.open.items():
+                had = ", ".join(transfer.had.names()) or "nothing to restore"
+                self.results[vmid].problems.append(f"Its move was given up. On the source it had: {had}.")
         self.debts.open.clear()
 
     def _resume(self, survey: Survey, guests: Sequence[Guest]) -> None:
@@ -172,16 +181,16 @@ class RemoteMoves:
         for guest in guests:
             if guest.node in survey.here.state.offline:
                 raise NodeUnreachable(f"{guest.label} is on {guest.node}, which is offline. Set exclude={guest.vmid}.")
-            if guest.vmid not in transfers and (
-                found := self.source.session.retry(partial(earlier_move, survey, guest))
-            ):
-                transfers[guest.vmid] = found
+            if guest.vmid not in transfers:
+                found = self.source.session.retry(partial(earlier_move, survey, guest))
+                if found:
+                    transfers[guest.vmid] = found
             if self.request.delete:
                 self.findings += self._findings_against_deletion(survey, guest)
         self.report.findings(item.as_dict() for item in self.findings)
-        doomed = {guest.vmid for guest in guests if self.request.delete}
+        to_delete = {guest.vmid for guest in guests if self.request.delete}
         self._drive(
-            RemoteMover(survey, self.debts, transfer, delete=vmid in doomed, check=self.check)
+            RemoteMover(survey, self.debts, transfer, delete=vmid in to_delete, check=self.check)
             for vmid, transfer in transfers.items()
         )
         if transfers and not self.check and not self.request.abandon:
@@ -190,10 +199,14 @@ class RemoteMoves:
     def _findings_against_deletion(self, survey: Survey, guest: Guest) -> list[Finding]:
         """Return why ``delete`` will not remove the source."""
         if survey.copy(guest).config.protection:
-            why, remedy = "it is protected", "remove its protection before the move, or delete it yourself afterwards"
+            why = "it is protected"
+            remedy = "remove its protection before the move, or delete it yourself afterwards"
         else:
-            why, remedy = self.source.shell_problem(guest.node), "a token cannot delete it: run the printed command"
-        return [SOURCE_KEPT.found(f"the source of {guest.label} is kept: {why}", remedy, guest=guest.vmid)] * bool(why)
+            why = self.source.shell_problem(guest.node)
+            remedy = "a token cannot delete it: run the printed command"
+        if not why:
+            return []
+        return [SOURCE_KEPT.found(f"the source of {guest.label} is kept: {why}", remedy, guest=guest.vmid)]
 
     def _plan(self, survey: Survey, guests: Sequence[Guest], arrived: dict[str, Guest]) -> list[PlannedTransfer]:
         """Choose targets for the guests, check their moves, and return the plan.
@@ -217,12 +230,16 @@ class RemoteMoves:
 
     def _move(self, survey: Survey, plan: Sequence[PlannedTransfer]) -> None:
         """Carry out the planned moves, or in check mode only fill in their results."""
-        delete, kept = self.request.delete, {item.guest for item in self.findings if item.id == SOURCE_KEPT.id}
-        for item in plan if self.check else ():
-            row = self.results[item.transfer.vmid]
-            row.state, row.rebuilt, row.not_rebuilt = "planned", item.transfer.gets.names(), [*item.transfer.omitted]
-            row.source_copy = "deleted" if delete and row.vmid not in kept else "kept"
-        if not self.check:
+        delete = self.request.delete
+        if self.check:
+            kept = {item.guest for item in self.findings if item.id == SOURCE_KEPT.id}
+            for item in plan:
+                row = self.results[item.transfer.vmid]
+                row.state = "planned"
+                row.rebuilt = item.transfer.gets.names()
+                row.not_rebuilt = list(item.transfer.omitted)
+                row.source_copy = "deleted" if delete and row.vmid not in kept else "kept"
+        else:
             rules = (rule for item in plan for rule in item.transfer.had.rules if rule.type == TOGETHER_OR_APART)
             self.debts.rules |= {rule.id: rule for rule in rules}
             self.source.session.retry(self.debts.lease)
@@ -298,7 +315,8 @@ class RemoteMoves:
             owed = transfer.gets if row.current_disks == "target" else transfer.had
             names = replace(owed, pool=None, backups=()).names()
             row.detached = [name for name in names if name not in (*row.rebuilt, *row.restored)]
-        rows, lines = sorted(self.results.values(), key=lambda row: row.vmid), []
+        rows = sorted(self.results.values(), key=lambda row: row.vmid)
+        lines: list[str] = []
         for row in rows:
             if row.problems or row.state in ("running", "unfinished") or (row.state == "stayed" and row.commands):
                 lines += [f"{row.label}  {sentence}" for sentence in row.sentences()]
@@ -316,6 +334,10 @@ class RemoteMoves:
             return result
         error = error or TaskFailed(result["summary"])
         lines = [*error.message.splitlines(), *lines]
-        more = [f"{len(lines) - MOST_LINES} more lines are in the result and the report."] * (len(lines) > MOST_LINES)
-        failed = {"failed": True, "msg": "\n".join(lines[:MOST_LINES] + more), "failure": error.failure()}
-        return result | failed | ({} if rows else {"summary": "No guest was moved."})
+        if len(lines) > MOST_LINES:
+            more = f"{len(lines) - MOST_LINES} more lines are in the result and the report."
+            lines = [*lines[:MOST_LINES], more]
+        result |= {"failed": True, "msg": "\n".join(lines), "failure": error.failure()}
+        if not rows:
+            result["summary"] = "No guest was moved."
+        return result

@@ -62,7 +62,7 @@ class Settlement:
         transfer, attempt, result = self.transfer, self.attempt, self.result
         # A task that has ended well is proof enough when its log has been removed.
         switched = attempt is not None and (attempt.switched or (attempt.good and not attempt.log.lines))
-        silent = False
+        target_unread = False
         found = yield from self.source.ask(self.source.find, transfer.origin)
         old = self.old = found if found is not None and found.belongs_to(transfer) else None
         try:
@@ -74,39 +74,54 @@ class Settlement:
             if self.received is not None and not switched:
                 switched = yield from self.target.ask(self.received.took_over, self.target.session)
         except (ApiError, Lost) as error:
-            silent, self.new, self.stub, self.received = True, None, None, None
+            target_unread = True
+            self.new = self.stub = None
+            self.received = None
             result.problems.append(f"Cluster {self.target.name} could not be read: {error.message}")
         new = self.new
-        here, there = (copy is not None and copy.guest.status == "running" for copy in (old, new))
-        nowhere = "unknown" if silent else "nowhere"
-        result.runs_on = "both" if here and there else "source" if here else "target" if there else nowhere
-        released = old is not None and old.guest.lock != "migrate"
-        unlocked = new is not None and new.guest.lock not in ("create", "migrate")
+        runs_on_source = old is not None and old.guest.status == "running"
+        runs_on_target = new is not None and new.guest.status == "running"
+        if runs_on_source and runs_on_target:
+            result.runs_on = "both"
+        elif runs_on_source:
+            result.runs_on = "source"
+        elif runs_on_target:
+            result.runs_on = "target"
+        else:
+            result.runs_on = "unknown" if target_unread else "nowhere"
+        source_unlocked = old is not None and old.guest.lock != "migrate"
+        target_unlocked = new is not None and new.guest.lock not in ("create", "migrate")
         untouched = self.received is not None and not self.received.started and not self.received.later
-        used = there or (unlocked and (switched or not untouched))
-        if released and not used and (not switched or (new is None and not silent)):
+        target_used = runs_on_target or (target_unlocked and (switched or not untouched))
+        if source_unlocked and not target_used and (not switched or (new is None and not target_unread)):
             result.current_disks = "source"
-        elif new is not None and (switched or (used and self._is_settled_long_ago())) and not released and not here:
+        elif (
+            new is not None
+            and (switched or (target_used and self._is_settled_long_ago()))
+            and not source_unlocked
+            and not runs_on_source
+        ):
             result.current_disks = "target"
-        elif old is not None and self.received is not None and not switched and not used:
+        elif old is not None and self.received is not None and not switched and not target_used:
             result.current_disks = "source"
-        elif not silent and old is not None and new is None and switched:
+        elif not target_unread and old is not None and new is None and switched:
             result.problems.append(
                 f"It was handed over to a node called {transfer.target}, but is not in cluster {self.target.name}."
                 " Check target_cluster. Unlock the source only if the guest exists in no other cluster."
             )
-        elif not silent and new is not None and not switched:
+        elif not target_unread and new is not None and not switched:
             result.problems.append(
                 f"In cluster {self.source.name} it is {_describe_copy(old)}, in cluster {self.target.name}"
                 f" {_describe_copy(new)}. No task has handed it over, so the disks in the target may be incomplete."
                 " Remove the copy there and run this again. If you know that it is complete, give the move up with"
                 " state=abandoned."
             )
-        elif not silent:
+        elif not target_unread:
+            although = ", although it was handed over" if switched else ""
             result.problems.append(
                 f"In cluster {self.source.name} it is {_describe_copy(old)}, in cluster {self.target.name}"
-                f" {_describe_copy(new)}{', although it was handed over' if switched else ''}. Find out which copy is"
-                " current, remove the other one, unlock the current one, and run this again."
+                f" {_describe_copy(new)}{although}. Find out which copy is current, remove the other one, unlock the"
+                " current one, and run this again."
             )
 
     def _is_settled_long_ago(self) -> bool:
@@ -122,9 +137,8 @@ class Settlement:
             except NotOwner:
                 raise
             except MobilityError as error:
-                if command.startswith("zfs destroy") and (
-                    "could not find" in error.message or "exist" in error.message
-                ):
+                is_gone = "could not find" in error.message or "exist" in error.message
+                if command.startswith("zfs destroy") and is_gone:
                     return True
                 self.result.problems.append(error.message)
             else:
@@ -134,12 +148,13 @@ class Settlement:
 
     def _unlock_and_start(self, side: Side, guest: Guest, ours: bool = True) -> Steps:
         """Unlock the current copy, and start or resume it if it ran before. Return whether it is as it was."""
-        tool, wanted = "qm" if guest.type == "qemu" else "pct", self.transfer.status
-        if guest.lock == "migrate" and not (
-            ours and self._command(side, guest.node, f"{tool} unlock {guest.vmid}", "unlock it")
-        ):
-            self.result.problems.append(f"It is still locked on {guest.node}.")
-            return False
+        tool = "qm" if guest.type == "qemu" else "pct"
+        wanted = self.transfer.status
+        if guest.lock == "migrate":
+            unlocked = ours and self._command(side, guest.node, f"{tool} unlock {guest.vmid}", "unlock it")
+            if not unlocked:
+                self.result.problems.append(f"It is still locked on {guest.node}.")
+                return False
         if wanted != "running" or guest.status == "running":
             return True
         action = "resume" if guest.running else "start"
@@ -163,15 +178,17 @@ class Settlement:
             stop = f"qm stop {old.guest.vmid} --skiplock 1"
             if self._command(self.source, old.guest.node, stop, "end the frozen process of the source"):
                 old = replace(old, guest=replace(old.guest, status="stopped"))
-        if old is not None and (why := (yield from self._why_copy_may_be_replaced(old, new))):
-            result.current_disks = "unknown"
-            result.problems.append(
-                f"It was not started, because {why}. Check it, start it yourself, and run this again."
-            )
-            return
-        if not (
-            yield from self._unlock_and_start(self.target, guest, self.received is not None and not self.received.later)
-        ):
+        if old is not None:
+            why = yield from self._why_copy_may_be_replaced(old, new)
+            if why:
+                result.current_disks = "unknown"
+                result.problems.append(
+                    f"It was not started, because {why}. Check it, start it yourself, and run this again."
+                )
+                return
+        lock_is_ours = self.received is not None and not self.received.later
+        healthy = yield from self._unlock_and_start(self.target, guest, lock_is_ours)
+        if not healthy:
             if old is not None and not result.commands:
                 yield from self._go_back(old, guest)
             return
@@ -180,7 +197,9 @@ class Settlement:
         )
         result.not_rebuilt = list(self.transfer.omitted)
         result.problems += [f"Setting up {name} failed: {why}." for name, why in failed.items()]
-        result.state, result.source_copy, self.owed = "moved", "deleted" if old is None else "kept", bool(failed)
+        result.state = "moved"
+        result.source_copy = "deleted" if old is None else "kept"
+        self.owed = bool(failed)
         if old is not None and self.delete and not failed:
             yield from self._delete_source(old)
         if old is not None and result.source_copy == "kept":
@@ -312,4 +331,5 @@ def _describe_copy(copy: GuestCopy | None) -> str:
     """Return a phrase with a copy's status, lock and node, or ``missing``."""
     if copy is None:
         return "missing"
-    return f"{copy.guest.status} and {'locked' if copy.guest.lock else 'unlocked'} on {copy.guest.node}"
+    lock = "locked" if copy.guest.lock else "unlocked"
+    return f"{copy.guest.status} and {lock} on {copy.guest.node}"

@@ -82,10 +82,8 @@ class Side:
     def read_copy(self, guest: Guest) -> GuestCopy:
         """Read the guest's current configuration and status in this cluster."""
         raw = self.session.get(f"{guest.path}/config", {"current": True})
-        status, config = (
-            read.current_status(self.session, guest),
-            parse_guest_config(guest.vmid, guest.type, guest.node, raw),
-        )
+        status = read.current_status(self.session, guest)
+        config = parse_guest_config(guest.vmid, guest.type, guest.node, raw)
         config = replace(config, controller=is_controller(config.name, config.nics))
         exact = replace(guest, status=guest_status(status), lock=config.lock, name=config.name or guest.name)
         return GuestCopy(exact, config, raw, machine=status.get("running-machine"))

@@ -5,7 +5,7 @@
 from __future__ import annotations
 
 from collections import ChainMap
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
 from functools import cached_property, partial
 from typing import Any
@@ -80,6 +80,14 @@ def _with_bridges(side: Side, cluster: ClusterFacts, names: set[str], anywhere: 
     return replace(cluster, state=with_network_evidence(side.session, cluster.state, networks=(), bridges=names))
 
 
+def _require_known(option: str, names: Iterable[str], known: Collection[str], side: Side, kind: str) -> None:
+    """Refuse the first name in an option that the cluster does not have. The empty name stands for the default."""
+    unknown = set(names) - {"", *known}
+    if unknown:
+        name = min(unknown)
+        raise Invalid(f"{option}: cluster {side.name} has no {kind} {name}.{suggest_name(name, known)}")
+
+
 class Survey:
     """The facts about both clusters at one moment.
 
@@ -88,7 +96,8 @@ class Survey:
 
     def __init__(self, source: Side, target: Side, request: RemoteRequest, rules: Mapping[str, HaRule]) -> None:
         self.source, self.target, self.request, self._rules = source, target, request, rules
-        self.here, self.there = read_cluster(source, "source"), read_cluster(target, "target")
+        self.here = read_cluster(source, "source")
+        self.there = read_cluster(target, "target")
         if self.here.state.ca_fingerprint == self.there.state.ca_fingerprint:
             raise Invalid(f"target_cluster is the source cluster, {source.name}. Use pve.mobility.migrate within it.")
         self._copies: dict[int, GuestCopy] = {}
@@ -105,19 +114,21 @@ class Survey:
         request, here, there = self.request, self.here.state, self.there.state
         nodes = [node.name for node in there.nodes]
         bridges = {name for names in here.bridges.values() for name in names}
-        for option, typed, known, side, what in (
-            ("target", [match_ignoring_case(name, nodes) for name in request.target], nodes, self.target, "node"),
-            ("target_address", request.target_address, nodes, self.target, "node"),
-            ("target_storage", request.target_storage, [item.id for item in here.storages], self.source, "storage"),
-            ("target_bridge", () if here.offline else request.target_bridge, bridges, self.source, "bridge"),
-            ("backup_job", [request.backup_job or ""], [job.id for job in there.backup_jobs], self.target, "job"),
-        ):
-            for name in sorted(set(typed) - {"", *known}):
-                raise Invalid(f"{option}: cluster {side.name} has no {what} {name}.{suggest_name(name, known)}")
+        targets = [match_ignoring_case(name, nodes) for name in request.target]
+        _require_known("target", targets, nodes, self.target, "node")
+        _require_known("target_address", request.target_address, nodes, self.target, "node")
+        storages = [item.id for item in here.storages]
+        _require_known("target_storage", request.target_storage, storages, self.source, "storage")
+        # A node that is offline may have a bridge that the others lack.
+        if not here.offline:
+            _require_known("target_bridge", request.target_bridge, bridges, self.source, "bridge")
+        jobs = [job.id for job in there.backup_jobs]
+        _require_known("backup_job", [request.backup_job or ""], jobs, self.target, "job")
 
     def candidates(self) -> list[Node]:
         """Return the nodes that may take guests. One whose facts are missing counts as offline."""
-        state, wanted = self.there.state, {name.lower() for name in self.request.target}
+        state = self.there.state
+        wanted = {name.lower() for name in self.request.target}
         return [
             replace(node, status=UNREAD) if node.online and unread_facts(state, node.name) else node
             for node in state.nodes
@@ -143,7 +154,8 @@ class Survey:
 
     def departure(self, guest: Guest, target_vmid: int) -> Departure:
         """Read all facts about a guest that the checks of its move need."""
-        copy, get, request = self.copy(guest), self.source.get, self.request
+        copy = self.copy(guest)
+        get, request = self.source.get, self.request
         if unread := self.here.state.unread("node_facts.packages", guest.node):
             raise NodeUnreachable(
                 f"The processor and versions of {guest.node} could not be read ({unread.why.rstrip('.')}):"
@@ -166,17 +178,25 @@ class Survey:
             stored=ChainMap(*(self._volumes(guest.node, name) for name in storages)),
             twins=tuple(self.twins(copy)),
             cpu_models=self._cpu_models(copy),
-            acl=None if self._acl is None else tuple(entry for path in paths for entry in self._acl.get(path, ())),
+            acl=self._permissions_on(paths),
         )
+
+    def _permissions_on(self, paths: Iterable[str]) -> tuple[str, ...] | None:
+        """Return the source's permissions on these paths; None if the user may not read them."""
+        if self._acl is None:
+            return None
+        return tuple(entry for path in paths for entry in self._acl.get(path, ()))
 
     def belongings(self, guest: Guest) -> Belongings:
         """Return the guest's HA settings and rules, replication jobs, pool and backup jobs in the source."""
-        state, row = self.here.state, self._ha.get(guest.sid)
+        state = self.here.state
+        row = self._ha.get(guest.sid)
         rules = {
             rule.id: rule for rule in (*state.rules_of(guest.sid), *self._rules.values()) if guest.sid in rule.sids
         }
+        ha_settings = None if row is None else {key: str(row[key]) for key in HA_SETTINGS if key in row}
         return Belongings(
-            ha=None if row is None else {key: str(row[key]) for key in HA_SETTINGS if key in row},
+            ha=ha_settings,
             rules=tuple(rule if rule.type == TOGETHER_OR_APART else replace(rule, sids=()) for rule in rules.values()),
             comments={name: self._comments[name] for name in rules if name in self._comments},
             jobs=tuple(replace(job, source=guest.node) for job in self._jobs.get(guest.vmid, ()) if not job.removing),
@@ -231,8 +251,10 @@ class Survey:
         Nothing is returned if the model is not custom, or the source is too old to compare it.
         """
         model = copy.config.cpu.type if copy.config.cpu is not None else ""
+        if not model.startswith("custom-"):
+            return ()
         found: list[dict[str, Any] | None] = []
-        for side in (self.source, self.target) if model.startswith("custom-") else ():
+        for side in (self.source, self.target):
             try:
                 row = side.session.get(f"/cluster/qemu/custom-cpu-models/{model}")
                 found.append({key: sorted(str(row[key]).split(";")) for key in sorted(row) if key != "digest"})
@@ -246,8 +268,8 @@ class Survey:
     def address(self, node: str) -> tuple[str, str]:
         """Return the host, IPv6 in brackets, and the port at which the source's nodes reach a node of the target."""
         facts = self.there.state.facts(node)
-        own = (facts.address if facts is not None else None) or node
-        address = self.request.target_address.get(node, f"[{own}]" if ":" in own else own)
+        reported = (facts.address if facts is not None else None) or node
+        address = self.request.target_address.get(node, f"[{reported}]" if ":" in reported else reported)
         host, _colon, port = address.rpartition(":")
         return (host, port) if host and port.isdigit() else (address, "8006")
 
@@ -259,7 +281,8 @@ class Survey:
         if (source, node) not in self._reach:
             if len(self._reach) >= MOST_FAILED_PROBES and all(self._reach.values()):
                 return next(iter(self._reach.values()))
-            self._reach[source, node], address = [], ":".join(self.address(node))
+            self._reach[source, node] = []
+            address = ":".join(self.address(node))
             try:
                 if not self.here.datacenter.get("http_proxy"):
                     probe = {"url": f"https://{address}/", "verify-certificates": False}
@@ -274,7 +297,8 @@ class Survey:
 
     def endpoint(self, node: str) -> str:
         """Return ``target-endpoint``, which holds the secret. The fingerprint is read over the verified connection."""
-        session, (host, port) = self.target.session, self.address(node)
+        session = self.target.session
+        host, port = self.address(node)
         files = {row["filename"]: row["fingerprint"] for row in session.get(f"/nodes/{node}/certificates/info")}
         fingerprint = files.get("pveproxy-ssl.pem") or files.get("pve-ssl.pem")
         if not fingerprint:

@@ -124,9 +124,8 @@ def facts_by_host(name: str, options: Mapping[str, Any]) -> dict[str, Any]:
     """
     facts = options.get(name) or {}
     if not all(isinstance(value, Mapping) for value in facts.values()):
-        raise Invalid(
-            f"{name} must have results of pve.mobility.zfs_info by {'host' if name == 'offsite' else 'node'}."
-        )
+        key = "host" if name == "offsite" else "node"
+        raise Invalid(f"{name} must have results of pve.mobility.zfs_info by {key}.")
     return dict(facts)
 
 
@@ -147,9 +146,9 @@ def run(session: Session, request: InfoRequest) -> dict[str, Any]:
     for item in judge_freshness(replicas.values(), look.now, intervals, request.limits, earlier):
         if item.job.guest in look.guests:
             start = starts.on(look.guests[item.job.guest], item.job.target, item.replica)
-            state = (
-                item.state if item.state is JobState.PENDING else worst_state((item.state, _best_possible_state(start)))
-            )
+            state = item.state
+            if state is not JobState.PENDING:
+                state = worst_state((state, _best_possible_state(start)))
             judged.append(replace(item, state=state))
             rows.append(_job_result_row(judged[-1], start, look, request.bytes))
     known = {guest.vmid for guest in look.resources.guests}
@@ -220,16 +219,19 @@ def read_replication(
     settings = replication_jobs(session)
     for job in settings:
         validated_name("replication job", job.id)
-    every = collect_snapshot(session, SnapshotParts(frozenset({"replication"})), resources)
-    known = {job.id: job for job in every.replication_jobs}
+    overview = collect_snapshot(session, SnapshotParts(frozenset({"replication"})), resources)
+    known = {job.id: job for job in overview.replication_jobs}
     # A snapshot leaves out jobs that outlived their guest.
-    everywhere = tuple(known.get(job.id, job) for job in settings)
-    jobs = [job for job in everywhere if job.guest in chosen]
-    closely = frozenset({job.guest for job in jobs} | (chosen.keys() & set(also)) if copied else chosen)
+    all_jobs = tuple(known.get(job.id, job) for job in settings)
+    jobs = [job for job in all_jobs if job.guest in chosen]
+    if copied:
+        detailed_vmids = frozenset({job.guest for job in jobs} | (chosen.keys() & set(also)))
+    else:
+        detailed_vmids = frozenset(chosen)
     # No guest has the number 0; an empty selector would choose all.
-    selector = Selector(vmids=closely or frozenset({0}))
+    selector = Selector(vmids=detailed_vmids or frozenset({0}))
     state = collect_snapshot(session, SnapshotParts(PARTS | frozenset(more), selector, all_pending=not copied))
-    state = replace(state, replication_jobs=everywhere, unknown=state.unknown + every.unknown)
+    state = replace(state, replication_jobs=all_jobs, unknown=state.unknown + overview.unknown)
     judged = [job for job in jobs if job.removing is None]
     if shells is not None:
         shells = {node for job in judged for node in (job.source, job.target)}.intersection(shells)
@@ -237,7 +239,7 @@ def read_replication(
     if copied:
         targets = {job.target for job in judged}
         state = with_network_evidence(session, state, nodes=targets, shells=shells, guests=resources.guests)
-    node = next((job.source for job in everywhere if job.seen), None)
+    node = next((job.source for job in all_jobs if job.seen), None)
     now, offset = read_time_and_utc_offset(session, node) if node is not None else (None, 0)
     look = ReplicationReading(
         resources, guests=chosen, state=state, now=now or cluster_time(session, None), offset=offset
@@ -260,9 +262,11 @@ def _wait_for_runs(reader: Reader, session: Session, look: ReplicationReading, c
     nodes = sorted({job.source for job in copies if not job.running})
     rows = (row for node in nodes for row in reader.get("replication", f"/nodes/{node}/replication") or ())
     again = {job.id: job for job in map(parse_replication_job, rows)}
-    running = [
-        job for job in copies if job.running or (now := again.get(job.id, job)).running or now.last_try != job.last_try
-    ]
+    running = []
+    for job in copies:
+        now = again.get(job.id, job)
+        if job.running or now.running or now.last_try != job.last_try:
+            running.append(job)
 
     def reread_unsure_logs() -> bool:
         """Read the logs of the runs that are still unclear; return True if there was none."""
@@ -338,13 +342,13 @@ def parse_previous_jobs(result: Mapping[str, Any]) -> dict[tuple[int, str], tupl
 
     :raises Invalid: it is not such a result.
     """
+    jobs = {}
     try:
-        return {
-            (int(row["guest"]), str(row["target"])): (
-                int(row["last_sync"]),
-                [Run(int(run["at"]), float(run["duration_s"])) for run in row.get("runs", ())],
-            )
-            for row in result.get("jobs", ())
-        }
+        for row in result.get("jobs", ()):
+            key = (int(row["guest"]), str(row["target"]))
+            last_sync = int(row["last_sync"])
+            runs = [Run(int(run["at"]), float(run["duration_s"])) for run in row.get("runs", ())]
+            jobs[key] = (last_sync, runs)
+        return jobs
     except (KeyError, TypeError, ValueError, AttributeError):
         raise Invalid("previous must be the result of an earlier run of pve.mobility.replication_info.") from None

@@ -55,8 +55,11 @@ def run(session: Session, request: ReplicationRequest, report: Report = SILENT, 
     :param check: write nothing.
     """
     todo = decide_jobs(session, request)
-    if todo.changes and (newer := newest_first(session)) is not session:
-        session, todo = newer, decide_jobs(newer, request)
+    if todo.changes:
+        newer = newest_first(session)
+        if newer is not session:
+            session = newer
+            todo = decide_jobs(session, request)
     if not check:
         todo = _replan_after_migration(session, request, todo)
     discard = [todo.guest.vmid] if request.discard else []
@@ -77,9 +80,10 @@ def run(session: Session, request: ReplicationRequest, report: Report = SILENT, 
     if request.repair:
         replicator.repair = repair_after_failure
     has_waited = not replicator.over
+    deadline = started + request.timeout if request.timeout else None
     if not request.wait:
         replicator.poll()
-    elif not poll_until_over(replicator, session.clock, started + request.timeout if request.timeout else None, report):
+    elif not poll_until_over(replicator, session.clock, deadline, report):
         raise replicator.timeout_error()
     todo = replace(todo, guest=replicator.guest)
 
@@ -173,14 +177,16 @@ def _has_to_run(request: ReplicationRequest, todo: GuestPlan) -> bool:
 
 def _predict_jobs(request: ReplicationRequest, todo: GuestPlan) -> tuple[list[ReplicationJob], list[str]]:
     """Return the jobs as they would be, and warnings of removals that would wait for an offline node."""
-    jobs, late = list(todo.after.values()), []
+    jobs = list(todo.after.values())
+    late = []
     for job in todo.superfluous:
         cleanup = job.removing or todo.cleanup(job, request.cleanup)
         if todo.wait_before_removal and not request.wait:
             jobs.append(job)
         elif cleanup != "force":
             offline = todo.missing_for_removal(job, cleanup)
-            late += [pending_removal_warning(job, offline)] if offline else []
+            if offline:
+                late.append(pending_removal_warning(job, offline))
             if offline or not request.wait:
                 jobs.append(replace(job, removing="full" if cleanup == "full" else "local"))
     return jobs, late

@@ -84,10 +84,13 @@ def run(session: Session, request: PolicyRequest, check: bool = False, report: R
     """
     rights = read_rights(session)
     require_privileges(rights, HA_USES[request.ha], "to restrict HA to nodes with a copy (not with ha: ignore)")
-    first = todo = plan_jobs(session, request)
-    if any(item.changes for item in first.plans) and (newer := newest_first(session)) is not session:
-        session, first = newer, plan_jobs(newer, request)
-        todo = first
+    first = plan_jobs(session, request)
+    if any(item.changes for item in first.plans):
+        newer = newest_first(session)
+        if newer is not session:
+            session = newer
+            first = plan_jobs(session, request)
+    todo = first
     unseen = _hidden_guest_warnings(rights, request, first.resources)
     _check_before_writing(session, first)
     refuse_enabling_held_jobs(session, (change for item in first.plans for change in item.changes))
@@ -96,11 +99,12 @@ def run(session: Session, request: PolicyRequest, check: bool = False, report: R
     repairs.prepare(first.resources, first.ready, check=check)
     done = [change for item in first.ready for change in item.due] if check else []
     failed: list[dict[str, Any]] = []
-    for _round in range(0 if check else ROUNDS):
-        failed.clear()
-        if _write_plans(session, todo.ready, done, failed):
-            break
-        todo = plan_jobs(session, request)
+    if not check:
+        for _round in range(ROUNDS):
+            failed.clear()
+            if _write_plans(session, todo.ready, done, failed):
+                break
+            todo = plan_jobs(session, request)
     broken = repairs.finish(todo.plans, check=check)
     holders = {
         item.guest.sid: _nodes_with_data(item) for item in todo.plans if item.replicas and _jobs_afterwards(item)
@@ -168,7 +172,8 @@ def plan_jobs(session: Session, request: PolicyRequest) -> PolicyPlan:
             targets = [job.target for job in item.created]
             found = new_job_obstacles(state, item.guest, targets) if targets else []
             found += lack_of_space_findings(session, state, item.guest, targets)
-            found += missing_base_findings(session, state, item.guest, targets, new_jobs) if targets else []
+            if targets:
+                found += missing_base_findings(session, state, item.guest, targets, new_jobs)
             if not found and not request.repair:
                 found = [finding for finding in item.old_volumes() if finding.severity is Severity.BLOCK]
             # A finding without a node is about the guest itself.
@@ -202,7 +207,8 @@ def _check_before_writing(session: Session, todo: PolicyPlan) -> None:
     if not changing:
         return
     check_rights(session, [plan.guest for plan in changing])
-    objections = [found for item in changing if not item.wait_before_removal for found in item.objections_to_removal()]
+    removing_now = [item for item in changing if not item.wait_before_removal]
+    objections = [found for item in removing_now for found in item.objections_to_removal()]
     refuse_blocking("The policy cannot be applied", objections, frozenset(), "enforce")
     rules = [todo.rules[item.guest.vmid] for item in changing]
     schedules = {settings.schedule for rule in rules for settings in (rule.settings, *rule.per_replica.values())}

@@ -43,11 +43,13 @@ class PolicyRepairs:
         if not self.request.repair:
             return
         discard = {find_guest(resources, name).vmid for name in self.request.discard}
-        jobs = [
-            job for plan in plans if plan.online(plan.guest.node) for job in plan.to_repair if plan.online(job.target)
-        ]
+        reachable = [plan for plan in plans if plan.online(plan.guest.node)]
+        jobs = [job for plan in reachable for job in plan.to_repair if plan.online(job.target)]
         for repair in plan_repairs(self.session, jobs, discard):
-            (self.refused if repair.refusal else self.done).append(repair)
+            if repair.refusal:
+                self.refused.append(repair)
+            else:
+                self.done.append(repair)
         if not self.done:
             return
         check_rights(self.session, [repair.guest for repair in self.done])
@@ -68,7 +70,8 @@ class PolicyRepairs:
                 if why := why_not_repaired(replica):
                     rows.append(_broken_replica_row(guests[replica.job.guest], replica, why))
         handled = {repair.replica.job.id for repair in (*self.done, *self.refused)}
-        jobs = [job for plan in plans if plan.online(plan.guest.node) for job in plan.kept if job.id not in handled]
+        reachable = [plan for plan in plans if plan.online(plan.guest.node)]
+        jobs = [job for plan in reachable for job in plan.kept if job.id not in handled]
         for replica in _failing_replicas(self.session, {job.id: guests[job.guest].node for job in jobs}):
             rows.append(_broken_replica_row(guests[replica.job.guest], replica, why_not_repaired(replica)))
         return rows

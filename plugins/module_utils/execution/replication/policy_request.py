@@ -38,7 +38,7 @@ class PolicyRequest:
         """Return the first rule that matches each guest; None if that depends on its name, which is unknown.
 
         :param lenient: a listed guest may be missing.
-        :raises Invalid: it is, with the name of the rule.
+        :raises Invalid: a listed guest is missing; the message names the rule.
         """
         index = GuestIndex(guests, lenient=lenient)
         by_vmid = {guest.vmid: guest for guest in guests}
@@ -89,16 +89,16 @@ def _parse_rule(number: int, row: Mapping[str, Any]) -> tuple[Selector, PolicyRu
     if len(set(listed)) < len(listed):
         twice = next(node for node in listed if listed.count(node) > 1)
         raise Invalid(f"{name} of the policy has {twice} in two sets. A node can only be in one set.")
-    own = {str(item["node"]): item for item in row.get("per_replica") or ()}
-    _check_per_replica(name, own, nodes)
-    usual = {"enabled": True} | _without_none(row)
+    overrides = {str(item["node"]): item for item in row.get("per_replica") or ()}
+    _check_per_replica(name, overrides, nodes)
+    common = {"enabled": True} | _without_none(row)
     try:
-        settings = parse_job_settings(usual)
-        per_replica = {node: parse_job_settings(usual | _without_none(item)) for node, item in own.items()}
+        settings = parse_job_settings(common)
+        per_replica = {node: parse_job_settings(common | _without_none(item)) for node, item in overrides.items()}
         selector = Selector.from_options(row.get("guests"))
     except Invalid as wrong:
         raise Invalid(f"{name} of the policy: {wrong.message}") from None
-    spread = bool(usual.get("spread", True))
+    spread = bool(common.get("spread", True))
     return selector, PolicyRule(name, sets=nodes, settings=settings, spread=spread, per_replica=per_replica)
 
 
@@ -140,8 +140,9 @@ def resolve_queries(session: Session, rules: list[dict[str, Any]]) -> list[dict[
                 words = str(problem).strip().splitlines()[0].rstrip(".:")
                 name = rule.get("name") or f"rule {number}"
                 raise Invalid(f"The query of {name} of the policy is not valid: {words}.") from None
+            if chosen.get("vmids"):
+                vmids &= {int(vmid) for vmid in chosen["vmids"]}
             # No guest has the number 0; an empty list would choose all.
-            vmids = vmids & {int(vmid) for vmid in chosen.get("vmids") or vmids} or {0}
-            chosen = {**chosen, "vmids": sorted(vmids)}
+            chosen = {**chosen, "vmids": sorted(vmids or {0})}
         found.append({**rule, "guests": chosen})
     return found

@@ -92,7 +92,9 @@ def check_rights(session: Session, guests: list[Guest]) -> None:
 
     :raises PermissionDenied: a privilege is missing.
     """
-    if (parse_version((session.get("/version") or {}).get("version")) or NEWEST_KNOWN) < (9, 0):
+    answer = session.get("/version") or {}
+    release = parse_version(answer.get("version")) or NEWEST_KNOWN
+    if release < (9, 0):
         return  # VM.Replicate does not exist there. The first write fails if Datastore.Allocate is missing.
     label = guests[0].label if len(guests) == 1 else f"{len(guests)} guests"
     vmids = [guest.vmid for guest in guests]
@@ -277,12 +279,14 @@ def longest_schedule_gaps(session: Session, schedules: set[str], now: int | None
 
 def _longest_gap_s(session: Session, schedule: str, now: int | None, offset: int) -> int | None:
     """Return the longest seconds between two runs of a schedule, as the API computes them if it can."""
-    own = longest_gap(schedule, (now or 0) + offset)
-    asked = {"iterations": 2, "starttime": own[0] - offset - 1} if own else {"iterations": MOST, "starttime": now}
+    computed = longest_gap(schedule, (now or 0) + offset)
+    params: dict[str, int | None] = {"iterations": MOST, "starttime": now}
+    if computed:
+        params = {"iterations": 2, "starttime": computed[0] - offset - 1}
     with ignoring(ApiError):
-        times = [int(row["timestamp"]) for row in session.get(ANALYZE, {"schedule": schedule, **asked}) or ()]
+        times = [int(row["timestamp"]) for row in session.get(ANALYZE, {"schedule": schedule, **params}) or ()]
         return max((later - earlier for earlier, later in itertools.pairwise(times)), default=None)
-    return own[1] if own else None
+    return computed[1] if computed else None
 
 
 def read_time_and_utc_offset(session: Session, node: str) -> tuple[int | None, int]:

@@ -88,8 +88,9 @@ def clear_old_volumes(
 
     :raises TaskFailed: a command failed. The volumes before it are out of the way.
     """
+    verb = "would repair" if check else "repair"
     for repair in repairs:
-        report.say(f"  {repair.guest.label}  {'would repair' if check else 'repair'}: {repair.describe()}")
+        report.say(f"  {repair.guest.label}  {verb}: {repair.describe()}")
     if check:
         return
     _note_kept_datasets(session, repairs, report)
@@ -104,7 +105,8 @@ def _read_when_quiet(session: Session, jobs: Sequence[ReplicationJob]) -> Cluste
     While a job runs, a volume without snapshots may be its new copy.
     """
     resources = read_resources(session)
-    vmids, ids = frozenset(job.guest for job in jobs), {job.id for job in jobs}
+    vmids = frozenset(job.guest for job in jobs)
+    ids = {job.id for job in jobs}
 
     def is_quiet() -> bool:
         seen = collect_snapshot(session, SnapshotParts(frozenset({"replication"}), Selector(vmids)), resources)

@@ -131,9 +131,11 @@ class Replicator:
         running = next((job for job in self.seen.values() if job.running and job.target in targets), None)
         if running is not None:
             return [row | {"target": running.target, "progress": self.progress.values()}]
-        doing = f"removing the copy on {', '.join(job.target for job in self.going.values())}"
         if targets:
             doing = f"waiting for the copy on {', '.join(targets)} (runs start at full minutes, one after the other)"
+        else:
+            nodes = ", ".join(job.target for job in self.going.values())
+            doing = f"removing the copy on {nodes}"
         return [row | {"doing": doing}]
 
     def timeout_error(self) -> TimedOut:
@@ -211,7 +213,9 @@ class Replicator:
         """Update the progress from the new lines in the log of a running job."""
         run = f"{job.id} {job.last_try}"
         if run != self._run:
-            self._run, self._read, self.progress = run, 0, Progress()
+            self._run = run
+            self._read = 0
+            self.progress = Progress()
         lines = read_job_log(self.session, job, self._read)
         self._read += len(lines)
         self.progress.feed(lines, self.session.clock.monotonic())
@@ -242,7 +246,8 @@ class Replicator:
             self.runs = {other.target: AwaitedRun.next_of(other) for other in others}
         elif not before.removing:
             if self._has_new_copy():
-                change, cleanup = JobChange(job, None), self.plan.cleanup(job, self.request.cleanup)
+                change = JobChange(job, None)
+                cleanup = self.plan.cleanup(job, self.request.cleanup)
                 # Raced: the next poll decides again.
                 with ignoring(Raced):
                     write_job_change(self.session, change, cleanup)

@@ -32,7 +32,7 @@ def write_job_change(session: Session, change: JobChange, cleanup: str = "full")
     """Create, change or remove a job; try again while it is locked.
 
     :param cleanup: of a removed job: ``full``, ``keep`` or ``force``.
-    :raises Raced: see there.
+    :raises Raced: another user has changed the job, or the request was lost.
     """
     for attempt in range(1, TRIES + 1):
         try:
@@ -61,10 +61,14 @@ def refuse_enabling_held_jobs(session: Session, changes: Iterable[JobChange]) ->
 
     :raises Conflict: a change would enable a job that unfinished work has disabled to protect its replica.
     """
-    enabled = {
-        one.job.id for one in changes if one.before and one.after and one.before.disabled and not one.after.disabled
-    }
-    if enabled and (why := why_setting_is_held(Records(session).all(), HELD, enabled)):
+    enabled = set()
+    for change in changes:
+        if change.before and change.after and change.before.disabled and not change.after.disabled:
+            enabled.add(change.job.id)
+    if not enabled:
+        return
+    why = why_setting_is_held(Records(session).all(), HELD, enabled)
+    if why:
         raise Conflict(why)
 
 
@@ -99,8 +103,10 @@ def _send(session: Session, change: JobChange, cleanup: str) -> None:
 def _was_applied(session: Session, change: JobChange) -> bool:
     """Whether a request whose answer was lost has been carried out."""
     job = next((job for job in read.replication_jobs(session) if job.id == change.job.id), None)
-    if job is None or change.after is None:
-        return change.after is None and (job is None or job.removing is not None)
+    if change.after is None:
+        return job is None or job.removing is not None
+    if job is None:
+        return False
     return job.target == change.after.target and _job_parameters(job) == _job_parameters(change.after)
 
 

@@ -137,13 +137,14 @@ def run(
     drain.done = [ends[row["vmid"]].added_to(row) for row in drain.done]
     lost = serialize([loss for end in ends.values() for loss in end.lost])
     if error is not None:
-        error.message = " ".join(
-            [error.message, describe_failed_guests(end for end in ends.values() if end.lost), *notes]
-        ).strip()
+        failed_guests = describe_failed_guests(end for end in ends.values() if end.lost)
+        error.message = " ".join([error.message, failed_guests, *notes]).strip()
         error.details |= {"changed": drain.changed, "done": drain.done, "lost": lost}
         raise error
     finished = _final_result(drain, drain.left or plan) | {"lost": lost}
-    if failure := " ".join(filter(None, [_failure_message(drain), describe_failed_guests(ends.values()), *notes])):
+    sentences = [_failure_message(drain), describe_failed_guests(ends.values()), *notes]
+    failure = " ".join(filter(None, sentences))
+    if failure:
         raise TaskFailed(failure, **finished)
     return result | finished | {"warnings": [*result["warnings"], *finished["warnings"]]}
 
@@ -197,15 +198,18 @@ def _plan_pending_restarts(
     """Return containers that an interrupted run has moved and not started again, as moves without disks."""
     if not options.allow_stop:
         return []
-    places, moving = reading.inventory.places, {move.guest.vmid for move in plan.moves}
+    places = reading.inventory.places
+    moving = {move.guest.vmid for move in plan.moves}
     found = {}
     for guest in reading.state.guests:
-        config, seen = reading.state.config(guest.vmid), places.get(guest.node, {})
+        config = reading.state.config(guest.vmid)
         if guest.type != "lxc" or guest.vmid in moving or config is None:
             continue
-        there = config.storages & set(options.targets or seen) - {plan.storage}
-        if seen and there and guest.node in (options.only_nodes or places):
-            found[guest.vmid] = min(there)
+        node_storages = places.get(guest.node, {})
+        possible_targets = set(options.targets or node_storages) - {plan.storage}
+        used_targets = config.storages & possible_targets
+        if node_storages and used_targets and guest.node in (options.only_nodes or places):
+            found[guest.vmid] = min(used_targets)
     guests = [guest for guest in reading.state.guests if guest.vmid in found]
     return [
         PlannedMove(guest, disks=(), volids=(), target=found[guest.vmid], bytes=0)
@@ -310,7 +314,12 @@ class StorageDrain:
             )
         else:
             seconds = round(self.session.clock.monotonic() - work.asked_at, 1)
-            state = "moved" if work.moves else "started" if work.power_since is not None else "there"
+            if work.moves:
+                state = "moved"
+            elif work.power_since is not None:
+                state = "started"
+            else:
+                state = "there"
             self.done.append({**base, "state": state, "moves": work.moves, "seconds": seconds})
             self._moved.append((self.done[-1], mover))
         self._ended += [row for row in mover.rows() if row["state"] == "done"]
@@ -420,13 +429,20 @@ def _volume_row(found: FoundVolume) -> dict[str, Any]:
 def _failed_disk_rows(plan: DrainPlan, failed: Iterable[Mapping[str, Any]]) -> list[dict[str, Any]]:
     """Return the disks of guests whose moves failed, as rows of ``stays``."""
     guests = {row["vmid"] for row in failed}
-    return [
-        {"volid": volid, "node": move.guest.node, "size": None, "what": VolumeRole.DISK.value, "guest": move.guest.vmid}
-        | {"why": f"the move of {move.guest.label} failed", "remedy": "fix the cause and run this again"}
-        for move in plan.moves
-        if move.guest.vmid in guests
-        for volid in move.volids
-    ]
+    rows: list[dict[str, Any]] = []
+    for move in plan.moves:
+        if move.guest.vmid not in guests:
+            continue
+        details = {
+            "node": move.guest.node,
+            "size": None,
+            "what": VolumeRole.DISK.value,
+            "guest": move.guest.vmid,
+            "why": f"the move of {move.guest.label} failed",
+            "remedy": "fix the cause and run this again",
+        }
+        rows += [{"volid": volid, **details} for volid in move.volids]
+    return rows
 
 
 def _final_result(drain: StorageDrain, plan: DrainPlan) -> dict[str, Any]:

@@ -61,8 +61,7 @@ def read_storage(session: Session, storage: str) -> StorageReading:
     if storage not in defined:
         raise NotFound(
             f"The storage {storage} does not exist, or the user has no access to it (Datastore.Audit on"
-            f" /storage/{storage})."
-            f"{suggest_name(storage, defined)}",
+            f" /storage/{storage}).{suggest_name(storage, defined)}",
             path=f"/storage/{storage}",
             privileges=["Datastore.Audit", "Datastore.AllocateSpace"],
         )

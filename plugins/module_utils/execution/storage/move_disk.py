@@ -72,7 +72,7 @@ def _admit_and_claim(
 ) -> DiskDecision:
     """Claim the move in this task's turn, and return the decision with other moves counted.
 
-    :param alone: the one without them.
+    :param alone: the decision that was made without regard to other moves.
     """
     request = alone.request
 
@@ -142,8 +142,10 @@ def check_rights(session: Session, work: DiskWork) -> None:
     :raises PermissionDenied: a move would be refused, perhaps after the guest was shut down for it.
     """
     uses = ["move_disk"] if any(step.task is None for step in work.steps) else []
-    uses += ["move_disk.stop"] if work.restart else []
-    rights, vmid, storage = read_rights(session), [work.guest.vmid], [work.request.storage]
+    if work.restart:
+        uses.append("move_disk.stop")
+    rights = read_rights(session)
+    vmid, storage = [work.guest.vmid], [work.request.storage]
     try:
         require_privileges(rights, uses, f"to move disks of {work.guest.label}", vmid=vmid, storage=storage)
         new_id.require_rights(rights, work.guest, [step.disk for step in work.steps if step.renamed])

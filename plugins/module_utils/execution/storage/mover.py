@@ -48,7 +48,7 @@ SETTLE = 10.0
 STOPPING = 60.0
 """Seconds beyond its own time limit after which a shutdown counts as failed; the HA manager acts every 10 s."""
 QUIET = 20
-"""Seconds after its last task in which a guest is not yet left off: a run that is alive does the next step sooner."""
+"""Seconds to wait after a guest's last task before starting it: a run that is still alive does its next step sooner."""
 TRIES = 3
 """How often another change of the guest may come first."""
 WRITES = TRIES + 2
@@ -146,8 +146,9 @@ class DiskMover:
         rows, upid = find_running_disk_move(self.session, work.guest)
         work.known = [str(row["upid"]) for row in rows]
         if not work.steps:
-            now, ended = cluster_time(self.session, work.guest.node), [int(row.get("endtime") or 0) for row in rows]
-            if upid is None and (now is None or now - max(ended, default=0) >= QUIET):
+            now = cluster_time(self.session, work.guest.node)
+            last_end = max((int(row.get("endtime") or 0) for row in rows), default=0)
+            if upid is None and (now is None or now - last_end >= QUIET):
                 work.phase = "start"
             return
         if upid is None:
@@ -253,7 +254,7 @@ class DiskMover:
             return None
         details = {"task": work.power_task, **disk_outcome.failure_details(work)}
         if work.power_task is not None:
-            # The tasks of the HA manager only queue the request, so a good one says nothing.
+            # The tasks of the HA manager only queue the request, so their success proves nothing.
             upid = Upid.parse(work.power_task)
             status = self._status(upid)
             if status.bad:
@@ -344,7 +345,8 @@ class DiskMover:
         work, change = self.work, StorageIdChange.of(step.disk, self.work.request.storage)
         step.asked_at = step.asked_at or self.session.clock.monotonic()
         row, config = self._read_config()
-        disk, values = config.disk(change.key), change.next_write(row, config)
+        disk = config.disk(change.key)
+        values = change.next_write(row, config)
         if change not in work.new_ids:
             work.new_ids.append(change)
             work.writes = 0
@@ -408,7 +410,8 @@ class DiskMover:
         if disk is not None and disk.volid != step.disk.volid and disk.storage == work.request.storage:
             if _is_lost_race(why):
                 # Another move of the disk has finished while this one waited for the lock.
-                step.adopted, step.task, status = True, None, replace(status, exitstatus="OK")
+                step.adopted, step.task = True, None
+                status = replace(status, exitstatus="OK")
             work.warnings += disk_outcome.moved_disk_warnings(work, step, disk, config, status, self.lines)
             self._finish_step(step, disk, config)
             return
@@ -450,7 +453,8 @@ class DiskMover:
         """
         if self._log is None or self._log.upid.text != upid.text:
             self._log = tasks.TaskLog(upid)
-        log, now = self._log, self.session.clock.monotonic()
+        log = self._log
+        now = self.session.clock.monotonic()
         lines = log.read_on(self.session)
         self.progress.feed(lines, now)
         if lines:

@@ -63,10 +63,10 @@ class StorageIdChange:
 
 def _key_of_unused(config: GuestConfig, volid: str) -> str:
     """Return the key that Proxmox VE will give a volume that is no longer in use."""
-    others = {disk.key for disk in config.disks if disk.volid != volid}
-    own = [disk.key for disk in config.disks if disk.kind is DiskKind.UNUSED and disk.volid == volid]
-    keys = itertools.chain(own, (f"unused{number}" for number in itertools.count()))
-    return next(key for key in keys if key not in others)
+    taken_keys = {disk.key for disk in config.disks if disk.volid != volid}
+    current_keys = [disk.key for disk in config.disks if disk.kind is DiskKind.UNUSED and disk.volid == volid]
+    keys = itertools.chain(current_keys, (f"unused{number}" for number in itertools.count()))
+    return next(key for key in keys if key not in taken_keys)
 
 
 def require_rights(rights: Rights, guest: Guest, disks: Iterable[Disk]) -> None:

@@ -56,7 +56,7 @@ def find_orphans(
 ) -> Orphans:
     """Return the guest's volumes on the given storages of its node that nothing is known to use.
 
-    :param fresh: look at many guests, by lists of whole storages that are at most so many seconds old.
+    :param fresh: if set, use lists of whole storages that are at most this many seconds old, which serve many guests.
     :param others: a snapshot with the other guests. Without it, they are read if a volume is found.
     """
     known = volids(config)
@@ -65,8 +65,8 @@ def find_orphans(
     for name in sorted(set(storages)):
         try:
             listed = read.volumes(session, guest.node, name, None if fresh else guest.vmid, fresh)
-            mine = (item for item in listed if item.vmid == guest.vmid and item.content in DISKS)
-            found += [item for item in mine if item.volid not in known]
+            guest_volumes = (item for item in listed if item.vmid == guest.vmid and item.content in DISKS)
+            found += [item for item in guest_volumes if item.volid not in known]
         except ApiError as error:
             log_ignored(error)
             unseen.append(name)

@@ -64,10 +64,11 @@ def move_row(step: DiskStep, disk: Disk, config: GuestConfig, progress: Progress
     :param disk: as it is now.
     """
     watched = step.asked_at > 0
+    copied_bytes = progress.carried if watched and not step.renamed else None
     return planned_row(step, str(disk.storage)) | {
         "to": disk.volid,
         "format": disk.format,
-        "bytes": progress.carried or None if watched and not step.renamed else None,
+        "bytes": copied_bytes or None,
         "duration_s": round(max(0.0, now - step.asked_at), 1) if watched else None,
         "source_kept_as": find_unused_key(config, step.disk.volid),
     }
@@ -77,7 +78,8 @@ def moved_disk_warnings(
     work: DiskWork, step: DiskStep, disk: Disk, config: GuestConfig, status: tasks.TaskStatus, lines: list[str]
 ) -> list[str]:
     """Return what is wrong with a disk that has arrived."""
-    key, source, wanted = step.disk.key, step.disk.volid, work.request.format_of(disk)
+    key, source = step.disk.key, step.disk.volid
+    wanted = work.request.format_of(disk)
     found = tasks.warnings_in_log(lines)
     if not status.good:
         found.append(
@@ -144,7 +146,9 @@ def failed_disk_error(
 
 
 def _explain_known_failure(work: DiskWork, step: DiskStep, lines: list[str]) -> str:
-    symptom, guest = find_symptom(lines), work.guest
+    """Return sentences with the cause and the remedy if the task's log shows a known failure; otherwise nothing."""
+    guest = work.guest
+    symptom = find_symptom(lines)
     if symptom is None:
         return ""
     words = [str(guest.vmid), step.disk.key, work.request.storage]
@@ -155,7 +159,10 @@ def _explain_known_failure(work: DiskWork, step: DiskStep, lines: list[str]) -> 
 
 
 def _describe_moved_disks(work: DiskWork) -> str:
-    return f" Moved before that: {', '.join(str(row['disk']) for row in work.moves)}." if work.moves else ""
+    if not work.moves:
+        return ""
+    keys = ", ".join(str(row["disk"]) for row in work.moves)
+    return f" Moved before that: {keys}."
 
 
 def add_disk_location(work: DiskWork, step: DiskStep, error: MobilityError) -> MobilityError:

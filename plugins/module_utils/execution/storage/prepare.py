@@ -148,9 +148,8 @@ def _decide(
         raise Locked(f"{guest.label} on {guest.node} is locked ({config.lock}): {how}.", lock=config.lock)
     if upid is None and guest.managed and ha_will_start(read.current_status(session, guest)):
         raise ha_conflict_error(guest)
-    decision.moves = moves = [
-        _without_taken_space(move, others) for move in _read_disk_moves(session, decision, to_move, reading)
-    ]
+    moves = [_without_taken_space(move, others) for move in _read_disk_moves(session, decision, to_move, reading)]
+    decision.moves = moves
     if request.only_new_id and not all(move.renamed for move in moves):
         raise Conflict(f"{request.storage} is not another ID of the storage of these disks of {guest.label}.")
     decision.work = work = DiskWork(
@@ -218,8 +217,10 @@ def claim_disks(claims: Claims, decision: DiskDecision) -> None:
 def _unknown_source_warnings(session: Session, guest: Guest, request: DiskRequest) -> list[str]:
     """Return a warning if the source may be misspelt. It may also have been removed since it was emptied."""
     source = request.from_storage
-    known = [item.id for item in read.storages(session)] if source is not None else []
-    if source is None or source in known:
+    if source is None:
+        return []
+    known = [item.id for item in read.storages(session)]
+    if source in known:
         return []
     hint = suggest_name(source, known) or f" Available storages: {', '.join(known) or 'none that the user can see'}."
     why = "there is no such storage, or the user may not see it"
@@ -302,9 +303,9 @@ def _plan_pending_restart(session: Session, decision: DiskDecision) -> DiskWork 
     if guest.type != "lxc" and not renamed:
         return None
     rows, upid = find_running_disk_move(session, guest)
-    if (upid is None and config.lock is not None) or not was_stopped_by_earlier_run(
-        session, guest, rows, unmoved=renamed
-    ):
+    if upid is None and config.lock is not None:
+        return None
+    if not was_stopped_by_earlier_run(session, guest, rows, unmoved=renamed):
         return None
     return DiskWork(guest, request, [], digest=config.digest, phase="look", restart=True)
 
@@ -330,10 +331,12 @@ def _read_disk_moves(
         concerned = {name: place for name, place in known.items() if name in (*sources, request.storage)}
         known |= with_layouts(session, guest.node, concerned, sum(disk.size or 0 for disk in disks))
     target = _find_target_storage(guest, request, known)
-    stored, snapshots = (reading.of(guest, config) if reading is not None else None) or (
-        [item for name in sorted(sources) for item in _list_source_volumes(session, decision, name)],
-        snapshot_configs(session, guest),
-    )
+    already_read = reading.of(guest, config) if reading is not None else None
+    if already_read is not None:
+        stored, snapshots = already_read
+    else:
+        stored = [item for name in sorted(sources) for item in _list_source_volumes(session, decision, name)]
+        snapshots = snapshot_configs(session, guest)
     jobs: tuple[ReplicationJob, ...] = ()
     offsite: tuple[str, ...] = ()
     on_zfs = {name for name in sources if name in known and known[name].type == ZFS}
@@ -345,6 +348,22 @@ def _read_disk_moves(
     running, machine = _read_running_and_machine(session, guest, disks, target)
     held = {name: volids(snapshot) for name, snapshot in sorted(snapshots.items())}
     balancing = read_balancing(session) if guest.managed else ClusterOptions()
+
+    def snapshots_using(disk: Disk) -> tuple[str, ...]:
+        return tuple(
+            name
+            for name, volumes in held.items()
+            if any(may_be_same_volume(defined, disk.volid, other) for other in volumes)
+        )
+
+    def other_keys_of_volume(disk: Disk) -> tuple[str, ...]:
+        others = [other for other in config.disks if other.attached and other.key != disk.key]
+        return tuple(
+            other.key
+            for other in others
+            if other.storage in known and may_be_same_volume(defined, disk.volid, other.volid)
+        )
+
     moves = [
         DiskMove(
             protected=config.protection,
@@ -358,22 +377,11 @@ def _read_disk_moves(
             source=known.get(str(disk.storage)),
             volume=next((item for item in stored if item.volid == disk.volid), None),
             machine=machine,
-            snapshots=tuple(
-                name
-                for name, volumes in held.items()
-                if any(may_be_same_volume(defined, disk.volid, other) for other in volumes)
-            ),
+            snapshots=snapshots_using(disk),
             jobs=jobs,
             offsite_jobs=offsite if disk.storage in on_zfs else (),
             clones=tuple(item.volid for item in stored if _is_clone(item, disk)),
-            aliases=tuple(
-                other.key
-                for other in config.disks
-                if other.attached
-                and other.key != disk.key
-                and other.storage in known
-                and may_be_same_volume(defined, disk.volid, other.volid)
-            ),
+            aliases=other_keys_of_volume(disk),
         )
         for disk in disks
     ]
@@ -465,9 +473,10 @@ def _find_target_storage(guest: Guest, request: DiskRequest, known: Mapping[str,
 
 def _list_source_volumes(session: Session, decision: DiskDecision, storage: str) -> list[StoredVolume]:
     """Return the volumes on a source; for a template whose source will be deleted, also those of possible clones."""
-    guest, all_of_them = decision.guest, decision.config.template and decision.request.delete
+    guest = decision.guest
+    with_clones = decision.config.template and decision.request.delete
     try:
-        listed = read.volumes(session, guest.node, storage, None if all_of_them else guest.vmid)
+        listed = read.volumes(session, guest.node, storage, None if with_clones else guest.vmid)
         return [item for item in listed if item.content in DISKS]
     except ApiError as error:
         log_ignored(error)
@@ -477,16 +486,19 @@ def _list_source_volumes(session: Session, decision: DiskDecision, storage: str)
 
 def _is_clone(volume: StoredVolume, disk: Disk) -> bool:
     """Whether a volume is a linked clone of the disk, by its name or its parent."""
-    parent = f"{volume.volid.partition(':')[0]}:{(volume.parent or '').partition('@')[0]}"
-    return volume.volid.startswith(f"{disk.volid}/") or parent == disk.volid != volume.volid
+    if volume.volid.startswith(f"{disk.volid}/"):
+        return True
+    storage = volume.volid.partition(":")[0]
+    parent = (volume.parent or "").partition("@")[0]
+    return f"{storage}:{parent}" == disk.volid and volume.volid != disk.volid
 
 
 def _read_running_and_machine(
     session: Session, guest: Guest, disks: Sequence[Disk], target: StoragePlace
 ) -> tuple[bool, str | None]:
     """Return whether a VM runs, and its machine version; ask the cluster only if that matters."""
-    touchy = {DiskKind.TPMSTATE, DiskKind.CLOUDINIT, DiskKind.EFIDISK}
-    if guest.type != "qemu" or not (target.refuses_io_uring or any(disk.kind in touchy for disk in disks)):
+    sensitive_kinds = {DiskKind.TPMSTATE, DiskKind.CLOUDINIT, DiskKind.EFIDISK}
+    if guest.type != "qemu" or not (target.refuses_io_uring or any(disk.kind in sensitive_kinds for disk in disks)):
         return guest.running and guest.type == "qemu", None
     row = read.current_status(session, guest)
     machine = row.get("running-machine")
@@ -498,7 +510,7 @@ def _qemu_server_version(session: Session, node: str) -> Version:
         packages = package_fields(session.get(f"/nodes/{node}/apt/versions", fresh=60.0) or ())["packages"]
     except PermissionDenied as error:
         log_ignored(error)
-        # Any user may ask for the release, and that of 9.2 brings a newer one.
+        # Any user may ask for the release, and 9.2 brings a qemu-server that is new enough.
         release = parse_version(session.get(f"/nodes/{node}/version").get("version"))
         return TPM_ADDRESS_SINCE if release >= (9, 2) else ()
     return parse_version(packages.get("qemu-server"))

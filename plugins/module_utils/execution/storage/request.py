@@ -25,7 +25,8 @@ _KEY = re.compile(r"^(?:(?:ide|sata|scsi|virtio|unused)\d+|efidisk0|tpmstate0|ro
 class DiskRequest:
     """The options of ``move_disk``; units as in the module's documentation.
 
-    :ivar disks: keys; empty for all that are part of the guest. ``timeout`` in seconds, 0 for none.
+    :ivar disks: keys; empty for all that are part of the guest.
+    :ivar timeout: in seconds, 0 for none.
     :ivar only_new_id: nothing may be copied, even if the two IDs would store new volumes differently.
     :ivar planned: for a check: the definition of the ZFS target as it will be, in the form of ``GET /storage``.
     """

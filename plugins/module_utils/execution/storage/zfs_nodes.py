@@ -71,22 +71,24 @@ def storage_on_nodes(answers: Mapping[str, NodeZfs], storage: str, dataset: str)
 
 def _storage_on_node(name: str, answers: NodeZfs, storage: str, dataset: str) -> StorageOnNode:
     pool = answers.row("pools", dataset.partition("/")[0])
-    top = answers.row("datasets", dataset.partition("/")[0])
-    there: bool | None = None
+    root_dataset = answers.row("datasets", dataset.partition("/")[0])
+    has_dataset: bool | None = None
     why = answers.why.get("datasets", "")
     if "datasets" in answers.rows:
-        there, why = dataset in answers.rows["datasets"], answers.why.get("pools", "")
+        has_dataset, why = dataset in answers.rows["datasets"], answers.why.get("pools", "")
     elif "zfsutils-linux not installed" in answers.why.get("pools", ""):
-        there, why = False, ""
+        has_dataset, why = False, ""
+    size = parse_int(root_dataset, "size")
+    reserved = round(100 - 100 * parse_int(root_dataset, "free") / size) if size else None
     return codec.from_api_row(
         StorageOnNode,
         answers.row("storages", storage),
         node=name,
         health=pool.get("health") or None,
-        dataset=there,
+        dataset=has_dataset,
         pool_size=parse_int(pool, "size"),
         pool_alloc=parse_int(pool, "alloc"),
-        reserved=round(100 - 100 * parse_int(top, "free") / parse_int(top, "size")) if parse_int(top, "size") else None,
+        reserved=reserved,
         why=why,
     )
 

@@ -126,33 +126,37 @@ def run(
         answers = read_nodes(reader, resources)
         _add_pool_errors(answers, facts)
         _add_datasets_from_facts(answers, facts, wishes)
-        held = _pair_with_actual(wishes, rows, answers)
-        missing = audit_zfs_storages(held, (), (), capacity).create
+        standards = _pair_with_actual(wishes, rows, answers)
+        missing = audit_zfs_storages(standards, (), (), capacity).create
         commands = []
         for row in missing:
             if creating is not None and row["node"] in facts:
                 commands.append({**row, "argv": create_command(row["dataset"], creating)})
                 _count_as_created(answers[row["node"]], row["storage"], row["dataset"])
-        held = _pair_with_actual(wishes, rows, answers)
+        standards = _pair_with_actual(wishes, rows, answers)
         others = sorted(rows.keys() - {item.id for item in wishes})
         strays = [
             Stray(item, storage_on_nodes(answers, item.id, str(item.where)))
             for item in (parse_storage(rows[name]) for name in others)
             if item.type == ZFS
         ]
-        found = audit_zfs_storages(held, strays, _read_stray_disks(reader, resources, strays, facts), capacity)
+        found = audit_zfs_storages(standards, strays, _read_stray_disks(reader, resources, strays, facts), capacity)
         found.findings += _unread_findings(reader, hidden=bool(strays) and not sees_disks)
-        found.findings += _target_storage_findings(reader, resources, recent) if recent else []
-    uses = ["zfs_storage_info.datasets", *(["zfs_storage_info.recent"] if recent else [])]
-    return _result(found, held, strays) | {"commands": commands, "unread": describe_hidden_parts(rights, *uses)}
+        if recent:
+            found.findings += _target_storage_findings(reader, resources, recent)
+    uses = ["zfs_storage_info.datasets"]
+    if recent:
+        uses.append("zfs_storage_info.recent")
+    return _result(found, standards, strays) | {"commands": commands, "unread": describe_hidden_parts(rights, *uses)}
 
 
 def create_command(dataset: str, properties: Mapping[str, Any]) -> list[str]:
     """Return the command that creates a dataset and its parents. YAML has read ``on`` and ``off`` as booleans."""
     command = ["zfs", "create", "-p"]
     for name, value in properties.items():
-        text = ("on" if value else "off") if isinstance(value, bool) else value
-        command += ["-o", f"{name}={text}"]
+        if isinstance(value, bool):
+            value = "on" if value else "off"
+        command += ["-o", f"{name}={value}"]
     return [*command, dataset]
 
 
@@ -168,16 +172,19 @@ def _unread_findings(reader: Reader, hidden: bool) -> list[Finding]:
     found = {(item.node or "", item.why.rstrip(".")) for item in reader.unknown if item.part != "datasets"}
     if hidden:
         found.add(("", "disks of guests are listed only with Datastore.Allocate on /storage or VM.Config.Disk on /vms"))
-    return [
-        warn(
-            "standard-unproven",
-            f"not everything{f' of {node}' if node else ''} could be checked, so the report may be incomplete: {why}",
-            f"{remedy_for(why, node or None)}, and run this again",
-            node=node or None,
-            why=why,
+    findings = []
+    for node, why in sorted(found, key=lambda row: (natural_sort_key(row[0]), row[1])):
+        of_node = f" of {node}" if node else ""
+        findings.append(
+            warn(
+                "standard-unproven",
+                f"not everything{of_node} could be checked, so the report may be incomplete: {why}",
+                f"{remedy_for(why, node or None)}, and run this again",
+                node=node or None,
+                why=why,
+            )
         )
-        for node, why in sorted(found, key=lambda row: (natural_sort_key(row[0]), row[1]))
-    ]
+    return findings
 
 
 # ---------------------------------------------------------------- guests
@@ -191,10 +198,11 @@ def _read_stray_disks(
     sizes: dict[tuple[int, str], int] = {}
     for stray in strays:
         found = read_volumes(reader, stray.storage.id, [item.node for item in stray.nodes if item.active])
-        for node, volume in ((node, volume) for node, volumes in found.items() for volume in volumes):
-            guest = guests.get(volume.vmid or 0)
-            if guest is not None and guest.node == node:
-                sizes[guest.vmid, volume.volid] = volume.size
+        for node, volumes in found.items():
+            for volume in volumes:
+                guest = guests.get(volume.vmid or 0)
+                if guest is not None and guest.node == node:
+                    sizes[guest.vmid, volume.volid] = volume.size
     owners = [guests[vmid] for vmid in {vmid for vmid, _volid in sizes}]
     where = {stray.storage.id: str(stray.storage.where) for stray in strays}
     used = {(node, row["name"]): row["used"] for node, known in facts.items() for row in known.get("datasets") or ()}
@@ -204,7 +212,8 @@ def _read_stray_disks(
             if disk.storage is None or disk.storage not in where or disk.kind is DiskKind.VMSTATE:
                 continue
             size = disk.size or sizes.get((guest.vmid, disk.volid), 0)
-            dataset = f"{where[disk.storage]}/{disk.volid.partition(':')[2].rpartition('/')[2]}"
+            volume_name = disk.volid.partition(":")[2].rpartition("/")[2]
+            dataset = f"{where[disk.storage]}/{volume_name}"
             disks.append(
                 DiskOn(
                     guest=guest,
@@ -267,12 +276,12 @@ def _target_storage_findings(reader: Reader, resources: Resources, recent: int) 
     """Report recent migrations that used ``target_storage``, which should rarely be needed with a standard."""
     history = HistoryReading(reader, [node for node in resources.nodes if node.online], guests=None, limit=recent)
     reader.each(history.steps())
-    found = {
-        (move.start, move.vmid, match[1], match[2])
-        for move in history.found()
-        for line in history.logs[move.upid]
-        if (match := _RENAMED.match(strip_timestamp(line))) and match[1] != match[2]
-    }
+    found = set()
+    for move in history.found():
+        for line in history.logs[move.upid]:
+            match = _RENAMED.match(strip_timestamp(line))
+            if match and match[1] != match[2]:
+                found.add((move.start, move.vmid, match[1], match[2]))
     labels = {guest.vmid: guest.label for guest in resources.guests}
     return [
         finding(

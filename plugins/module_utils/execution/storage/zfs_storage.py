@@ -181,7 +181,12 @@ def _check_change(
         users = storage_users(session, [change.id, *heirs])
         loss = replace(loss, users=users[change.id], heirs={name: users[name] for name in heirs})
     findings = judge_storage_change(change, states, loss, defined)
-    verb = "removed" if change.removes else "created" if change.creates else "changed"
+    if change.removes:
+        verb = "removed"
+    elif change.creates:
+        verb = "created"
+    else:
+        verb = "changed"
     refuse_blocking(f"The storage {change.id} cannot be {verb}", findings, request.accept, request.preflight)
     return findings
 
@@ -191,7 +196,7 @@ def _read_loss(
 ) -> StorageLoss:
     """Read the volumes, guests and backup jobs that depend on what the change takes away.
 
-    :param ids: all of its dataset.
+    :param ids: all storage IDs of its dataset.
     :raises PermissionDenied: some of what depends on the storage may be hidden.
     """
     lost = lost_content_by_node(change, [item.node for item in states])
@@ -222,12 +227,16 @@ def _without_aliased_volumes(
     owners = {item.vmid or 0 for found in volumes.values() for item in found} & guests.keys()
     named: set[str] = set()
     for guest, config in read_configs(reader, [guests[vmid] for vmid in owners]):
-        held = snapshot_configs(reader.session(), guest).values() if config.snapshot else ()
-        named.update(*map(volids, (config, *held)))
-    others = {
-        f"{change.id}:{volid.partition(':')[2]}" for volid in named if volid.partition(":")[0] in ids - {change.id}
-    } - named
-    return {node: [item for item in found if item.volid not in others] for node, found in volumes.items()}
+        snapshots = snapshot_configs(reader.session(), guest).values() if config.snapshot else ()
+        named.update(*map(volids, (config, *snapshots)))
+    other_ids = ids - {change.id}
+    aliased = set()
+    for volid in named:
+        storage, _, name = volid.partition(":")
+        if storage in other_ids:
+            aliased.add(f"{change.id}:{name}")
+    only_by_alias = aliased - named
+    return {node: [item for item in found if item.volid not in only_by_alias] for node, found in volumes.items()}
 
 
 def _unlisted_nodes(reader: Reader, change: StorageChange, losing: Iterable[StorageOnNode]) -> dict[str, str]:
