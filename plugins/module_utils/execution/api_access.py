@@ -109,7 +109,8 @@ def run(session: Session, request: AccessRequest, check: bool = False) -> dict[s
 
     :raises MobilityError: it cannot be done, or must not be.
     """
-    wanted, host = request.wanted, newest_host(session)
+    wanted = request.wanted
+    host = newest_host(session)
     session = host.session
     require_privileges(
         read_rights(session), ["api_access"], "to grant privileges", realm=[wanted.user.rpartition("@")[2]]
@@ -143,25 +144,29 @@ def run(session: Session, request: AccessRequest, check: bool = False) -> dict[s
     if not check:
         _carry_out(session, steps, wanted.token_id, file)
     given = () if wanted.absent else wanted.grants
-    before, afterwards = held_features(wanted, seen), held_features(wanted, access_after(wanted, seen))
-    asked = held_features(
-        wanted, access_after(replace(wanted, grants=least_grants(request.features, request.scope, wanted.prefix)), seen)
-    )
-    removed = [] if wanted.absent else main_features({name: before[name] for name in before if name not in afterwards})
+    before = held_features(wanted, seen)
+    afterwards = held_features(wanted, access_after(wanted, seen))
+    only_named = replace(wanted, grants=least_grants(request.features, request.scope, wanted.prefix))
+    asked = held_features(wanted, access_after(only_named, seen))
     kept = main_features({name: before[name] for name in before if name in afterwards and name not in asked})
-    warnings = [] if wanted.absent else list(_account_warnings(replace(request, wanted=wanted), seen, steps, now))
+    removed: list[str] = []
+    warnings: list[str] = []
+    if not wanted.absent:
+        removed = main_features({name: before[name] for name in before if name not in afterwards})
+        warnings += _account_warnings(replace(request, wanted=wanted), seen, steps, now)
     if removed:
         loses = "would lose" if check else "has lost"
         warnings.append(
             f"{wanted.token_id} {loses} the privileges for {join_with_and(removed)}, which features does not name. To"
             " keep earlier features, name them too, or set revoke to false."
         )
+    releases = {format_version(version[:2]) for version in (host.version, *versions.values())}
     return {
         "changed": bool(steps),
         "user": wanted.user,
         "token": {"id": wanted.token_id, "created": created, "secret_file": str(file) if file else None},
         "features": list(request.features),
-        "releases": sorted({format_version(version[:2]) for version in (host.version, *versions.values())}),
+        "releases": sorted(releases),
         "roles": {grant.role: sorted(grant.privileges) for grant in given},
         "acl": [
             {"path": grant.path, "role": grant.role, "propagate": grant.propagate, "to": list(wanted.holders)}

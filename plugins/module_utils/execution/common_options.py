@@ -31,7 +31,8 @@ def build_request(of: Callable[..., Request], params: Mapping[str, Any], /, **ch
 
 def unique_names(value: Iterable[Any] | None) -> tuple[str, ...]:
     """Return the entries of a list, each once, without blanks around them."""
-    return tuple(dict.fromkeys(name for item in value or () if (name := str(item).strip())))
+    names = (str(item).strip() for item in value or ())
+    return tuple(dict.fromkeys(name for name in names if name))
 
 
 def parse_accept(options: Mapping[str, Any], known: Iterable[str]) -> frozenset[str]:
@@ -42,7 +43,9 @@ def parse_accept(options: Mapping[str, Any], known: Iterable[str]) -> frozenset[
     """
     found = frozenset(str(name).strip() for name in options.get("accept") or ())
     ids = {*known, LIVE_MOVES_KILL, OLDER_RELEASE, *OVERCOMMITS}
-    for name in sorted(found - ids):
+    unknown = found - ids
+    if unknown:
+        name = min(unknown)
         raise Invalid(
             f"accept: unknown finding {name}. Use an ID from the result or from the list of findings in the"
             f" documentation.{suggest_name(name, ids)}"

@@ -92,7 +92,8 @@ def _covers_path(need: Need, path: str) -> bool:
 def _grant_advice(session: Session, features: list[str], rights: Rights, paths: list[str]) -> str:
     """Return sentences that name the missing features and, for a token, the command that grants them."""
     connection = session.connection
-    lacks = f"lacks the feature{'s' if len(features) > 1 else ''} {join_with_and(features)}"
+    noun = "features" if len(features) > 1 else "feature"
+    lacks = f"lacks the {noun} {join_with_and(features)}"
     if not connection.uses_token:
         return f"{connection.user} {lacks}, whose privileges the page Privileges lists. Give it a role that has them."
     scope = _extended_scope(session, rights, paths)
@@ -128,10 +129,12 @@ def _extended_scope(session: Session, rights: Rights, paths: Iterable[str]) -> A
 
 def _writable_below(rights: Rights, folder: str, family: str, *, general: str) -> set[str]:
     """Return the names below a path on which the account may change more than on the general path."""
-    return {
-        path.removeprefix(f"{folder}/")
-        for path, privileges in rights.paths.items()
-        if path.startswith(f"{folder}/")
-        for privilege in privileges
-        if privilege.startswith(family) and not privilege.endswith(".Audit") and not rights.may(general, privilege)
-    }
+
+    def is_extra_write(privilege: str) -> bool:
+        return privilege.startswith(family) and not privilege.endswith(".Audit") and not rights.may(general, privilege)
+
+    names = set()
+    for path, privileges in rights.paths.items():
+        if path.startswith(f"{folder}/") and any(map(is_extra_write, privileges)):
+            names.add(path.removeprefix(f"{folder}/"))
+    return names

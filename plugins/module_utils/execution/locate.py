@@ -95,18 +95,19 @@ def find_guest(seen: Resources, wanted: str) -> Guest:
     if len(found) > 1:
         listed = ", ".join(f"{guest.vmid} on {guest.node}" for guest in found)
         raise Invalid(f"The name {wanted} is not unique: {listed}. Use the VMID.")
-    if not found and single_guests(wanted, "guest") != [wanted]:
+    if found:
+        return found[0]
+    if single_guests(wanted, "guest") != [wanted]:
         raise Invalid(f"guest is {wanted}, but this takes the ID or name of one guest. Run it once for each guest.")
-    if not found and (unknown := describe_unnamed_guests(seen.guests, seen.nodes)):
+    if unknown := describe_unnamed_guests(seen.guests, seen.nodes):
         raise NodeUnreachable(
             f"No guest with a known name is called {wanted}. {unknown} If it is one of them, use its VMID."
         )
-    if not found:
-        hint = suggest_name(wanted, (guest.name for guest in seen.guests if guest.name))
-        if new := [str(guest.vmid) for guest in seen.guests if guest.name in (f"VM {guest.vmid}", f"CT{guest.vmid}")]:
-            hint += f" Guests without a name, such as those that are still being created: {format_short_list(new)}."
-        raise NotFound(f"No guest is called {wanted}, or the user may not see it (VM.Audit).{hint}")
-    return found[0]
+    hint = suggest_name(wanted, (guest.name for guest in seen.guests if guest.name))
+    new = [str(guest.vmid) for guest in seen.guests if guest.name in (f"VM {guest.vmid}", f"CT{guest.vmid}")]
+    if new:
+        hint += f" Guests without a name, such as those that are still being created: {format_short_list(new)}."
+    raise NotFound(f"No guest is called {wanted}, or the user may not see it (VM.Audit).{hint}")
 
 
 def find_node(seen: Resources, name: str) -> Node:

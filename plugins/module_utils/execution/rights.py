@@ -19,7 +19,7 @@ ALSO = {
     "Mapping.Audit": ("Mapping.Use", "Mapping.Modify"),
     "VM.GuestAgent.Audit": ("VM.GuestAgent.Unrestricted",),
 }
-"""What lets one see as well."""
+"""For each privilege to see something, the others that allow it too."""
 _KINDS = ("/vms", "/storage", "/pool", "/nodes", "/sdn/zones", "/mapping")
 
 
@@ -47,7 +47,7 @@ class Rights:
     def lacking(self, path: str, *privileges: str) -> str | None:
         """Return where none of the privileges is granted: the path, or a path below it with an entry of its own.
 
-        Of paths on which one may nothing at all (``NoAccess``) Proxmox VE does not tell.
+        Proxmox VE does not list paths on which the user has no privilege at all (``NoAccess``).
         """
         if path in _KINDS and not self.may(f"{path}/*", *privileges):
             # It is granted on the list, but does not go down to its members.
@@ -98,17 +98,18 @@ def require_privileges(rights: Rights, uses: Iterable[str], why: str, **names: I
 
     Call it before the first write, and in check mode.
 
-    :param why: goes on after "is needed".
+    :param why: the words after "is needed" in the message.
     :param names: what the names in braces stand for, such as ``vmid=[100, 101]``.
     :raises PermissionDenied: names the first that is missing.
     """
-    found = [
-        (_path_lacking_privilege(rights, need, path), need.privilege)
-        for need in needs_of(uses)
-        if need.lack is Lack.FAILS
-        for path in _expand_paths(need, names)
-    ]
-    missing = [(path, privilege) for path, privilege in found if path is not None]
+    missing = []
+    for need in needs_of(uses):
+        if need.lack is not Lack.FAILS:
+            continue
+        for needed_on in _expand_paths(need, names):
+            lacking_on = _path_lacking_privilege(rights, need, needed_on)
+            if lacking_on is not None:
+                missing.append((lacking_on, need.privilege))
     if missing:
         path, privilege = missing[0]
         others = [f"{name} on {where}" for where, name in missing[1:]]

@@ -52,13 +52,15 @@ class Selector:
         return bool(self.vmids or self.names or self.tags or self.pools or self.nodes or self.listed)
 
     def matches(self, guest: Guest) -> bool:
-        return (
-            (not self.vmids or guest.vmid in self.vmids)
-            and (not self.names or not guest.name or any(fnmatch.fnmatchcase(guest.name, name) for name in self.names))
-            and (not self.tags or not self.tags.isdisjoint(guest.tags))
-            and (not self.pools or guest.pool in self.pools)
-            and (not self.nodes or guest.node in self.nodes)
-        )
+        if self.vmids and guest.vmid not in self.vmids:
+            return False
+        if self.names and guest.name and not any(fnmatch.fnmatchcase(guest.name, name) for name in self.names):
+            return False
+        if self.tags and self.tags.isdisjoint(guest.tags):
+            return False
+        if self.pools and guest.pool not in self.pools:
+            return False
+        return not self.nodes or guest.node in self.nodes
 
     def resolved(self, guests: Collection[Guest], index: GuestIndex | None = None) -> Selector:
         """Return the selector in the cluster's letter case, and with IDs for ``listed``.
@@ -93,6 +95,6 @@ class Selector:
 
 def _respelled_pattern(pattern: str, names: Collection[str]) -> list[str]:
     """Return the pattern, or the names that match it in another letter case if it matches none itself."""
-    return (
-        [pattern] if pattern in names or fnmatch.filter(names, pattern) else matching_names(pattern, names) or [pattern]
-    )
+    if pattern in names or fnmatch.filter(names, pattern):
+        return [pattern]
+    return matching_names(pattern, names) or [pattern]

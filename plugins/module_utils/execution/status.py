@@ -111,14 +111,14 @@ def run(session: Session, host_of: HostOf | None = None, rules: Sequence[WantedR
     """
     records = Records(session)
     stored, resources = records.all(), read_resources(session)
-    sure = [record for record in stored if note_kind(record) is not NoteKind.GUESTS_UNSURE]
-    reviewed = review_all(session, [left_elsewhere(record, resources) for record in sure], resources)
+    confirmed = [record for record in stored if note_kind(record) is not NoteKind.GUESTS_UNSURE]
+    reviewed = review_all(session, [left_elsewhere(record, resources) for record in confirmed], resources)
     everything = [item.record for item in reviewed]
     notes = [note for item in reviewed if item.record.kind != REMINDER for note in item.notes]
     found = [record for record in everything if record.kind not in (LOCK_KIND, REMINDER)]
     guests = {guest.vmid: guest for guest in resources.guests}
     left = _left_behind_findings(session, everything, resources, host_of)
-    if len(sure) < len(stored):
+    if len(confirmed) < len(stored):
         left += still_unsure(stored, resources, records.now())
     # Journals are found by the cluster's name. A user who may not read it cannot have drained a node.
     with ignoring(PermissionDenied):
@@ -166,7 +166,8 @@ def _left_behind_findings(
 
     Only what is needed to judge them is read.
     """
-    items, parts = recorded_leftovers(records), {"backup"}
+    items = recorded_leftovers(records)
+    parts = {"backup"}
     homes = pending_undo.home_nodes(record for record in records if record.kind != REMINDER)
     if homes:
         parts.add("storages")
@@ -271,7 +272,8 @@ def _left_down_findings(session: Session, records: Sequence[WorkRecord], resourc
     """
     owed = {item.vmid for record in records if record.kind != REMINDER for item in record.stopped}
     guests = [guest for guest in resources.guests if guest.vmid not in owed]
-    paused, off = paused_by_moves(session, resources, guests), stopped_by_moves(session, resources, guests)
+    paused = paused_by_moves(session, resources, guests)
+    off = stopped_by_moves(session, resources, guests)
     off += [guest for guest in stopped_for_disks(session, records, resources) if guest not in off]
     unsure = [guest for guest in paused_for_unknown_reasons(resources, guests) if guest not in paused]
     found = [*map(left_paused_finding, paused), *map(maybe_left_paused_finding, unsure), *map(left_off_finding, off)]
@@ -289,7 +291,14 @@ def _work_row(records: Records, record: WorkRecord, guests: Mapping[int, Guest])
         return {"vmid": item.vmid, "name": guest.name, "home": item.node, "node": guest.node, "status": guest.status}
 
     running = records.is_running(record)
-    interrupted = bool(record.lease_until or (record.kind == "drain" and record.data))
+    if record.problem:
+        state = "unreadable"
+    elif running:
+        state = "running"
+    elif record.lease_until or (record.kind == "drain" and record.data):
+        state = "interrupted"
+    else:
+        state = "waiting"
     away = [
         item for item in record.away if item.vmid not in guests or guests[item.vmid].node not in (item.node, item.home)
     ]
@@ -297,13 +306,7 @@ def _work_row(records: Records, record: WorkRecord, guests: Mapping[int, Guest])
         "kind": record.kind,
         "subject": record.subject,
         "title": record.title,
-        "state": "unreadable"
-        if record.problem
-        else "running"
-        if running
-        else "interrupted"
-        if interrupted
-        else "waiting",
+        "state": state,
         "owner": record.who,
         "since": record.since,
         "lease_s": max(0, record.lease_until - records.now()) if running else 0,
@@ -333,10 +336,10 @@ def _resume_command(record: WorkRecord, running: bool) -> str:
         variables.append("state=returned")
     elif record.kind == "recovery" and (state := RecoveryPhase.of(record).next_state):
         variables.append(f"state={state}")
+    if running:
+        variables.append("take_over=true")
     playbook = _PLAYBOOKS[record.kind].format(record.subject)
-    return " -e ".join(
-        [f"ansible-playbook pve.mobility.{playbook}", *variables, *(["take_over=true"] if running else [])]
-    )
+    return " -e ".join([f"ansible-playbook pve.mobility.{playbook}", *variables])
 
 
 def _describe_work(row: Mapping[str, Any]) -> Iterator[str]:
@@ -354,7 +357,8 @@ def _describe_work(row: Mapping[str, Any]) -> Iterator[str]:
     if row["cordoned"]:
         yield f"  Takes no guests: {', '.join(row['cordoned'])}"
     if row["stopped"]:
-        yield f"  Shut down: {format_short_list([label_of(guest) for guest in row['stopped']], LISTED)}"
+        stopped = [label_of(guest) for guest in row["stopped"]]
+        yield f"  Shut down: {format_short_list(stopped, LISTED)}"
     if away := [f"{label_of(guest)} on {guest['node'] or 'an unknown node'}" for guest in row["away"]]:
         yield f"  Away: {format_short_list(away, LISTED)}"
     for kind in dict.fromkeys(flag["kind"] for flag in row["flags"]):
@@ -375,10 +379,11 @@ def _describe_work(row: Mapping[str, Any]) -> Iterator[str]:
 
 def _next_steps(row: Mapping[str, Any]) -> Iterator[str]:
     """Yield the lines with the commands that continue or abandon the work."""
-    command, step = row["command"], row["step"] if row["kind"] == "drain" and row["state"] == "waiting" else ""
-    if step == "partly drained":
+    command = row["command"]
+    drain_step = row["step"] if row["kind"] == "drain" and row["state"] == "waiting" else ""
+    if drain_step == "partly drained":
         yield f"  {row['subject']} is not empty. Run the drain again, or undo it: {command}"
     else:
         yield f"  Next: {command}"
-    if step in (RESTORED, "partly returned") and row["away"]:
+    if drain_step in (RESTORED, "partly returned") and row["away"]:
         yield f"  To leave the guests where they are: {command.replace('=returned', '=abandoned')}"

@@ -16,7 +16,7 @@ from typing import Any
 
 from ...api.read import datacenter_options
 from ...api.session import Session
-from ...checks.finding import Severity
+from ...checks.finding import Finding, Severity
 from ...checks.links import PortSpeeds, check_link_minimums, check_unknown_links, link_of
 from ...checks.migration_network import MANY, NO_ADDRESS, UNPROVEN, NodeNetwork, check_network_on_nodes
 from ...model.cluster import Node
@@ -71,14 +71,10 @@ def run(
     findings.sort(key=lambda item: (item.severity.rank, item.id, natural_sort_key(item.node or "")))
     return {
         "changed": False,
-        "ok": not any(item.severity is Severity.BLOCK for item in findings),
+        "ok": _none_blocks(findings),
         **_transfer_settings(options, "replication" in answer),
         "networks": [
-            {
-                "network": proof.network,
-                "ok": not any(item.severity is Severity.BLOCK for item in proof.findings),
-                "nodes": serialize(proof.places),
-            }
+            {"network": proof.network, "ok": _none_blocks(proof.findings), "nodes": serialize(proof.places)}
             for proof in proofs
         ],
         "links": serialize(links),
@@ -90,6 +86,10 @@ def run(
     }
 
 
+def _none_blocks(findings: Iterable[Finding]) -> bool:
+    return not any(item.severity is Severity.BLOCK for item in findings)
+
+
 def _privilege_uses(wanted: Sequence[str], recent: int) -> list[str]:
     """Return the entries in the table of privileges."""
     uses = ["migration_network_info"] if wanted else []
@@ -97,7 +97,10 @@ def _privilege_uses(wanted: Sequence[str], recent: int) -> list[str]:
 
 
 def _transfer_settings(options: ClusterOptions, own: bool) -> dict[str, Any]:
-    """Return the settings for migration, replication and bandwidth as the result shows them."""
+    """Return the settings for migration, replication and bandwidth as the result shows them.
+
+    :param own: datacenter.cfg has settings for replication, which otherwise follows those for migration.
+    """
     return {
         "migration": {"type": options.migration_type, "network": options.migration_network},
         "replication": {
@@ -124,11 +127,11 @@ def _summarize_rates(moves: Iterable[ObservedMove]) -> dict[str, Any]:
     for move in known:
         if move.rate is not None and move.target is not None:
             pairs.setdefault((move.source, move.target), []).append(move.rate)
-    whole = summarize_moves(known)
+    overall = summarize_moves(known)
     return {
-        "moves": whole.moves,
-        "rate_bytes_s": whole.rate,
-        "downtime_ms": whole.downtime_ms,
+        "moves": overall.moves,
+        "rate_bytes_s": overall.rate,
+        "downtime_ms": overall.downtime_ms,
         "pairs": [
             {"source": source, "target": target, "moves": len(rates), "rate_bytes_s": median(rates)}
             for (source, target), rates in sorted(pairs.items())

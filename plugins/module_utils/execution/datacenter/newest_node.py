@@ -130,13 +130,16 @@ def refuse_if_keys_would_be_lost(
         )
     silent = sorted(set(known) - set(versions), key=natural_sort_key)
     if silent and file.loses(writer.version, NEWEST_KNOWN) and UNPROVEN not in (accept or ()):
-        accepting = f"accept {UNPROVEN} if no node runs more than {runs}"
+        if accept is None:
+            alternative = "remove it from the cluster"
+        else:
+            alternative = f"accept {UNPROVEN} if no node runs more than {runs}"
         found = Finding(
             UNPROVEN,
             severity=Severity.BLOCK,
             message=f"The release of {', '.join(silent)} is unknown, and the API host {writer.session.host} runs"
             f" {runs}. If a node is newer, this would remove settings from {file.name}",
-            remedy=f"bring {silent[0]} back, or {'remove it from the cluster' if accept is None else accepting}",
+            remedy=f"bring {silent[0]} back, or {alternative}",
             evidence={"nodes": silent, "release": runs},
         )
         raise Blocked(f"{found.message} ({found.id}); {found.remedy}.", findings=[found.as_dict()])

@@ -92,8 +92,12 @@ def _list_backups(reader: Reader, state: ClusterState) -> list[ListedBackup]:
 
     steps = []
     for item in state.storages:
+        if BACKUP not in item.content:
+            continue
         nodes = [name for name in online if item.on(name)]
-        if BACKUP in item.content:
-            steps += [partial(read_from, name, item.id) for name in (nodes[:1] if item.shared else nodes)]
+        if item.shared:
+            nodes = nodes[:1]
+        for name in nodes:
+            steps.append(partial(read_from, name, item.id))
     reader.each(steps)
     return found

@@ -122,9 +122,9 @@ class Drill:
         """
         item = trial.item
         active = (other for other in self.started if not other.gone and other.item.path in self.group.items)
-        there = [other for other in active if other.item.node == item.node]
-        free = self.free[item.node] - sum(other.item.memory for other in there)
-        if item.memory > free and not any(other.release for other in there):
+        on_node = [other for other in active if other.item.node == item.node]
+        free = self.free[item.node] - sum(other.item.memory for other in on_node)
+        if item.memory > free and not any(other.release for other in on_node):
             self.queue.remove(trial)
             trial.end(
                 "failed",
@@ -142,16 +142,19 @@ def run(
     rights = read_rights(session)
     require_privileges(rights, ["failover_drill"], "to start temporary guests")
     seen = read_resources(session)
-    guests, now = _select_guests(seen, request), cluster_time(session, None)
-    here, epoch = shell(session, None, ""), None if now is None else now - session.clock.monotonic()
+    guests = _select_guests(seen, request)
+    now = cluster_time(session, None)
+    here = shell(session, None, "")
+    epoch = None if now is None else now - session.clock.monotonic()
     site = Site(session=session, shell=shell, here=here, epoch=epoch)
     free = _free_memory(seen, request.first_vmid)
     storages = read.storages(session)
     found = [_prepare(site, guest, request=request, storages=storages, nodes=free, report=report) for guest in guests]
-    rows, trials = [row for row, _trial in found], [trial for _row, trial in found if trial is not None]
+    rows = [row for row, _trial in found]
+    trials = [trial for _row, trial in found if trial is not None]
     _require_isolated_bridge(session, request, trials)
     asked = [trial for trial in trials if trial.item.guest.type == "qemu" and (trial.proof or trial.item.agent)]
-    uses = {f"failover_drill.{'proof' if trial.proof else 'agent'}" for trial in asked}
+    uses = {"failover_drill.proof" if trial.proof else "failover_drill.agent" for trial in asked}
     require_privileges(rights, sorted(uses), "to see whether VMs have booted")
     removed: list[str] = []
     drill = Drill(parallel=request.parallel, free=free, queue=list(trials), group=WorkGroup(session.clock))
@@ -192,7 +195,8 @@ def _warn_of_stale_copies(request: DrillRequest, trials: Collection[GuestDrill])
     ages = {trial.item.guest.label: trial.row["worst_age_s"] for trial in trials if trial.row["worst_age_s"]}
     if not ages:
         return []
-    labels, oldest = list(ages), format_duration(max(ages.values()))
+    labels = list(ages)
+    oldest = format_duration(max(ages.values()))
     copies = f"{singular_or_plural(labels, 'its copy', 'their copies')} can get up to {oldest} old"
     return [
         (
@@ -288,7 +292,9 @@ def _require_isolated_bridge(session: Session, request: DrillRequest, trials: Co
                 f"{request.bridge} is the network of {trial.item.guest.label}: choose a bridge without a connection to"
                 " it."
             )
-    for node in sorted({trial.item.node for trial in trials} if request.bridge else ()):
+    if not request.bridge:
+        return
+    for node in sorted({trial.item.node for trial in trials}):
         if request.bridge not in bridges_of(session, node, [str(request.bridge)]):
             raise Invalid(
                 f"{node} has no bridge {request.bridge}: create it on each node with replicas, or choose another one."
@@ -301,5 +307,6 @@ def _summary(rows: list[dict[str, Any]]) -> str:
     if found["planned"]:
         return f"{found['planned']} of {format_count(len(rows), 'guest')} would be started from replicas."
     more = f", {found['started']} started without proof" if found["started"] else ""
-    more += f", {found['failed']} failed" if found["failed"] else ""
+    if found["failed"]:
+        more += f", {found['failed']} failed"
     return f"{found['booted']} of {format_count(len(rows), 'guest')} booted from replicas{more}."

@@ -32,7 +32,7 @@ class GuestDrill:
     """The drill of one guest: boot a temporary guest from a clone of its replica, then remove it.
 
     :ivar row: its result.
-    :ivar known: it has one.
+    :ivar known: the result is final.
     :ivar release: the temporary guest may go.
     :ivar job: as it was when its copy was cloned.
     :ivar gone: the temporary guest has been removed.
@@ -68,16 +68,14 @@ class GuestDrill:
         """Set and print the result of the drill."""
         self.row |= {"state": state, "problem": problem, **facts}
         self.known = True
-        self.report.say(
-            f"  {self.item.guest.label}  drill finished: {'not proven' if state == 'started' else state}",
-            _COLOURS[state],
-        )
+        verdict = "not proven" if state == "started" else state
+        self.report.say(f"  {self.item.guest.label}  drill finished: {verdict}", _COLOURS[state])
 
     def _boot(self) -> Steps:
         """Create the temporary guest from a clone, start it, and set the result by whether it boots."""
         site, item = self.site, self.item
-        session, vm = site.session, item.guest.type == "qemu"
-        if vm:
+        session, is_vm = site.session, item.guest.type == "qemu"
+        if is_vm:
             yield from site.task(session.post, f"/nodes/{item.node}/qemu", {"vmid": item.vmid, **item.settings})
         else:
             others = yield from site.ask(session.get, f"/nodes/{item.node}/lxc")
@@ -86,7 +84,7 @@ class GuestDrill:
         yield from self._clone()
         for clone in item.sizes:
             self._limit_clone_size(clone)
-        if vm:
+        if is_vm:
             yield from site.ask(session.put, f"{item.path}/config", item.disks)
         boot = Boot(
             cluster=site,
@@ -95,11 +93,11 @@ class GuestDrill:
             timeout=self.timeout,
             agent=item.agent,
             windows=item.settings.get("ostype", "").startswith("w"),
-            inside=None if vm else self._run_in_container,
+            inside=None if is_vm else self._run_in_container,
         )
         result = yield from boot.start()
-        empty = vm and result.state != "booted" and found_no_system(result.read)
-        only_suspected = vm and result.problem and not (empty or self.proof or item.agent)
+        empty = is_vm and result.state != "booted" and found_no_system(result.read)
+        only_suspected = is_vm and result.problem and not (empty or self.proof or item.agent)
         if only_suspected and not self._original_reads_and_writes():
             result = replace(result, problem=None, proof=f"{result.proof} but no writes: it is read-only, or hangs")
         self.end("failed" if empty else result.state, result.problem, proof=result.proof, boot_s=result.seconds)
@@ -131,7 +129,8 @@ class GuestDrill:
 
     def _clone(self) -> Steps:
         """Clone the newest copy, if possible between two runs of the job, because a run deletes the one before."""
-        site, item, tried = self.site, self.item, None
+        site, item = self.site, self.item
+        tried = None
         until = site.session.clock.monotonic() + self.timeout
         while True:
             job = yield from site.ask(job_with_newest_copy, site.session, item.guest, (item.node,))

@@ -60,7 +60,8 @@ def catch_up(site: Site, guest: Guest, target: str, before: ReplicationJob | Non
 
 def _run_job_now(site: Site, guest: Guest, job: ReplicationJob) -> Steps:
     """Trigger the job, and return it after that run; None if that takes too long."""
-    clock, asked = site.session.clock, None
+    clock = site.session.clock
+    asked = None
     until = clock.monotonic() + PATIENCE
     while clock.monotonic() < until:
         if asked is not None and not job.running and job.last_try > asked:

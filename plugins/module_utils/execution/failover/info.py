@@ -74,8 +74,8 @@ def from_options(options: Mapping[str, Any]) -> FailoverRequest:
             by_tag[str(tag)] = int(value)
         except (TypeError, ValueError):
             raise Invalid(f"rpo_by_tag: {tag} must be a number of seconds, not {value!r}.") from None
-    for value in (*by_tag.values(), *(() if rpo is None else (rpo,))):
-        if value < 0:
+    for value in (*by_tag.values(), rpo):
+        if value is not None and value < 0:
             raise Invalid(f"rpo must be 0 seconds or more, not {value}.")
     return FailoverRequest(
         Selector.from_options(options.get("guests")),
@@ -106,11 +106,8 @@ def run(session: Session, request: FailoverRequest) -> dict[str, Any]:
         backups, doubted = newest_backups(reader, session, state)
         rights = read_rights(session)
         missing = describe_unread(reader, look, request.offsite)
-        missing += (
-            []
-            if rights.may("/storage", "Datastore.Allocate")
-            else describe_hidden_parts(rights, "failover_info.backups")
-        )
+        if not rights.may("/storage", "Datastore.Allocate"):
+            missing += describe_hidden_parts(rights, "failover_info.backups")
     outlooks = Outlooks(
         state=state,
         now=look.now,
@@ -178,12 +175,12 @@ def _nodes_to_ask(state: ClusterState, rows: list[dict[str, Any]]) -> list[str]:
 def _with_configs(state: ClusterState, node_facts: Mapping[str, Any]) -> ClusterState:
     """Add the configurations that other nodes have read for a node that does not answer."""
     rows = {int(row["vmid"]): row for facts in node_facts.values() for row in facts.get("guests") or ()}
-    found = tuple(
-        parse_guest_config(vmid, row["type"], row["node"], row["config"])
-        for vmid, row in rows.items()
-        if state.config(vmid) is None and (guest := state.guest(vmid)) is not None and guest.node == row["node"]
-    )
-    return replace(state, guest_configs=state.guest_configs + found)
+    found = []
+    for vmid, row in rows.items():
+        guest = state.guest(vmid)
+        if state.config(vmid) is None and guest is not None and guest.node == row["node"]:
+            found.append(parse_guest_config(vmid, row["type"], row["node"], row["config"]))
+    return replace(state, guest_configs=(*state.guest_configs, *found))
 
 
 def _with_device_holders(session: Session, state: ClusterState, seen: Resources) -> ClusterState:
@@ -248,12 +245,13 @@ def _summary(request: FailoverRequest, rows: list[dict[str, Any]]) -> str:
     where = request.node or "the cluster"
     failing = sum(not row["ok"] for row in rows)
     loss = max((row["expected_loss_s"] or 0 for row in rows if row["ok"]), default=0)
-    others = (
-        f" {'The others' if failing else 'They' if rows[1:] else 'It'} would lose {format_duration(loss)} of work at"
-        " most."
-        if loss
-        else ""
-    )
+    if failing:
+        who = "The others"
+    elif len(rows) > 1:
+        who = "They"
+    else:
+        who = "It"
+    others = f" {who} would lose {format_duration(loss)} of work at most." if loss else ""
     if not rows:
         return f"There are no guests on {where}."
     if not failing:

@@ -69,14 +69,16 @@ class LiveCeph:
                 remedy += (
                     f", and fix it or accept the {singular_or_plural(codes, 'check', 'checks')} {join_with_and(codes)}"
                 )
-            yield f"Ceph is {ceph.health}: {'; '.join(check.message for check in checks)}", remedy
+            messages = "; ".join(check.message for check in checks)
+            yield f"Ceph is {ceph.health}: {messages}", remedy
         elif ceph.health != "HEALTH_OK" and not ceph.checks:
             yield f"Ceph is {ceph.health}: no reason given", "see ceph health detail"
         elif ceph.recovering and not (expected and any(daemon.kind == "osd" for daemon in down)):
             yield f"Ceph has yet to recover {format_count(ceph.recovering, 'placement group')}", WAIT
         judged = {*accept, *(check.code for check in ceph.checks)}
         for daemon in down:
-            if daemon.node not in away and (code := f"{daemon.kind.upper()}_DOWN") not in judged:
+            code = f"{daemon.kind.upper()}_DOWN"
+            if daemon.node not in away and code not in judged:
                 remedy = f"see systemctl status ceph-{daemon.kind}@{daemon.id} there, or accept the check {code}"
                 yield f"Ceph's {daemon.name} is not running on {daemon.node}", remedy
 
@@ -87,8 +89,12 @@ class LiveCeph:
         known = self.session.get("/cluster/ceph/metadata", {"scope": "versions"}).get("node") or {}
         if node not in known:
             yield f"{node} has not reported its version of Ceph", "see systemctl status pvestatd there"
-        elif old := self.state.outdated(node, installed := known[node]["version"]["str"]):
-            names, runs = format_short_list([daemon.name for daemon in old]), singular_or_plural(old, "runs", "run")
+            return
+        installed = known[node]["version"]["str"]
+        old = self.state.outdated(node, installed)
+        if old:
+            names = format_short_list([daemon.name for daemon in old])
+            runs = singular_or_plural(old, "runs", "run")
             yield (
                 f"{names} on {node} still {runs} Ceph {old[0].version}, but {installed} is installed",
                 "restart the node or these daemons, or accept the check DAEMON_OLD_VERSION",
@@ -101,18 +107,17 @@ class LiveCeph:
 
         Without nodes, those of each node are asked about alone.
         """
-        sets = (
-            [sorted(nodes, key=natural_sort_key)]
-            if nodes
-            else [[name] for name in sorted(self.state.nodes, key=natural_sort_key)]
-        )
+        if nodes:
+            sets = [sorted(nodes, key=natural_sort_key)]
+        else:
+            sets = [[name] for name in sorted(self.state.nodes, key=natural_sort_key)]
         kinds = [kind for kind in _REMEDIES if kind != "mds" or "MDS_INSUFFICIENT_STANDBY" not in accept]
-        questions = [
-            (names, kind, ids)
-            for names in sets
-            for kind in kinds
-            if (ids := [daemon.id for daemon in self.state.on(names, kind)])
-        ]
+        questions = []
+        for names in sets:
+            for kind in kinds:
+                ids = [daemon.id for daemon in self.state.on(names, kind)]
+                if ids:
+                    questions.append((names, kind, ids))
         shell = usable_host(host, self.session) if questions else None
         outputs = shell.run(*([*CEPH, kind, "ok-to-stop", *ids] for _names, kind, ids in questions)) if shell else []
         for number, (names, kind, ids) in enumerate(questions):
@@ -120,14 +125,18 @@ class LiveCeph:
             foreseen = self.state.obstacle(names, [kind])
             if outputs:
                 output = outputs[number]
-                said = re.search(r"Error \w+: (.*)", output.text)
-                why = "" if not output.rc else said[1] if said else output.reason
+                why = ""
+                if output.rc:
+                    error = re.search(r"Error \w+: (.*)", output.text)
+                    why = error[1] if error else output.reason
                 if output.rc not in (0, errno.EBUSY):
                     yield f"Ceph does not say whether {join_with_and(names)} may stop: {why}", "see ceph -s"
                     return
             else:
                 # The API asks about one daemon, and yes for each is not yes for all. That follows from the rules.
-                why = self._reason_unsafe_to_stop(kind, ids if nodes else ids[:1]) or (foreseen if len(ids) > 1 else "")
+                why = self._reason_unsafe_to_stop(kind, ids if nodes else ids[:1])
+                if not why and len(ids) > 1:
+                    why = foreseen
             if why and not foreseen and self._has_started_peering():
                 remedy = WAIT
             if why:
@@ -136,9 +145,10 @@ class LiveCeph:
 
     def _has_started_peering(self) -> bool:
         """Return whether placement groups have started to recover since the state was read."""
-        return not self.state.recovering and bool(
-            parse_ceph_health(self.session.get(f"{self.path}/status") or {}).recovering
-        )
+        if self.state.recovering:
+            return False
+        now = parse_ceph_health(self.session.get(f"{self.path}/status") or {})
+        return bool(now.recovering)
 
     def _reason_unsafe_to_stop(self, kind: str, ids: Iterable[str]) -> str:
         """Return why the API calls one of the daemons unsafe to stop; empty if all are safe."""
@@ -166,7 +176,8 @@ def read_ceph(
         try:
             return LiveCeph(session, path, _read_ceph_state(session, path, nodes))
         except NodeUnreachable as error:
-            silence = silence if name in away else error
+            if name not in away:
+                silence = error
         except ApiError as error:
             if "not initialized" in error.reason:
                 return None

@@ -35,7 +35,8 @@ def lost_keys(
     baseline: Health, listing: Output, storages: Iterable[Storage], node: str, accept: Collection[str]
 ) -> list[LostPart]:
     """Return the keys that the storages of a node need, and that it has lost since the baseline."""
-    unloaded, lost = unloaded_keys(listing), {}
+    unloaded = unloaded_keys(listing)
+    lost = {}
     for storage in storages:
         root = unloaded.get(storage.where or "")
         if root is None or storage.type != ZFS or not storage.on(node) or part_name(_WAS_LOCKED, root) in baseline:

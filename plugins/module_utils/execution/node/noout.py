@@ -24,7 +24,10 @@ CLUSTER = "cluster"
 def osds_without_noout(session: Session, nodes: Collection[str], host: Host | None) -> list[str]:
     """Return what needs the flag and does not have it: OSDs such as ``osd.3``, or ``cluster`` without a shell."""
     ceph = read_ceph_of(session, nodes)
-    if ceph is None or ceph.noout or not (osds := ceph.on(nodes, "osd")):
+    if ceph is None or ceph.noout:
+        return []
+    osds = ceph.on(nodes, "osd")
+    if not osds:
         return []
     if (shell := usable_host(host, session)) is None:
         return [CLUSTER]

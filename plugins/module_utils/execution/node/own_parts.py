@@ -60,17 +60,17 @@ class HealthReading:
 
     def _own(self, health: Health) -> Health:
         """Return the parts without the ports that the node's own configuration does not bring up."""
-        own = {}
+        kept = {}
         for part, members in health.items():
             check, _colon, master = part.partition(":")
             if check != "ports" or master == _OVS:
-                own[part] = members
+                kept[part] = members
             elif not self._configured:
                 if not _VLAN_BRIDGE.fullmatch(master):
-                    own[part] = members
+                    kept[part] = members
             elif master in self._configured:
-                own[part] = tuple(port for port in members if port in self._configured)
-        return own
+                kept[part] = tuple(port for port in members if port in self._configured)
+        return kept
 
 
 def _configured_interfaces(interfaces: Output, ports: Output) -> set[str]:

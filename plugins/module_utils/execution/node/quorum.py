@@ -57,14 +57,23 @@ def quorum_losses(
     absent = offline.union(without or [heaviest])
     spare = _spare_votes_by_corosync(session, usable_host(host, session), absent, counted)
     if counted.qdevice is not None:
-        alone = replace(counted, qdevice=replace(counted.qdevice, connected=False))
-        if alone.spare(absent) < 0 <= counted.spare(absent):
-            counted = counted if (_qdevice_connected_everywhere(session) if spare is None else spare >= 0) else alone
-    if (counted.spare(absent) if spare is None else spare) >= 0:
+        without_qdevice = replace(counted, qdevice=replace(counted.qdevice, connected=False))
+        if without_qdevice.spare(absent) < 0 <= counted.spare(absent):
+            # Only the vote of the QDevice keeps the quorum, so it has to be certain.
+            qdevice_votes = _qdevice_connected_everywhere(session) if spare is None else spare >= 0
+            if not qdevice_votes:
+                counted = without_qdevice
+    if spare is None:
+        spare = counted.spare(absent)
+    if spare >= 0:
         return []
     tally = counted.tally(absent) if counted.spare(absent) < 0 else "corosync expects more votes: see pvecm status"
-    equal = len(set(counted.nodes.values())) == 1
-    who = join_with_and(sorted(without, key=natural_sort_key)) if without else "one more node" if equal else heaviest
+    if without:
+        who = join_with_and(sorted(without, key=natural_sort_key))
+    elif len(set(counted.nodes.values())) == 1:
+        who = "one more node"
+    else:
+        who = heaviest
     remedy = _quorum_remedy(counted, offline.difference(without), without)
     found = [QuorumLoss("quorum", f"without {who} the cluster would lose its quorum ({tally})", remedy)]
     if without and _has_watchdogs(session, nodes.keys() - offline - set(without)):
@@ -124,6 +133,7 @@ def _has_watchdogs(session: Session, remaining: Collection[str]) -> bool:
     answer = _get_or_none(session, "/cluster/ha/status/manager_status")
     if answer is None:
         return True
-    manager, agents = answer.get("manager_status") or {}, answer.get("lrm_status") or {}
+    manager = answer.get("manager_status") or {}
+    agents = answer.get("lrm_status") or {}
     active = any((agents.get(name) or {}).get("state") == "active" for name in remaining)
     return not manager.get("disarm") and (active or bool(manager.get("service_status")))

@@ -137,7 +137,8 @@ class SiteRestore:
             left = outcome.restore.remove_created() if outcome.restore else []
             if left:
                 error.message += f" Remove {join_with_and(left)} with zfs destroy -r."
-            outcome.state, outcome.error, outcome.changed = "failed", error, outcome.changed or bool(left)
+            outcome.state, outcome.error = "failed", error
+            outcome.changed = outcome.changed or bool(left)
 
     def plan(self, outcome: Outcome) -> None:
         """Choose the guest's copy, and check its ID, storage, space and placement rules.
@@ -162,7 +163,8 @@ class SiteRestore:
             self.free = target.host.number(target.pool, "available")
         need = space_of(restore.copy, restore.to_copy, ZfsPlace(self.listed.layout), target.place)
         left = max(0, self.free - self.need.least)
-        if (short := need.shortage(left)) and short.certain:
+        short = need.shortage(left)
+        if short and short.certain:
             others = " after the guests before it" if self.need.least else ""
             raise Blocked(
                 f"{target.storage} on {target.node} is too full: it has {format_size(left)} free{others},"
@@ -201,7 +203,8 @@ class SiteRestore:
         broken = [
             rule for rule in self._placement.of(vmid) if rule.breach(rule.count(self._node_of, vmid), target.node)
         ]
-        if self.strict and (strict := [f"'{rule.name}'" for rule in broken if rule.strict]):
+        strict = [f"'{rule.name}'" for rule in broken if rule.strict]
+        if self.strict and strict:
             raise Blocked(
                 f"On {target.node}, {outcome.label} would break the strict placement rule {join_with_and(strict)}."
                 " Restore it on another node, or set accept=placement."
@@ -235,8 +238,8 @@ class SiteRestore:
             copy, outcome.skipped = self._choose_copy(vmid, self.listed.newest_first(vmid), self.time)
         outcome.name = copy.name
         plan = plan_restore(copy, vmid, self.target.storage)
-        there = self.listed.datasets
-        return Restore(target=self.target, server=self.server, there=there, vmid=vmid, copy=copy, plan=plan)
+        datasets = self.listed.datasets
+        return Restore(target=self.target, server=self.server, there=datasets, vmid=vmid, copy=copy, plan=plan)
 
     def _choose_copy(self, vmid: int, found: Iterable[SavedCopy], wanted: str) -> tuple[SavedCopy, list[SavedCopy]]:
         """Return the wanted copy, or the newest complete one and the incomplete ones that are newer."""
@@ -305,7 +308,8 @@ def run(command: Command, options: Mapping[str, Any], *, check: bool, clock: Clo
     """
     address, dataset = split_destination(validate_option("source", options["source"]))
     server = JobCopies(server=ZfsHost(command, address), dataset=dataset, job=validate_option("name", options["name"]))
-    request, host = _start_request(options), ZfsHost(command)
+    request = _start_request(options)
+    host = ZfsHost(command)
     powered_off = parse_list(options.get("powered_off"))
     try:
         site = SiteRestore(
@@ -398,7 +402,8 @@ def _counts_as_change(outcome: Outcome) -> bool:
 
 def _warnings(site: SiteRestore) -> list[str]:
     """Return warnings about differences from the originals, broken placement rules and scarce space."""
-    planned, target = [outcome.label for outcome, _restore in site.in_state("planned")], site.target
+    target = site.target
+    planned = [outcome.label for outcome, _restore in site.in_state("planned")]
     found = [f"{item.label}: {note}" for item in site.outcomes if item.restore for note in item.restore.notes]
     for item in site.outcomes:
         if item.state != "failed":
@@ -445,7 +450,9 @@ def _row(site: SiteRestore, outcome: Outcome, request: StartRequest) -> dict[str
 
 
 def _describe_restore(outcome: Outcome, restore: Restore, request: StartRequest, alone: bool) -> str:
-    copy, plan, verb = restore.copy, restore.plan, "would be" if outcome.state == "planned" else "is"
+    """Return sentences on the data that a guest has got, what it lacks, and whether it has booted."""
+    copy, plan = restore.copy, restore.plan
+    verb = "would be" if outcome.state == "planned" else "is"
     label = outcome.vmid if alone else outcome.label
     parts = [f"{label} {verb} on {restore.target.node} with its data of {copy.time.replace('_', ' ')}."]
     if outcome.skipped:
@@ -468,17 +475,19 @@ def _describe_restore(outcome: Outcome, restore: Restore, request: StartRequest,
     elif outcome.state == "restored":
         program = "qm" if copy.type == "qemu" else "pct"
         parts.append(f"Start it when no other copy of it is running: {program} start {outcome.vmid}")
+    elif request.which == "auto":
+        parts.append("It would be started if it starts at boot.")
     elif request.which != "none":
-        parts.append(f"It would be started{' if it starts at boot' if request.which == 'auto' else ''}.")
+        parts.append("It would be started.")
     return " ".join(parts)
 
 
 def _summary(node: str, outcomes: list[Outcome]) -> str:
     """Return a sentence with how many guests were restored, booted, already there and failed."""
     states = Counter(outcome.state for outcome in outcomes)
-    there = states["restored"] + states["booted"] + states["started"]
+    restored = states["restored"] + states["booted"] + states["started"]
     verb = "would be restored" if states["planned"] else "restored"
-    parts = [f"{there + states['planned']} of {format_count(len(outcomes), 'guest')} {verb} on {node}"]
+    parts = [f"{restored + states['planned']} of {format_count(len(outcomes), 'guest')} {verb} on {node}"]
     others = {"booted": "booted", "started": "started without proof", "exists": "already there", "failed": "failed"}
     parts += [f"{states[state]} {words}" for state, words in others.items() if states[state]]
     return f"{', '.join(parts)}."

@@ -186,7 +186,9 @@ class Target:
         :raises Invalid: it does not.
         """
         allowed = accepted_disk_content(parse_list(self.definition.get("content")) or DISKS)
-        for content in sorted({DISK_CONTENT[kind] for kind in guest_types} - allowed):
+        refused = {DISK_CONTENT[kind] for kind in guest_types} - allowed
+        if refused:
+            content = min(refused)
             raise Invalid(f"The storage {self.storage} does not allow the content {content}. Choose another storage.")
 
 
@@ -226,7 +228,8 @@ class Restore:
 
     def is_done(self) -> bool:
         """Whether the guest's disks on this node are exactly those of the copy, as an earlier run has left them."""
-        disks, host = [item for item in self.plan.disks if item.source], self.target.host
+        host = self.target.host
+        disks = [item for item in self.plan.disks if item.source]
         for item in disks:
             if not self._has_copy(item.name, item) or list(self.target.datasets[item.name])[-1] != self.snapshot:
                 return False
@@ -328,8 +331,10 @@ class Restore:
         if self.lost:
             host.run("mv", self.lost, f"{self.lost}.lost")
         code, output, errors = host.command(["dd", f"of={path}", "conv=excl", "obs=1M", "status=none"], data=text)
-        if code and self.lost and host.command(["mv", f"{self.lost}.lost", self.lost])[0]:
-            errors += f" (the old configuration is now {self.lost}.lost)"
+        if code and self.lost:
+            undo_failed = host.command(["mv", f"{self.lost}.lost", self.lost])[0]
+            if undo_failed:
+                errors += f" (the old configuration is now {self.lost}.lost)"
         if code and "File exists" in output + errors:
             raise Conflict(_TAKEN.format(self.vmid))
         if code:
@@ -337,7 +342,8 @@ class Restore:
 
     def reserve(self) -> bool:
         """Make the volumes thick if the storage is, and return whether one has changed. One may not fit."""
-        host, changed = self.target.host, False
+        host = self.target.host
+        changed = False
         for item in self.plan.disks:
             dataset = f"{self.target.pool}/{item.name}"
             if self.target.place.thin or self.copy.type == "lxc" or host.number(dataset, "refreservation"):
@@ -353,4 +359,9 @@ class Restore:
 
     def remove_created(self) -> list[str]:
         """Destroy the datasets that this restore has created, and return those that could not be removed."""
-        return [name for name in self.created if self.target.host.command(["zfs", "destroy", "-r", name])[0]]
+        left = []
+        for name in self.created:
+            code, _output, _errors = self.target.host.command(["zfs", "destroy", "-r", name])
+            if code:
+                left.append(name)
+        return left

@@ -42,7 +42,8 @@ class NodeSession(Session):
     def _on_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
         words = ["pvesh", "get" if method == "GET" else "create", path]
         for name, value in params.items():
-            for item in value if isinstance(value, list) else [value]:
+            items = value if isinstance(value, list) else [value]
+            for item in items:
                 words += [f"--{name}", str(int(item) if isinstance(item, bool) else item)]
         code, output, errors = self._host.command([*words, "--output-format", "json"])
         # pvesh waits for a task, and prints its log before its ID.
@@ -71,9 +72,8 @@ class StartRequest:
     def turn_of(self, copy: SavedCopy, config: GuestConfig) -> tuple[int, int]:
         """Return the guest's place in the start order: by its tags, then by its startup option."""
         turns = (number for number, tag in enumerate(self.boot_order) if tag in copy.tags)
-        return next(turns, len(self.boot_order)), parse_int(
-            parse_properties(config.startup or "", "order"), "order", LAST
-        )
+        startup = parse_properties(config.startup or "", "order")
+        return next(turns, len(self.boot_order)), parse_int(startup, "order", LAST)
 
 
 @dataclass(slots=True)

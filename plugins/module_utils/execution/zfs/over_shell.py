@@ -20,7 +20,8 @@ def read_over_shell(host: ScriptHost, root: str = "/") -> dict[str, Any]:
     """
 
     def grep(patterns: Sequence[str], start: str) -> str:
-        return f"cd {shlex.quote(root)} && grep -sH {shlex.quote(f'^[{start}]' if start else '')} {' '.join(patterns)}"
+        first_character = f"^[{start}]" if start else ""
+        return f"cd {shlex.quote(root)} && grep -sH {shlex.quote(first_character)} {' '.join(patterns)}"
 
     # One call of SSH for all that is usually needed.
     usual = ["command -v zfs", *map(query_line, USUAL_COMMANDS), *(grep(*files) for files in USUAL_FILES)]
@@ -32,8 +33,7 @@ def read_over_shell(host: ScriptHost, root: str = "/") -> dict[str, Any]:
 
     def files(patterns: Sequence[str], start: str) -> dict[str, str]:
         lines = outputs[grep(patterns, start)].text.splitlines()
-        return {
-            path: "\n".join(text) for path, text in group_by_key(line.partition(":")[::2] for line in lines).items()
-        }
+        by_path = group_by_key(line.partition(":")[::2] for line in lines)
+        return {path: "\n".join(text) for path, text in by_path.items()}
 
     return dict(NO_ZFS) if outputs[usual[0]].rc else {"available": True, **read_zfs(run, files)}

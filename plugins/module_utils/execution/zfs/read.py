@@ -123,9 +123,8 @@ def _run_listing(run: Run, command: Sequence[str], names: Sequence[str]) -> str:
     if code != 0:
         code, output, errors = run([*(word for word in command if word != "-p"), *names])
         if code != 0:
-            raise Invalid(
-                f"{command[0]} {command[1]} failed on this node: {' '.join(errors.split()) or f'exit {code}'}."
-            )
+            why = " ".join(errors.split()) or f"exit {code}"
+            raise Invalid(f"{command[0]} {command[1]} failed on this node: {why}.")
     return output
 
 
@@ -139,10 +138,12 @@ def _read_datasets(run: Run, pools: Sequence[str]) -> list[zfs_output.Row]:
 
 
 def _read_snapshots(run: Run, files: Files, pools: Sequence[str]) -> list[zfs_output.Row]:
-    listing, configs = _run_listing(run, _SNAPSHOTS, pools), files(*_GUEST_FILES)
-    in_configs = {
-        int(stem): config_snapshots(text) for path, text in configs.items() if (stem := Path(path).stem).isdecimal()
-    }
+    listing = _run_listing(run, _SNAPSHOTS, pools)
+    in_configs = {}
+    for path, text in files(*_GUEST_FILES).items():
+        stem = Path(path).stem
+        if stem.isdecimal():
+            in_configs[int(stem)] = config_snapshots(text)
     found = zfs_output.parse_snapshots(listing, in_configs)
     held = {f"{item['dataset']}@{item['name']}": item for item in found if item["held"]}
     for start in range(0, len(held), _AT_A_TIME):
