@@ -158,7 +158,7 @@ STEPS = {
         by="recover_node",
         proof="The guest's node is the dead one, or has no process that sends this stream. The process IDs are read"
         " again.",
-        places=("execution/recovery/receivers.py:_end_on kill",),
+        places=("execution/recovery/receivers.py:_kill_on kill",),
     ),
     "roll-back": Step(
         what="Roll a replica back to the last snapshot that all disks of its guest have",
@@ -215,7 +215,7 @@ STEPS = {
         what="Destroy a container in another cluster that does not start, and return to its source",
         by="remote_migrate",
         proof="This run has followed its move, the start was refused, and no task has started it since.",
-        places=("execution/remote/settle.py:_go_back destroy",),
+        places=("execution/remote/settle.py:_return_to_source destroy",),
     ),
     "delete-source": Step(
         what="Destroy the source of a move to another cluster (``delete``)",
@@ -288,8 +288,8 @@ HARMLESS = {
         "execution/offsite/restore.py:attempt destroy",
         "execution/recovery/backups.py:_restore_command destroy rm",
         "execution/recovery/retired.py:_leftover_files rm",
-        "execution/remote/settle.py:_command destroy",
-        "execution/remote/settle.py:_go_back unlock",
+        "execution/remote/settle.py:_run_or_suggest destroy",
+        "execution/remote/settle.py:_return_to_source unlock",
         "execution/remote/settle.py:may_delete destroy",
         "execution/packages/apt.py:CHECK_SOURCES install",
         "execution/packages/selection.py:verify install",

@@ -26,7 +26,7 @@ def test_a_drain_waits_for_the_first_run_of_a_job():
 
 
 def test_the_judge_finds_a_check_that_trips():
-    with mock.patch(f"{UPGRADE}.node_health.HealthReading._own", lambda _reading, health: health):
+    with mock.patch(f"{UPGRADE}.node_health.HealthReading._only_configured", lambda _reading, health: health):
         (wrong,) = HealthyUpgrade(0, ["vlan-tags"]).run().wrong
     assert "is worse than before" in wrong
 

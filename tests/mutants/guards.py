@@ -46,7 +46,7 @@ BY_STEP = {
         "planning/recovery/misplaced.py": "choose_holder has_own_data _is_surely_the_original _are_aligned",
     },
     "kill-receiver": {
-        "execution/recovery/receivers.py": "_is_ours _has_sender _end_on",
+        "execution/recovery/receivers.py": "_is_ours _has_sender _kill_on",
         "model/streams.py": "has_sender",
     },
     "roll-back": {
@@ -67,7 +67,7 @@ BY_STEP = {
         "execution/remote/deletion.py": "why_target_may_be_replaced",
     },
     "remove-remains": {"execution/remote/settle.py": "_remove_remains"},
-    "go-back": {"execution/remote/settle.py": "_never_ran _go_back"},
+    "go-back": {"execution/remote/settle.py": "_never_ran _return_to_source"},
     "delete-source": {
         "execution/remote/deletion.py": "reason_to_keep_source",
         "execution/remote/settle.py": "may_delete _delete_source",

@@ -11,7 +11,7 @@ The proof is then read more often:
   - "execution/offsite/restore_guest.py _require_dead NeverTrue if node in self._dead:"
   - execution/offsite/restore_guest.py _require_dead LeftOut self._dead.add(node)
 It only shows progress:
-  - execution/recovery/receivers.py _end_on LeftOut run.show(())
+  - execution/recovery/receivers.py _kill_on LeftOut run.show(())
 A default is no part of the code that is swapped:
   - "planning/drift/found.py why_unmovable FalseWithTrue False) -> str:"
   - "execution/node/restart.py restart_node FalseWithTrue False) -> None:"

@@ -197,9 +197,9 @@ def test_only_the_process_that_was_judged_is_killed_and_has_to_end(pid, ends, ki
     found._processes = Mock(side_effect=[text, "" if ends else text])
     waiting = [StreamReceiver(disk=DISK, pids=(7,))]
     if ends:
-        assert len(found._end_on("pve2", waiting)) == killed
+        assert len(found._kill_on("pve2", waiting)) == killed
     else:
         with pytest.raises(Lost, match="does not end"):
-            found._end_on("pve2", waiting)
+            found._kill_on("pve2", waiting)
     assert [call.args for call in found._run.shell.run.call_args_list] == [("pve2", ("kill", "-KILL", "7"))] * killed
     assert found._run.result.changed == killed

@@ -91,7 +91,7 @@ def settling(monkeypatch, change):
 
 
 def sent(it):
-    return [call.args[2] for call in it._command.call_args_list]
+    return [call.args[2] for call in it._run_or_suggest.call_args_list]
 
 
 @pytest.mark.parametrize(
@@ -134,7 +134,7 @@ def test_the_source_is_only_deleted_without_objection_and_protection(change, obj
 def test_a_copy_is_only_given_up_if_it_has_certainly_never_run(change, monkeypatch):
     it = settling(monkeypatch, change | {"target.find.return_value": None})
     arrival = it.new.guest
-    finish(settle.Settlement._go_back(it, it.old, arrival))
+    finish(settle.Settlement._return_to_source(it, it.old, arrival))
     assert (sent(it), it._undo.called) == (([], False) if change else (["destroy on new1"], True))
     assert ("`qm unlock 100`" in str(it.result.notes)) == (arrival.type == "qemu")
     assert bool(it.result.notes) == (not change.keys() & {"new.guest.status", "new.guest.lock"})
@@ -146,7 +146,7 @@ def test_a_copy_is_only_given_up_if_it_has_certainly_never_run(change, monkeypat
         ({}, ["destroy on new1"], False),
         ({"attempt.snapshot": "tank/a@b"}, ["zfs destroy tank/a@b", "destroy on new1"], False),
         ({"received.running": True}, ["destroy on new1"], False),
-        ({"_command.return_value": False}, ["destroy on new1"], True),
+        ({"_run_or_suggest.return_value": False}, ["destroy on new1"], True),
         ({"attempt.switched": True}, [], False),
         ({"new.guest.node": "new2"}, [], False),
         ({"new": None, "stub": None}, [], False),

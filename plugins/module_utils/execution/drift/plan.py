@@ -27,9 +27,10 @@ from ...planning.drift.storages import future_row
 from .debts import apply_record_of, guest_of
 from .disks import StorageRemovalSteps
 from .ha_placement import disabling_step, ha_rule_steps, outdated_rules, refused_rules
+from .ha_replicas import ha_steps
 from .placement import placement_steps
 from .repairs import RepairSteps
-from .replicas import ReplicaSteps, ha_steps
+from .replicas import ReplicaSteps
 from .resuming import record_steps, resume_steps
 from .run import ApplyRun, ApplyStep, impossible_step
 from .settings import definition_steps, narrowing_steps, option_steps, unnamed_steps

@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Steps that create, change and remove replication jobs, and the HA rules that belong to them."""
+"""Steps that create, change and remove replication jobs."""
 
 from __future__ import annotations
 
@@ -9,13 +9,12 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any
 
-from ...api.errors import Conflict, MobilityError, TaskFailed
+from ...api.errors import MobilityError, TaskFailed
 from ...api.read import replication_jobs
 from ...api.replication_log import read_failure
 from ...checks.effects import REPLICA_GOES
 from ...checks.replica_loss import ReplicaLoss
 from ...checks.replication_jobs import NO_BASE
-from ...compat.ha_groups import create_groups
 from ...model.grouped import group_by_key
 from ...model.quantity import format_short_list, join_with_and
 from ...model.record import paused_guests
@@ -25,7 +24,6 @@ from ...planning.drift.found import REPLICAS, FoundCluster
 from ...planning.drift.predicted_state import with_replicas
 from ...planning.drift.replicas import Replicas, compare_replicas, describe_job_change, describe_jobs
 from ...planning.placement.estimate import Rates
-from ...planning.replication.ha_rules import HaJudgement, plan_replica_ha_rules
 from ...planning.replication.replica_set import pending_removal_warning
 from ...work.engine import wait
 from ..replication import job as replication_job
@@ -34,12 +32,11 @@ from ..replication.policy_request import PolicyRequest
 from ..replication.read import check_rights, volumes_left_by_removal
 from ..replication.request import ReplicationRequest
 from ..replication.runs import run_jobs
-from ..rights import read_rights, require_privileges
 from ..selector import Selector
 from ..snapshot.collect import SnapshotParts, collect_snapshot
 from .debts import apply_record_of
 from .read import read_found_cluster
-from .run import PLANNED, REMOVALS, REPAIRS, ApplyRun, ApplyStep, impossible_step
+from .run import PLANNED, REMOVALS, REPAIRS, ApplyRun, ApplyStep
 
 POLL_S = 10.0
 _JOBS = frozenset({"nodes", "guests", "replication"})
@@ -407,51 +404,3 @@ def _remove_all(run: ApplyRun, item: Replicas) -> str:
         return _verify_removals(run, [(item, True)]).get(item.guest.vmid, "")
     except MobilityError as error:
         return error.message
-
-
-# ---------------------------------------------------------------- HA
-
-
-def ha_steps(run: ApplyRun, judgement: HaJudgement, earlier: Mapping[int, Sequence[ApplyStep]]) -> list[ApplyStep]:
-    """Return the steps that keep HA guests on the nodes with their data.
-
-    :param earlier: the steps that give each guest its replicas.
-    """
-    steps = []
-    for proposal in judgement.proposals:
-        holders = dict.fromkeys(proposal.added, tuple(proposal.nodes))
-        what = (
-            f"Let the strict HA rule {proposal.rule} keep {join_with_and(proposal.added)} on"
-            f" {join_with_and(proposal.nodes)}"
-        )
-        step = ApplyStep(REPLICAS, what, partial(_restrict_ha_to_holders, run, holders), facts=("restrict", proposal))
-        step.depend_on(other for sid in proposal.added for other in earlier.get(int(sid.partition(":")[2]), ()))
-        run.rehearse(
-            step, lambda: require_privileges(read_rights(run.session), policy.HA_USES["create"], "to write HA rules")
-        )
-        steps.append(step)
-    for other in judgement.contradictions:
-        what = f"Keep {other.resource} on the nodes with its data"
-        steps.append(impossible_step(REPLICAS, what, f"{other.why}; {other.remedy}."))
-    return steps
-
-
-def _restrict_ha_to_holders(run: ApplyRun, holders: Mapping[str, tuple[str, ...]]) -> None:
-    """Create the HA rules or groups that keep the resources on the nodes with their data.
-
-    :param holders: the nodes for each resource.
-    """
-    state = collect_snapshot(run.session, SnapshotParts(_JOBS))
-    for sid, nodes in holders.items():
-        guest = state.guest_of(sid)
-        if guest is None or guest.node not in nodes or not set(nodes) <= {guest.node, *state.replicas_of(guest)}:
-            raise Conflict(f"{sid} has moved, or its jobs have changed, since the plan was made. Run this again.")
-    resources, rules, kind = policy.read_ha(run.session)
-    judgement = plan_replica_ha_rules(holders, resources, rules)
-    if judgement.contradictions:
-        other = judgement.contradictions[0]
-        raise Conflict(f"{other.why}; {other.remedy}.")
-    if kind == "rule":
-        policy.create_rules(run.session, judgement)
-    else:
-        create_groups(run.session, judgement, rules)

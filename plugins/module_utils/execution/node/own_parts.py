@@ -34,18 +34,18 @@ class HealthReading:
     def baseline(self) -> Health:
         """Return the links, ports, paths and pools that have to work again after a boot."""
         mark: Health = {ONLY_OWN: ()} if self._configured else {}
-        return {**self._own(self._all), **mark}
+        return {**self._only_configured(self._all), **mark}
 
     def working(self) -> Health:
         """Return the links, ports, paths and pools that work now.
 
         The port of another program does not make up for a lost one.
         """
-        return self._own(self._all) if self._configured else self._all
+        return self._only_configured(self._all) if self._configured else self._all
 
     def expected(self, baseline: Health) -> Health:
         """Return what an earlier baseline demands of the node."""
-        return baseline if ONLY_OWN in baseline else self._own(baseline)
+        return baseline if ONLY_OWN in baseline else self._only_configured(baseline)
 
     def not_attached(self, part: str, storages: Iterable[Storage], node: str) -> bool:
         """Return whether a pool or a multipath device is absent, and its storage attaches it only on demand."""
@@ -58,7 +58,7 @@ class HealthReading:
             return bool(users) and not any(item.on(node) for item in users)
         return check == "multipath" and any(_attaches_on_demand(item, node) for item in storages)
 
-    def _own(self, health: Health) -> Health:
+    def _only_configured(self, health: Health) -> Health:
         """Return the parts without the ports that the node's own configuration does not bring up."""
         kept = {}
         for part, members in health.items():

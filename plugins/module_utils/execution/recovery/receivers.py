@@ -53,7 +53,7 @@ class WaitingReceivers:
             if node.online and node.name in holders - {run.node}:
                 self._scan_node(node.name)
 
-    def safe(self, items: Iterable[Casualty]) -> list[Casualty]:
+    def safe_to_start(self, items: Iterable[Casualty]) -> list[Casualty]:
         """Return those of the guests that can be started where they are."""
         return [item for item in items if item.guest.node not in self.unsafe]
 
@@ -111,7 +111,7 @@ class WaitingReceivers:
             try:
                 if waiting and not run.check:
                     ended = True
-                    waiting = self._end_on(node, waiting)
+                    waiting = self._kill_on(node, waiting)
             except Lost as error:
                 self.unsafe[node] = error.message.rstrip(".")
                 continue
@@ -126,7 +126,7 @@ class WaitingReceivers:
         self._report_endangered_guests()
         return ended
 
-    def _end_on(self, node: str, waiting: list[StreamReceiver]) -> list[StreamReceiver]:
+    def _kill_on(self, node: str, waiting: list[StreamReceiver]) -> list[StreamReceiver]:
         """Kill these receivers on the node, and return those that were still there.
 
         :raises Lost: one has not gone.

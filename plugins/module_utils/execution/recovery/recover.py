@@ -179,7 +179,7 @@ def _rescue(
         run, [movable[rescue.guest.vmid] for rescue in planned if rescue.guest.vmid in movable], before
     )
     planned = [rescue for rescue in planned if rescue.guest.vmid not in stuck]
-    _start_in_rounds(run, planned, receivers.safe(owed))
+    _start_in_rounds(run, planned, receivers.safe_to_start(owed))
     if node in run.state.offline:
         _update_guest_locations(run, planned, with_jobs=bool(movable))
     give_back_to_ha(run)

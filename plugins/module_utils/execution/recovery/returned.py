@@ -59,7 +59,7 @@ def reintegrate_node(run: Recovery) -> None:
         return
     run.result.headline = f"{node} is back."
     starter = Starter(run)
-    owed = with_loaded_keys(run, receivers.safe(owed_starts(run, chosen - misplaced)))
+    owed = with_loaded_keys(run, receivers.safe_to_start(owed_starts(run, chosen - misplaced)))
     starter.start(sorted(owed, key=lambda item: item.turn))
     starter.finish()
     guests = list(filter(None, (run.state.guest(debt.vmid) for debt in run.record.away)))

@@ -129,7 +129,7 @@ class Settlement:
         forgotten = self.attempt is None or self.attempt.tunnel is None
         return forgotten and not self.transfer.status and self.old is not None and not self.old.guest.running
 
-    def _command(self, side: Side, node: str, command: str, purpose: str) -> bool:
+    def _run_or_suggest(self, side: Side, node: str, command: str, purpose: str) -> bool:
         """Run a command as root on the node, or list it for the user. Return whether it ran."""
         if side.shell is not None and not side.shell_problem(node):
             try:
@@ -151,7 +151,7 @@ class Settlement:
         tool = "qm" if guest.type == "qemu" else "pct"
         wanted = self.transfer.status
         if guest.lock == "migrate":
-            unlocked = ours and self._command(side, guest.node, f"{tool} unlock {guest.vmid}", "unlock it")
+            unlocked = ours and self._run_or_suggest(side, guest.node, f"{tool} unlock {guest.vmid}", "unlock it")
             if not unlocked:
                 self.result.problems.append(f"It is still locked on {guest.node}.")
                 return False
@@ -176,7 +176,7 @@ class Settlement:
         if old is not None and old.guest.running:
             # It is frozen since the switch, and must never be resumed.
             stop = f"qm stop {old.guest.vmid} --skiplock 1"
-            if self._command(self.source, old.guest.node, stop, "end the frozen process of the source"):
+            if self._run_or_suggest(self.source, old.guest.node, stop, "end the frozen process of the source"):
                 old = replace(old, guest=replace(old.guest, status="stopped"))
         if old is not None:
             why = yield from self._why_copy_may_be_replaced(old, new)
@@ -190,7 +190,7 @@ class Settlement:
         healthy = yield from self._unlock_and_start(self.target, guest, lock_is_ours)
         if not healthy:
             if old is not None and not result.commands:
-                yield from self._go_back(old, guest)
+                yield from self._return_to_source(old, guest)
             return
         result.rebuilt, failed = yield from belongings.attach(
             self.target, guest, self.transfer.gets, self.source, result.notes
@@ -212,7 +212,7 @@ class Settlement:
             return ""
         return (yield from self.target.ask(deletion.why_target_may_be_replaced, self.target, old, new, self.attempt))
 
-    def _go_back(self, old: GuestCopy, arrival: Guest) -> Steps:
+    def _return_to_source(self, old: GuestCopy, arrival: Guest) -> Steps:
         """Remove a copy that does not start and return to the source, if no data can be lost; else say how."""
         source, target, result = self.source, self.target, self.result
         new = yield from target.ask(target.read_copy, arrival)
@@ -227,7 +227,7 @@ class Settlement:
                 f" {source.name}, then this with state=abandoned."
             )
             return
-        self._command(target, arrival.node, new.removal(), "remove the copy that does not start")
+        self._run_or_suggest(target, arrival.node, new.removal(), "remove the copy that does not start")
         if (yield from target.ask(target.find, arrival)) is None:
             self.new, result.current_disks = None, "source"
             result.notes.append("Its copy in the target had never run, and was removed.")
@@ -261,7 +261,7 @@ class Settlement:
         guest, result = old.guest, self.result
         if old.config.protection or not (yield from self.may_delete(old)):
             return
-        self._command(self.source, guest.node, f"{old.removal()} --purge 1", "delete the source")
+        self._run_or_suggest(self.source, guest.node, f"{old.removal()} --purge 1", "delete the source")
         left = yield from self.source.ask(self.source.find, guest)
         if left is None:
             result.source_copy = "deleted"
@@ -269,7 +269,7 @@ class Settlement:
             result.problems += [f"ID {guest.vmid} is still excluded from {name}: {why}." for name, why in stuck.items()]
         elif guest.type == "lxc" and not left.guest.lock:
             lock = f"pct set {guest.vmid} --lock migrate"
-            self._command(self.source, guest.node, lock, "keep the source from starting")
+            self._run_or_suggest(self.source, guest.node, lock, "keep the source from starting")
 
     def _undo(self, old: GuestCopy) -> Steps:
         """Restore the guest on the source with its HA and replication, and remove its remains in the target."""
@@ -292,7 +292,7 @@ class Settlement:
             return
         if attempt.snapshot:
             command = f"zfs destroy {shlex.quote(attempt.snapshot)}"
-            self._command(self.source, attempt.log.upid.node, command, "remove the snapshot of the broken copy")
+            self._run_or_suggest(self.source, attempt.log.upid.node, command, "remove the snapshot of the broken copy")
         if received.running:
             with ignoring(ApiError):
                 target.write(tasks.cancel, target.session, received.upid)
@@ -323,7 +323,9 @@ class Settlement:
                     steps.append(f"pvesm free {shlex.quote(volume.volid)}")
                 elif volume.content != "backup" and not (storage in shared and volume.volid.partition(":")[2] in own):
                     self.result.notes.append(f"{volume.volid} on {node} may be a partial copy, and was not removed.")
-        if not self._command(target, node, " && ".join([*steps, remains.removal()]), "remove the incomplete copy"):
+        if not self._run_or_suggest(
+            target, node, " && ".join([*steps, remains.removal()]), "remove the incomplete copy"
+        ):
             self.result.problems.append(f"An incomplete, locked copy remains on {node}.")
 
 

@@ -38,11 +38,12 @@ from ..move.admission import MustWait
 from ..move.in_flight import InFlightReader
 from ..rights import read_rights, require_privileges
 from . import new_id, outcome
+from .facts import read_balancing, with_encryption, with_machine, with_qemu_server
 from .in_progress import find_guests_left_stopped
 from .inventory import StorageReading, read_storage
 from .move_disk import finished_values, read_guest_start
 from .mover import POLL, DiskMover
-from .prepare import admit_disks, read_balancing, with_encryption, with_machine, with_qemu_server
+from .prepare import admit_disks
 from .request import DiskRequest
 from .work import DiskWork
 

@@ -136,7 +136,7 @@ class DiskMover:
             case "undo":
                 self._undo()
             case "start":
-                self._start()
+                self._poll_start()
 
     # ------------------------------------------------------------ moves by others
 
@@ -220,7 +220,7 @@ class DiskMover:
             )
             raise failure
 
-    def _start(self) -> None:
+    def _poll_start(self) -> None:
         """Start the guest again, and end the work once it runs."""
         work = self.work
         if self._starting is None:

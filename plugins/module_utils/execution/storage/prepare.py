@@ -9,7 +9,7 @@ needed the state of the guest, its snapshots and its replication jobs.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -21,39 +21,28 @@ from ...api.errors import (
     Locked,
     MobilityError,
     NodeUnreachable,
-    NotFound,
-    PermissionDenied,
     Unsupported,
 )
 from ...api.session import Session
-from ...checks.devices import TPM_ADDRESS_SINCE
 from ...checks.finding import Finding
 from ...checks.judge import judge_disks
 from ...checks.locks import lock_remedy
 from ...checks.node_dependencies import stops_controller_finding
 from ...model.cluster import Guest, Resources
 from ...model.disk import Disk, DiskKind
-from ...model.disk_move import DiskMove, StoragePlace, StoredVolume, parse_storage_places
+from ...model.disk_move import DiskMove, parse_storage_places
 from ...model.guest_config import GuestConfig
 from ...model.ignoring import log_ignored
 from ...model.in_flight import MovesInFlight
-from ...model.node_facts import package_fields
-from ...model.offsite import noted_offsite_jobs
-from ...model.options import ClusterOptions, parse_cluster_options
-from ...model.release import Version, parse_version
-from ...model.replication import ReplicationJob
 from ...model.spelling import suggest_name
-from ...model.storage import DISKS, accepted_disk_content, may_be_same_volume, parse_storage, storage_aliases
-from ...model.storage_types import ZFS
+from ...model.storage import accepted_disk_content, storage_aliases
 from ...work.claims import Claim, Claims
-from ...work.record import Records
 from ..changes import refuse_blocking
 from ..controller import is_controller
 from ..locate import find_guest, read_resources
 from ..move.admission import wait_if_space_is_unsure, waiting_if_others_block
 from ..move.prepare import add_unmoved_guest_details
-from ..snapshot.layouts import with_layouts
-from ..zfs.encryption import is_encrypted
+from .facts import read_disk_moves, storage_places_for
 from .in_progress import (
     adopt_or_await_task,
     find_running_disk_move,
@@ -63,7 +52,7 @@ from .in_progress import (
     was_stopped_by_earlier_run,
 )
 from .inventory import StorageReading
-from .orphans import Orphans, find_orphans, snapshot_configs, volids
+from .orphans import Orphans, find_orphans
 from .request import DiskRequest, wanted_disks
 from .work import DiskStep, DiskWork
 
@@ -148,7 +137,8 @@ def _decide(
         raise Locked(f"{guest.label} on {guest.node} is locked ({config.lock}): {how}.", lock=config.lock)
     if upid is None and guest.managed and ha_will_start(read.current_status(session, guest)):
         raise ha_conflict_error(guest)
-    moves = [_without_taken_space(move, others) for move in _read_disk_moves(session, decision, to_move, reading)]
+    moves = read_disk_moves(session, guest, config, request, to_move, reading)
+    moves = [_without_taken_space(move, others) for move in moves]
     decision.moves = moves
     if request.only_new_id and not all(move.renamed for move in moves):
         raise Conflict(f"{request.storage} is not another ID of the storage of these disks of {guest.label}.")
@@ -240,7 +230,7 @@ def _find_half_renamed_disks(
         and other.volid.partition(":")[2] == disk.volid.partition(":")[2]
     ]
     rows = session.get("/storage") if pairs else ()
-    known = _storage_places(request, rows, rows)
+    known = storage_places_for(request, rows, rows)
     return [
         replace(disk, volid=other.volid, storage=other.storage)
         for disk, other in pairs
@@ -308,212 +298,6 @@ def _plan_pending_restart(session: Session, decision: DiskDecision) -> DiskWork 
     if not was_stopped_by_earlier_run(session, guest, rows, unmoved=renamed):
         return None
     return DiskWork(guest, request, [], digest=config.digest, phase="look", restart=True)
-
-
-# ---------------------------------------------------------------- facts for the checks
-
-
-def _read_disk_moves(
-    session: Session, decision: DiskDecision, disks: Sequence[Disk], reading: StorageReading | None
-) -> list[DiskMove]:
-    """Read all that the checks need to know, and return it as one move for each disk."""
-    guest, config, request = decision.guest, decision.config, decision.request
-    # The target of a single move may have been defined a moment ago.
-    rows = session.get("/storage", fresh=60.0 if reading is not None else 0.0) or ()
-    status = session.get(f"/nodes/{guest.node}/storage", {"format": True})
-    if request.planned is not None:
-        status = [*status, _planned_status(session, guest.node, request.planned)]
-        rows = [*(row for row in rows if row["storage"] != request.storage), request.planned]
-    defined = [parse_storage(row) for row in rows]
-    known = _storage_places(request, status, rows)
-    sources = {str(disk.storage) for disk in disks}
-    if request.storage in known and known[request.storage].zfs is not None:
-        concerned = {name: place for name, place in known.items() if name in (*sources, request.storage)}
-        known |= with_layouts(session, guest.node, concerned, sum(disk.size or 0 for disk in disks))
-    target = _find_target_storage(guest, request, known)
-    already_read = reading.of(guest, config) if reading is not None else None
-    if already_read is not None:
-        stored, snapshots = already_read
-    else:
-        stored = [item for name in sorted(sources) for item in _list_source_volumes(session, decision, name)]
-        snapshots = snapshot_configs(session, guest)
-    jobs: tuple[ReplicationJob, ...] = ()
-    offsite: tuple[str, ...] = ()
-    on_zfs = {name for name in sources if name in known and known[name].type == ZFS}
-    if on_zfs:
-        jobs = read.replication_jobs(session, guest)
-        offsite = tuple(
-            place.job for place in noted_offsite_jobs(Records(session).all(60.0)) if place.vmid == guest.vmid
-        )
-    running, machine = _read_running_and_machine(session, guest, disks, target)
-    held = {name: volids(snapshot) for name, snapshot in sorted(snapshots.items())}
-    balancing = read_balancing(session) if guest.managed else ClusterOptions()
-
-    def snapshots_using(disk: Disk) -> tuple[str, ...]:
-        return tuple(
-            name
-            for name, volumes in held.items()
-            if any(may_be_same_volume(defined, disk.volid, other) for other in volumes)
-        )
-
-    def other_keys_of_volume(disk: Disk) -> tuple[str, ...]:
-        others = [other for other in config.disks if other.attached and other.key != disk.key]
-        return tuple(
-            other.key
-            for other in others
-            if other.storage in known and may_be_same_volume(defined, disk.volid, other.volid)
-        )
-
-    moves = [
-        DiskMove(
-            protected=config.protection,
-            balancing=balancing,
-            guest=guest,
-            disk=disk,
-            target=target,
-            format=target.becomes(disk.format, request.format_of(disk)),
-            delete=request.delete,
-            running=running,
-            source=known.get(str(disk.storage)),
-            volume=next((item for item in stored if item.volid == disk.volid), None),
-            machine=machine,
-            snapshots=snapshots_using(disk),
-            jobs=jobs,
-            offsite_jobs=offsite if disk.storage in on_zfs else (),
-            clones=tuple(item.volid for item in stored if _is_clone(item, disk)),
-            aliases=other_keys_of_volume(disk),
-        )
-        for disk in disks
-    ]
-    return [with_encryption(session, with_qemu_server(session, move)) for move in moves]
-
-
-def _storage_places(
-    request: DiskRequest, status: Iterable[Mapping[str, Any]], definitions: Iterable[Mapping[str, Any]]
-) -> dict[str, StoragePlace]:
-    """Return the storages by ID, without their layouts if only the storage ID is to change."""
-    known = parse_storage_places(status, definitions)
-    if request.only_new_id:
-        return {name: replace(place, layout={}) for name, place in known.items()}
-    return known
-
-
-def _planned_status(session: Session, node: str, definition: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the row that the node will report for a ZFS storage once it has this definition."""
-    datasets = session.get(f"/nodes/{node}/scan/zfs", fresh=60.0) or ()
-    dataset: Mapping[str, Any] = next((row for row in datasets if row["pool"] == definition["pool"]), {})
-    return {
-        **definition,
-        "enabled": parse_storage(definition).on(node),
-        "active": bool(dataset),
-        "total": dataset.get("size", 0),
-        "avail": dataset.get("free", 0),
-        "formats": {"supported": ["raw", "subvol"], "default": "raw"},
-    }
-
-
-def read_balancing(session: Session) -> ClusterOptions | None:
-    """Return the options that say when HA moves guests by itself; None if the user may not read them."""
-    try:
-        return parse_cluster_options(read.datacenter_options(session))
-    except PermissionDenied as error:
-        log_ignored(error)
-        return None
-
-
-def with_machine(session: Session, move: DiskMove) -> DiskMove:
-    """Return the move with the machine version of its running VM, if a check depends on it."""
-    matters = move.target.refuses_io_uring or move.disk.kind is DiskKind.EFIDISK
-    if move.machine or not matters or not move.running or move.guest.type != "qemu":
-        return move
-    row = session.get(f"{move.guest.path}/status/current", fresh=60.0) or {}
-    return replace(move, machine=row.get("running-machine"))
-
-
-def with_qemu_server(session: Session, move: DiskMove) -> DiskMove:
-    """Return the move with the version of qemu-server on its node, if a check depends on it."""
-    if move.disk.kind is not DiskKind.TPMSTATE or not move.target.can.iscsi_url:
-        return move
-    return replace(move, qemu_server=_qemu_server_version(session, move.guest.node))
-
-
-def with_encryption(session: Session, move: DiskMove) -> DiskMove:
-    """Return the move with what ZFS says of its source and its target."""
-    if move.renamed or move.source is None or move.source.pool is None:
-        return move
-    node, target = move.guest.node, move.target.pool
-    move = replace(move, encrypted=is_encrypted(session, node, move.source.pool, move.disk.volid))
-    if move.encrypted and target is not None:
-        return replace(move, target_encrypted=is_encrypted(session, node, target, None))
-    return move
-
-
-def _find_target_storage(guest: Guest, request: DiskRequest, known: Mapping[str, StoragePlace]) -> StoragePlace:
-    """Return the target storage as the guest's node sees it.
-
-    :raises NotFound: no such storage.
-    :raises Unsupported: it cannot hold the format.
-    """
-    target = known.get(request.storage)
-    if target is None:
-        raise NotFound(
-            f"The storage {request.storage} does not exist on {guest.node}, or the user has no access to it"
-            f" (Datastore.AllocateSpace on /storage/{request.storage}).{suggest_name(request.storage, known)}",
-            path=f"/storage/{request.storage}",
-            privileges=["Datastore.AllocateSpace"],
-        )
-    if request.format is not None and target.active and not target.holds(request.format):
-        can = " and ".join(item for item in target.formats or (target.default,) if item != "subvol")
-        raise Unsupported(
-            f"{request.storage} is of type {target.type} and does not support {request.format} (only {can}). Proxmox VE"
-            f" would use {target.default} without a warning. Omit format, or choose another storage."
-        )
-    return target
-
-
-def _list_source_volumes(session: Session, decision: DiskDecision, storage: str) -> list[StoredVolume]:
-    """Return the volumes on a source; for a template whose source will be deleted, also those of possible clones."""
-    guest = decision.guest
-    with_clones = decision.config.template and decision.request.delete
-    try:
-        listed = read.volumes(session, guest.node, storage, None if with_clones else guest.vmid)
-        return [item for item in listed if item.content in DISKS]
-    except ApiError as error:
-        log_ignored(error)
-        # Not permitted, or the storage is not active: the sizes are then those of the configuration.
-        return []
-
-
-def _is_clone(volume: StoredVolume, disk: Disk) -> bool:
-    """Whether a volume is a linked clone of the disk, by its name or its parent."""
-    if volume.volid.startswith(f"{disk.volid}/"):
-        return True
-    storage = volume.volid.partition(":")[0]
-    parent = (volume.parent or "").partition("@")[0]
-    return f"{storage}:{parent}" == disk.volid and volume.volid != disk.volid
-
-
-def _read_running_and_machine(
-    session: Session, guest: Guest, disks: Sequence[Disk], target: StoragePlace
-) -> tuple[bool, str | None]:
-    """Return whether a VM runs, and its machine version; ask the cluster only if that matters."""
-    sensitive_kinds = {DiskKind.TPMSTATE, DiskKind.CLOUDINIT, DiskKind.EFIDISK}
-    if guest.type != "qemu" or not (target.refuses_io_uring or any(disk.kind in sensitive_kinds for disk in disks)):
-        return guest.running and guest.type == "qemu", None
-    row = read.current_status(session, guest)
-    machine = row.get("running-machine")
-    return row.get("status") == "running", str(machine) if machine else None
-
-
-def _qemu_server_version(session: Session, node: str) -> Version:
-    try:
-        packages = package_fields(session.get(f"/nodes/{node}/apt/versions", fresh=60.0) or ())["packages"]
-    except PermissionDenied as error:
-        log_ignored(error)
-        # Any user may ask for the release, and 9.2 brings a qemu-server that is new enough.
-        release = parse_version(session.get(f"/nodes/{node}/version").get("version"))
-        return TPM_ADDRESS_SINCE if release >= (9, 2) else ()
-    return parse_version(packages.get("qemu-server"))
 
 
 def _find_orphans_on_node(session: Session, guest: Guest, config: GuestConfig) -> Orphans:
