@@ -43,9 +43,8 @@ def definition_steps(run: ApplyRun) -> dict[str, ApplyStep]:
         elif change.changed:
             # The definition may name a node that is gone, which zfs_storage would refuse.
             to_write = widened if "nodes" in (*change.put, *change.delete) else replace(widened, nodes=None)
-            steps[want.id] = _definition_step(
-                run, f"Change {want.id}: {describe_storage_change(change)}", to_write, change
-            )
+            what = f"Change {want.id}: {describe_storage_change(change)}"
+            steps[want.id] = _definition_step(run, what, to_write, change)
     return steps
 
 

@@ -197,11 +197,9 @@ class Update:
             name = str(written.get("name", number))
             self._remove_guests(rule, self._gone)
             placement_rule = resolved.get(name)
-            kept = (
-                as_ha_rules(self.seen.found.state, placement_rule)
-                if placement_rule is not None and placement_rule.ha
-                else []
-            )
+            kept: Sequence[HaRule] = []
+            if placement_rule is not None and placement_rule.ha:
+                kept = as_ha_rules(self.seen.found.state, placement_rule)
             exported = of_ha.pop(rule_id(name), None)
             for part in kept:
                 exported_part = of_ha.pop(part.id, None)

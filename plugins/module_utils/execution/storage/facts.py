@@ -9,12 +9,7 @@ from dataclasses import replace
 from typing import Any
 
 from ...api import read
-from ...api.errors import (
-    ApiError,
-    NotFound,
-    PermissionDenied,
-    Unsupported,
-)
+from ...api.errors import ApiError, NotFound, PermissionDenied, Unsupported
 from ...api.session import Session
 from ...checks.devices import TPM_ADDRESS_SINCE
 from ...model.cluster import Guest

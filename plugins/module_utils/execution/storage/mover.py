@@ -48,7 +48,7 @@ SETTLE = 10.0
 STOPPING = 60.0
 """Seconds beyond its own time limit after which a shutdown counts as failed; the HA manager acts every 10 s."""
 QUIET = 20
-"""Seconds to wait after a guest's last task before starting it: a run that is still alive does its next step sooner."""
+"""Seconds to wait after a guest's last task before starting the guest: a live run does its next step sooner."""
 TRIES = 3
 """How often another change of the guest may come first."""
 WRITES = TRIES + 2
