@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What every module has in common: connection options, the session, and turning errors into results.
+"""Runs the work of a module: opens the session, and turns errors into results.
 
 PRIVATE to the collection: it may change in any release.
 """
@@ -16,8 +16,6 @@ from typing import Any, NoReturn
 
 from ansible.module_utils.basic import AnsibleModule, _load_params
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
-from ansible.module_utils.common.parameters import env_fallback
-from ansible.module_utils.common.validation import check_type_dict
 
 from .api.connection import from_options
 from .api.errors import Blocked, Invalid, MobilityError, NotFound
@@ -25,204 +23,22 @@ from .api.rehearsal import is_rehearsal, with_simulated_connection
 from .api.session import Session
 from .api.trace import is_tracing
 from .api.writes import Writes
+from .argument_spec import Spec, describe_bad_value, normalize_options, with_policy
 from .execution.grant_command import with_grant_command
 from .execution.guest.identity import with_recognized_guests
-from .execution.move.policy import UNITS
 from .execution.node.own_shells import NodeShells, is_root_on_node
 from .execution.rights import explain_not_found
 from .execution.visibility import require_pools_visible
 from .failure import BUGS, bug_result, failure_result, with_changes
-from .inputs.guests import KEYS, SELECTING, as_conditions, parse_guests, typed_guest_names
+from .inputs.guests import typed_guest_names
 from .inputs.nodes import respell_nodes, typed_nodes
 from .inputs.storages import filters_by_storage, respell_storages, typed_storages
 from .model.ignoring import ignoring
-from .model.quantity import parse_rate_mb, parse_seconds
-from .model.spelling import invalid_choice_message, match_ignoring_case, suggest_name
-from .model.thresholds import Thresholds
 from .module_trace import run_traced, short_name
 from .work.report import Report
 from .work.trace_file import needs_trace
 
 log = logging.getLogger(__name__)
-
-
-def _env_fallback(*names: str) -> dict[str, Any]:
-    return {"fallback": (env_fallback, [*names])}
-
-
-CONNECTION_SPEC: dict[str, dict[str, Any]] = {
-    "api_host": {"type": "list", "elements": "str", **_env_fallback("PVE_MOBILITY_HOSTS", "PROXMOX_HOST")},
-    "api_port": {"type": "int", "default": 8006, **_env_fallback("PROXMOX_PORT")},
-    "api_user": {"type": "str", **_env_fallback("PROXMOX_USER")},
-    "api_password": {"type": "str", "no_log": True, **_env_fallback("PROXMOX_PASSWORD")},
-    "api_token_id": {"type": "str", "no_log": False, **_env_fallback("PROXMOX_TOKEN_ID")},
-    "api_token_secret": {"type": "str", "no_log": True, **_env_fallback("PROXMOX_TOKEN_SECRET")},
-    "validate_certs": {"type": "bool", "default": True, **_env_fallback("PROXMOX_VALIDATE_CERTS")},
-    "ca_path": {"type": "path", **_env_fallback("PROXMOX_CA_PATH")},
-    "api_timeout": {"type": "str", "default": "35s", **_env_fallback("PROXMOX_API_TIMEOUT")},
-}
-
-_DURATIONS = """
-    api_timeout timeout stop_timeout start_for rpo rpo_by_tag warn_after crit_after clock_offset replica_interval
-    max_lifetime expire
-"""
-_TYPED: dict[str, Callable[[Any], float]] = {
-    **dict.fromkeys(_DURATIONS.split(), parse_seconds),
-    **UNITS,
-    "rate": parse_rate_mb,
-}
-"""How the value of an option becomes a number, by the name that it has in every module."""
-
-FINDINGS: dict[str, dict[str, Any]] = {
-    "preflight": {"type": "str", "choices": ["enforce", "warn", "skip"], "default": "enforce"},
-    "accept": {"type": "list", "elements": "str", "default": []},
-}
-"""Options of every module that checks a single change."""
-IMPORT: dict[str, dict[str, Any]] = {
-    "node": {"type": "str"},
-    "storage": {"type": "raw"},
-    "format": {"type": "str", "choices": ["raw", "qcow2", "vmdk"]},
-    "working_storage": {"type": "str"},
-    "networks": {"type": "raw"},
-    "cpu": {"type": "str", "default": "x86-64-v2-AES"},
-    "firmware": {"type": "str", "choices": ["bios", "uefi"]},
-    "ostype": {"type": "str"},
-    "virtio": {"type": "bool"},
-    "start": {"type": "bool", "default": True},
-    "live": {"type": "bool", "default": False},
-    "proof": {"type": "str", "default": ""},
-    "boot_timeout": {"type": "str", "default": "5m"},
-    "placement": {"type": "raw"},
-    **FINDINGS,
-}
-"""Options that an import has, and all imports of a wave."""
-ONE_IMPORT: dict[str, dict[str, Any]] = {
-    "source": {"type": "list", "elements": "str", "required": True},
-    "name": {"type": "str"},
-    "vmid": {"type": "int"},
-    "port_groups": {"type": "list", "elements": "str", "default": []},
-    "cores": {"type": "int"},
-    "memory": {"type": "raw"},
-    **IMPORT,
-}
-GUESTS: dict[str, Any] = {
-    "type": "dict",
-    "options": {name: {"type": "list", "elements": "int" if name == "vmids" else "str"} for name in KEYS},
-}
-LIMITS: dict[str, Any] = {
-    "type": "dict",
-    "options": {name: {"type": "str"} for name in ("clone", "default", "migration", "move", "restore")},
-}
-THRESHOLDS: dict[str, Any] = {
-    "type": "dict",
-    "options": {name: {"type": "str" if name in _TYPED else "float"} for name in Thresholds.__dataclass_fields__},
-}
-
-
-def spec(**own: dict[str, Any]) -> dict[str, dict[str, Any]]:
-    """Return a module's argument specification: its own options and those of the connection."""
-    return {**own, **CONNECTION_SPEC}
-
-
-def normalize_options(options: dict[str, Any], spec: Mapping[str, Any]) -> dict[str, Any]:
-    """Make paths absolute, and turn durations and rates into numbers.
-
-    The options are changed in place, and returned.
-
-    :raises Invalid: a value is no duration, no rate or no path.
-    """
-    for name, row in spec.items():
-        value = options.get(name)
-        if value is None:
-            continue
-        if name in _TYPED:
-            options[name] = _parse_quantity(name, value)
-        elif row.get("type") == "path":
-            if "\0" in value:
-                raise Invalid(f"{name}: a path cannot have a null character.")
-            options[name] = value and os.path.abspath(value)
-        elif row.get("elements") == "path":
-            options[name] = [os.path.abspath(item) for item in value]
-        elif row.get("options"):
-            items = value if isinstance(value, list) else [value]
-            for item in items:
-                normalize_options(item, row["options"])
-    return options
-
-
-def with_policy(spec: Spec, options: dict[str, Any]) -> dict[str, Any]:
-    """Merge the entries of the option ``policy`` into the other options.
-
-    The options are changed in place, and returned.
-
-    :raises Invalid: the module has no such option, or a value is of the wrong type.
-    """
-    if "policy" not in spec or not options["policy"]:
-        return options
-    of_module = {name: row for name, row in spec.items() if name != "policy" and name not in CONNECTION_SPEC}
-    names = {alias: name for name, row in of_module.items() for alias in (name, *row.get("aliases", ()))}
-    for name in options["policy"]:
-        if name not in names:
-            raise Invalid(
-                f"policy: this task has no option {name}, and would ignore it.{suggest_name(str(name), names)}"
-            )
-    # Roles leave what is not set empty.
-    given = {names[name]: value for name, value in options["policy"].items() if value not in (None, "")}
-    rows = {name: of_module[name] | {"aliases": []} for name in given}
-    given = normalize_arguments(rows, given)
-    if wrong := describe_bad_value(rows, given):
-        raise Invalid(f"policy: {wrong}")
-    checked = ArgumentSpecValidator(rows).validate(given)
-    if checked.error_messages:
-        raise Invalid(f"policy: {checked.error_messages[0]}")
-    options.update(checked.validated_parameters)
-    return options
-
-
-def normalize_arguments(spec: Spec, arguments: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a task's arguments with selectors as dictionaries and choices in their proper case.
-
-    That is the form in which Ansible checks them.
-
-    :raises Invalid: see :func:`parse_guests`.
-    """
-    found = dict(arguments)
-    for name, row in spec.items():
-        if name in SELECTING and row.get("type") == "list":
-            for typed in (name, *row.get("aliases", ())):
-                if isinstance(found.get(typed), Mapping):
-                    found[typed] = as_conditions(found[typed], typed)
-        value = found.get(name)
-        is_json = isinstance(value, str) and value.startswith("{")
-        if row is GUESTS and value is not None and not is_json:
-            selector = found[name] = parse_guests(value, name)
-            if not selector and not isinstance(value, Mapping):
-                raise Invalid(f"{name} is empty. Omit it to select all guests, or add values.")
-        elif value is not None and ("options" in row or "choices" in row):
-            if isinstance(value, list):
-                found[name] = [_normalize_value(row, item) for item in value]
-            else:
-                found[name] = _normalize_value(row, value)
-    return found
-
-
-def _normalize_value(row: Mapping[str, Any], value: Any) -> Any:
-    """Return a value in the letter case of the option's choices, also within nested options."""
-    if isinstance(value, Mapping):
-        return normalize_arguments(row.get("options", {}), value)
-    if isinstance(value, str):
-        return match_ignoring_case(value, list(map(str, row.get("choices", ()))))
-    return value
-
-
-def _parse_quantity(name: str, value: Any) -> Any:
-    """Convert a duration or rate, or a dictionary of them, to numbers in the option's unit."""
-    if isinstance(value, Mapping):
-        return {key: _parse_quantity(name, item) for key, item in value.items() if item is not None}
-    try:
-        return _TYPED[name](value)
-    except ValueError as problem:
-        raise Invalid(f"{name}: {problem}") from None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -239,7 +55,6 @@ class Call:
     report: Report
 
 
-Spec = dict[str, dict[str, Any]]
 Work = Callable[[Call], dict[str, Any]]
 
 
@@ -359,44 +174,6 @@ def _run_with_cluster_spelling(work: Work, call: Call) -> dict[str, Any]:
 def invalid_options_result(sentence: str) -> dict[str, Any]:
     """Return the result for options that are wrong."""
     return {"failed": True, "msg": sentence, "failure": {"kind": "invalid"}, "findings": []}
-
-
-def describe_bad_value(spec: Spec, options: Any) -> str:
-    """Return what is wrong with a value that Ansible's own check handles badly; empty if nothing.
-
-    That check lets some values through, crashes on others, or gives no hint.
-    """
-    for name, row in spec.items():
-        value = options.get(name)
-        if value is None:
-            continue
-        kind = row.get("elements") or row.get("type")
-        choices = list(map(str, row.get("choices", ())))
-        near_choices = [text for text in _strings_in_value(row, value) if suggest_name(text, choices)]
-        if wrong := invalid_choice_message(name, near_choices, choices):
-            return wrong
-        items = value if isinstance(value, list) else [value]
-        for item in items:
-            if kind in ("int", "float") and str(item).strip("+-").lower() in ("inf", "infinity", "nan"):
-                return f"{name}: {item} is not a finite number."
-            if "options" in row:
-                try:
-                    inner = check_type_dict(item)
-                except TypeError:
-                    # It may be a secret, and those are not known yet.
-                    return f"{name}: this value is not a dictionary."
-                if other := [key for key in inner if not isinstance(key, str)]:
-                    return f"{name}: {other[0]} is not the name of an option."
-                if found := describe_bad_value(row["options"], inner):
-                    return found
-    return ""
-
-
-def _strings_in_value(row: Mapping[str, Any], value: Any) -> list[str]:
-    """Return the texts in the value of an option. Like Ansible, it splits a list at commas."""
-    if isinstance(value, str):
-        return value.split(",") if row.get("type") == "list" else [value]
-    return [item for item in value if isinstance(item, str)] if isinstance(value, list) else []
 
 
 def mask_secrets(value: Any, secrets: Set[str]) -> Any:

@@ -148,12 +148,13 @@ failure:
 
 from typing import Any
 
+from ..module_utils.argument_spec import spec
 from ..module_utils.execution.drift.apply import Confirm
 from ..module_utils.execution.drift.apply import run as repair
 from ..module_utils.execution.drift.wanted import WANTED_OPTIONS
 from ..module_utils.execution.move.policy import WHOLE
 from ..module_utils.inputs.host_facts import port_speeds
-from ..module_utils.surface import Call, main, spec
+from ..module_utils.surface import Call, main
 from ..module_utils.work.record import RECORD_OPTIONS
 
 SPEC = spec(

@@ -372,13 +372,14 @@ failure:
 
 from typing import Any
 
+from ..module_utils.argument_spec import GUESTS, spec
 from ..module_utils.execution.selector import Selector
 from ..module_utils.execution.snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
 from ..module_utils.execution.snapshot.strays import with_strays
 from ..module_utils.model.anonymize import anonymize
 from ..module_utils.model.snapshot import serialize_snapshot
 from ..module_utils.model.state import PARTS
-from ..module_utils.surface import GUESTS, Call, main, read_only_module, spec
+from ..module_utils.surface import Call, main, read_only_module
 
 SPEC = spec(
     subset={"type": "list", "elements": "str", "choices": ["all", *PARTS], "default": ["nodes", "guests"]},

@@ -217,9 +217,10 @@ failure:
 
 from typing import Any
 
+from ..module_utils.argument_spec import FINDINGS, LIMITS, spec
 from ..module_utils.execution.datacenter.cluster_options import from_options
 from ..module_utils.execution.datacenter.cluster_options import run as keep
-from ..module_utils.surface import FINDINGS, LIMITS, Call, main, spec
+from ..module_utils.surface import Call, main
 
 WAY = {
     "type": "dict",

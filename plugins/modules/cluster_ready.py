@@ -138,9 +138,10 @@ failure:
 
 from typing import Any
 
+from ..module_utils.argument_spec import spec
 from ..module_utils.execution.node.ready import CHECKS, from_options
 from ..module_utils.execution.node.ready import run as look
-from ..module_utils.surface import Call, main, read_only_module, spec
+from ..module_utils.surface import Call, main, read_only_module
 
 SPEC = spec(
     node={"type": "str"},

@@ -351,13 +351,14 @@ failure:
 
 from typing import Any
 
+from ..module_utils.argument_spec import THRESHOLDS, spec
 from ..module_utils.execution.drain.drain import run as drain
 from ..module_utils.execution.drain.request import from_options
 from ..module_utils.execution.drain.restore import abandon, bring_back, restore
 from ..module_utils.execution.drain.result import planned_guest_rows
 from ..module_utils.execution.move.policy import WHOLE
 from ..module_utils.old_calls.short_calls import FOLLOW, FOR_SECONDS, WAIT, short_calls
-from ..module_utils.surface import THRESHOLDS, Call, main, spec
+from ..module_utils.surface import Call, main
 from ..module_utils.work.record import RECORD_OPTIONS
 
 SPEC = spec(

@@ -84,10 +84,11 @@ failure:
 from typing import Any
 
 from ..module_utils.api.errors import Invalid
+from ..module_utils.argument_spec import spec
 from ..module_utils.execution.drain.hooks import OwedHooks, wait_for_moves
 from ..module_utils.execution.drain.request import from_options
 from ..module_utils.planning.guest_actions import ACTIONS
-from ..module_utils.surface import Call, main, spec
+from ..module_utils.surface import Call, main
 from ..module_utils.work.record import RECORD_OPTIONS
 
 SPEC = spec(

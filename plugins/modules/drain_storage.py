@@ -211,10 +211,11 @@ failure:
 
 from typing import Any
 
+from ..module_utils.argument_spec import spec
 from ..module_utils.execution.storage.drain_storage import from_options
 from ..module_utils.execution.storage.drain_storage import run as drain_storage
 from ..module_utils.old_calls.short_calls import FOLLOW, FOR_SECONDS, WAIT, short_calls
-from ..module_utils.surface import Call, main, spec
+from ..module_utils.surface import Call, main
 
 SPEC = spec(
     storage={"type": "str", "required": True},

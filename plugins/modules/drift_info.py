@@ -91,10 +91,11 @@ failure:
 
 from typing import Any
 
+from ..module_utils.argument_spec import spec
 from ..module_utils.execution.drift.compare import run as compare
 from ..module_utils.execution.drift.wanted import WANTED_OPTIONS, read_wanted
 from ..module_utils.inputs.host_facts import port_speeds
-from ..module_utils.surface import Call, main, read_only_module, spec
+from ..module_utils.surface import Call, main, read_only_module
 
 SPEC = spec(**WANTED_OPTIONS, report={"type": "list", "elements": "path", "default": []})
 

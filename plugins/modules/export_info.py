@@ -76,8 +76,9 @@ failure:
 
 from typing import Any
 
+from ..module_utils.argument_spec import spec
 from ..module_utils.execution.drift.export import run as export
-from ..module_utils.surface import Call, main, read_only_module, spec
+from ..module_utils.surface import Call, main, read_only_module
 
 SPEC = spec(base={"type": "dict"}, dest={"type": "path"}, overwrite={"type": "bool", "default": False})
 

@@ -168,10 +168,11 @@ failure:
 
 from typing import Any
 
+from ..module_utils.argument_spec import spec
 from ..module_utils.execution.failover.drill import DrillRequest
 from ..module_utils.execution.failover.drill import run as drill
 from ..module_utils.execution.node.shell import Shell
-from ..module_utils.surface import Call, main, spec
+from ..module_utils.surface import Call, main
 
 SPEC = spec(
     guests={"type": "raw", "required": True},

@@ -209,8 +209,9 @@ failure:
 
 from typing import Any
 
+from ..module_utils.argument_spec import GUESTS, spec
 from ..module_utils.execution.failover import info as failover
-from ..module_utils.surface import GUESTS, Call, main, read_only_module, spec
+from ..module_utils.surface import Call, main, read_only_module
 
 SPEC = spec(
     guests=GUESTS,

@@ -130,9 +130,10 @@ failure:
 
 from typing import Any
 
+from ..module_utils.argument_spec import spec
 from ..module_utils.old_calls.handles import attach_with_disks
 from ..module_utils.old_calls.short_calls import FOR_SECONDS
-from ..module_utils.surface import Call, main, read_only_module, spec
+from ..module_utils.surface import Call, main, read_only_module
 
 SPEC = spec(
     guests={"type": "list", "elements": "raw"},

@@ -169,9 +169,10 @@ failure:
 
 from typing import Any
 
+from ..module_utils.argument_spec import ONE_IMPORT, spec
 from ..module_utils.execution.imports.request import from_options
 from ..module_utils.execution.imports.wave import import_one
-from ..module_utils.surface import ONE_IMPORT, Call, main, spec
+from ..module_utils.surface import Call, main
 
 SPEC = spec(**ONE_IMPORT)
 

@@ -269,6 +269,7 @@ failure:
 
 from typing import Any
 
+from ..module_utils.argument_spec import FINDINGS, spec
 from ..module_utils.execution.executor.several import migrate_all
 from ..module_utils.execution.locate import read_resources
 from ..module_utils.execution.move.migrate import run as migrate
@@ -277,7 +278,7 @@ from ..module_utils.execution.move.request import from_options
 from ..module_utils.inputs.guests import select_guests, single_guests
 from ..module_utils.old_calls.handles import await_move
 from ..module_utils.old_calls.short_calls import FOLLOW
-from ..module_utils.surface import FINDINGS, Call, main, spec
+from ..module_utils.surface import Call, main
 
 SPEC = spec(
     guest={"type": "list", "elements": "str", "aliases": ["guests"], "required": True},

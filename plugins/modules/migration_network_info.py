@@ -143,11 +143,12 @@ failure:
 
 from typing import Any
 
+from ..module_utils.argument_spec import spec
 from ..module_utils.execution.common_options import check_minimum
 from ..module_utils.execution.datacenter.network_info import run as look
 from ..module_utils.inputs.host_facts import port_speeds
 from ..module_utils.model.thresholds import Thresholds
-from ..module_utils.surface import Call, main, read_only_module, spec
+from ..module_utils.surface import Call, main, read_only_module
 
 SPEC = spec(
     networks={"type": "list", "elements": "str", "default": []},

@@ -237,10 +237,11 @@ failure:
 
 from typing import Any
 
+from ..module_utils.argument_spec import FINDINGS, spec
 from ..module_utils.execution.storage.move_disk import run as move_disk
 from ..module_utils.execution.storage.request import from_options
 from ..module_utils.old_calls.short_calls import FOLLOW, FOR_SECONDS, short_calls
-from ..module_utils.surface import FINDINGS, Call, main, spec
+from ..module_utils.surface import Call, main
 
 SPEC = spec(
     guest={"type": "str", "required": True},

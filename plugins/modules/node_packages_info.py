@@ -85,10 +85,11 @@ failure:
 from typing import Any
 
 from ..module_utils.api.errors import Invalid
+from ..module_utils.argument_spec import spec
 from ..module_utils.execution.common_options import build_request
 from ..module_utils.execution.node.host import Host
 from ..module_utils.execution.packages.run import PackageRequest, run
-from ..module_utils.surface import Call, main, spec
+from ..module_utils.surface import Call, main
 
 SPEC = spec(
     node={"type": "str", "required": True},

@@ -72,9 +72,10 @@ failure:
 
 from typing import Any
 
+from ..module_utils.argument_spec import spec
 from ..module_utils.execution.node.host import Host
 from ..module_utils.execution.node.restart import restart_node
-from ..module_utils.surface import Call, main, spec
+from ..module_utils.surface import Call, main
 
 SPEC = spec(node={"type": "str", "required": True})
 

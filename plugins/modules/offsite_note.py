@@ -66,8 +66,9 @@ failure:
 
 from typing import Any
 
+from ..module_utils.argument_spec import spec
 from ..module_utils.execution.offsite.note import run
-from ..module_utils.surface import Call, main, spec
+from ..module_utils.surface import Call, main
 
 SPEC = spec(
     name={"type": "str", "default": "offsite"},

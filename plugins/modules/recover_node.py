@@ -222,12 +222,13 @@ failure:
 
 from typing import Any
 
+from ..module_utils.argument_spec import spec
 from ..module_utils.execution.move.policy import WHOLE
 from ..module_utils.execution.node.host import Host
 from ..module_utils.execution.recovery.request import from_options
 from ..module_utils.execution.recovery.run import run
 from ..module_utils.planning.recovery.plan import RISKS
-from ..module_utils.surface import Call, main, spec
+from ..module_utils.surface import Call, main
 from ..module_utils.work.record import RECORD_OPTIONS
 
 SPEC = spec(

@@ -302,10 +302,11 @@ failure:
 
 from typing import Any
 
+from ..module_utils.argument_spec import CONNECTION_SPEC, FINDINGS, spec
 from ..module_utils.execution.node.shell import Shell
 from ..module_utils.execution.remote.request import from_options
 from ..module_utils.execution.remote.run import remote_migrate
-from ..module_utils.surface import CONNECTION_SPEC, FINDINGS, Call, main, spec
+from ..module_utils.surface import Call, main
 from ..module_utils.work.record import RECORD_OPTIONS
 
 # The PROXMOX_* variables describe the source.

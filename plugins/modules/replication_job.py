@@ -259,10 +259,11 @@ failure:
 
 from typing import Any
 
+from ..module_utils.argument_spec import spec
 from ..module_utils.execution.replication.job import run as replicate
 from ..module_utils.execution.replication.request import from_options
 from ..module_utils.old_calls.short_calls import FOLLOW, FOR_SECONDS, short_calls
-from ..module_utils.surface import Call, main, spec
+from ..module_utils.surface import Call, main
 
 SPEC = spec(
     guest={"type": "str", "required": True},

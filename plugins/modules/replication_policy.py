@@ -294,9 +294,10 @@ failure:
 
 from typing import Any
 
+from ..module_utils.argument_spec import GUESTS, spec
 from ..module_utils.execution.replication.policy import run as enforce
 from ..module_utils.execution.replication.policy_request import from_options, resolve_queries
-from ..module_utils.surface import GUESTS, Call, main, spec
+from ..module_utils.surface import Call, main
 
 _JOB = {
     "schedule": {"type": "str"},

@@ -99,9 +99,10 @@ failure:
 
 from typing import Any
 
+from ..module_utils.argument_spec import spec
 from ..module_utils.execution.status import HostOf, run
 from ..module_utils.inputs.placement import parse_placement
-from ..module_utils.surface import Call, main, read_only_module, spec
+from ..module_utils.surface import Call, main, read_only_module
 
 SPEC = spec(placement={"type": "raw"})
 

@@ -112,7 +112,8 @@ failure:
 from typing import Any
 
 from ..module_utils.api.errors import Invalid
-from ..module_utils.surface import Call, main, spec
+from ..module_utils.argument_spec import spec
+from ..module_utils.surface import Call, main
 
 _STEPS = """
     look abandon resume check checklist plan begin_round allow_hook fail_hook start_installation switch_sources

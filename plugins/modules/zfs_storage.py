@@ -141,9 +141,10 @@ failure:
 
 from typing import Any
 
+from ..module_utils.argument_spec import FINDINGS, LIMITS, spec
 from ..module_utils.execution.storage.zfs_storage import from_options
 from ..module_utils.execution.storage.zfs_storage import run as keep
-from ..module_utils.surface import FINDINGS, LIMITS, Call, main, spec
+from ..module_utils.surface import Call, main
 
 SPEC = spec(
     storage={"type": "str", "required": True},

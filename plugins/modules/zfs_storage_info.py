@@ -157,9 +157,10 @@ failure:
 
 from typing import Any
 
+from ..module_utils.argument_spec import spec
 from ..module_utils.execution.storage.zfs_standard import parse_standards
 from ..module_utils.execution.storage.zfs_standard import run as hold
-from ..module_utils.surface import Call, main, read_only_module, spec
+from ..module_utils.surface import Call, main, read_only_module
 
 SPEC = spec(
     storages={"type": "dict", "required": True},

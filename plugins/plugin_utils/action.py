@@ -30,24 +30,20 @@ from ansible.utils.plugin_docs import get_docstring
 from ..module_utils.api.rehearsal import is_rehearsal, with_simulated_connection
 from ..module_utils.api.trace import Trace, register_secrets, tracing
 from ..module_utils.api.writes import Writes
+from ..module_utils.argument_spec import (
+    CONNECTION_SPEC,
+    describe_bad_value,
+    normalize_arguments,
+    normalize_options,
+    with_policy,
+)
 from ..module_utils.failure import BUGS, bug_result, failure_result
 from ..module_utils.inputs.files import read_document
 from ..module_utils.inputs.placement import with_known_guests
 from ..module_utils.model.errors import Invalid, MobilityError
 from ..module_utils.model.ignoring import ignoring
 from ..module_utils.module_trace import VERBOSITY
-from ..module_utils.surface import (
-    CONNECTION_SPEC,
-    Call,
-    Work,
-    describe_bad_value,
-    invalid_options_result,
-    mask_secrets,
-    normalize_arguments,
-    normalize_options,
-    run_module_work,
-    with_policy,
-)
+from ..module_utils.surface import Call, Work, invalid_options_result, mask_secrets, run_module_work
 from ..module_utils.work.report import SILENT, Report
 from ..module_utils.work.trace_file import with_trace_file
 from .background import BackgroundReport, start_job

@@ -15,6 +15,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
     TimedOut,
 )
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.attach import attach
+from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import move_disk
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.move_disk import run
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.request import DiskRequest
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
@@ -134,6 +135,18 @@ def test_the_time_is_up_and_the_move_is_cancelled(lab: Lab) -> None:
     assert "was cancelled. scsi0 is dir:101/" in error.value.message
     assert [row["status"] == "OK" for row in tasks(lab)] == [False]
     assert content(lab, "ceph") == set()
+    assert error.value.details["not_moved"] == ["scsi0", "virtio0"]
+
+
+def test_a_cancel_that_comes_too_late_does_not_hide_the_disks_that_never_started(
+    lab: Lab, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(move_disk.tasks, "cancel", lambda _session, _upid: None)
+    monkeypatch.setattr(move_disk, "CANCELLING", 3600.0)
+    with pytest.raises(TimedOut, match="virtio0 is dir:101/") as error:
+        move(lab, timeout=1.5, on_timeout="cancel")
+    assert [row["disk"] for row in error.value.details["moves"]] == ["scsi0"]
+    assert error.value.details["not_moved"] == ["virtio0"]
 
 
 @pytest.mark.parametrize("cut", ["before", "after"])

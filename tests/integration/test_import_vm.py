@@ -16,9 +16,9 @@ import pytest
 import yaml
 
 import pve_lab
+from ansible_collections.pve.mobility.plugins.module_utils.argument_spec import ONE_IMPORT
 from ansible_collections.pve.mobility.plugins.module_utils.execution.imports.request import from_options
 from ansible_collections.pve.mobility.plugins.module_utils.execution.imports.wave import import_wave
-from ansible_collections.pve.mobility.plugins.module_utils.surface import ONE_IMPORT
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
 from ansible_collections.pve.mobility.plugins.module_utils.work.stores import PoolStore
 from tests.conformance.client import Lab

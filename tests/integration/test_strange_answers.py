@@ -9,8 +9,9 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.pve.mobility.plugins.module_utils.argument_spec import CONNECTION_SPEC
 from ansible_collections.pve.mobility.plugins.module_utils.execution.locate import find_guest, read_resources
-from ansible_collections.pve.mobility.plugins.module_utils.surface import CONNECTION_SPEC, Call, run_module_work
+from ansible_collections.pve.mobility.plugins.module_utils.surface import Call, run_module_work
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
 from tests.bench.adhoc import call
 from tests.integration.harness import Lab, running_lab

@@ -16,13 +16,13 @@ import yaml
 from ansible_collections.pve.mobility.plugins.module_utils.api.connection import Connection
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import MobilityError
 from ansible_collections.pve.mobility.plugins.module_utils.api.session import Session
+from ansible_collections.pve.mobility.plugins.module_utils.argument_spec import with_policy
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.policy import POLICY, WHOLE
 from ansible_collections.pve.mobility.plugins.module_utils.execution.packages import run as packages
 from ansible_collections.pve.mobility.plugins.module_utils.execution.upgrade.request import from_variables
 from ansible_collections.pve.mobility.plugins.module_utils.execution.upgrade.run import UpgradeTask
 from ansible_collections.pve.mobility.plugins.module_utils.execution.upgrade.steps import run_step
 from ansible_collections.pve.mobility.plugins.module_utils.model.record import RecordOwner
-from ansible_collections.pve.mobility.plugins.module_utils.surface import with_policy
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import Report
 from ansible_collections.pve.mobility.plugins.plugin_utils.reports.upgrade import of_journal
 from ansible_collections.pve.mobility.plugins.plugin_utils.terminal.plan import upgrade_lines

@@ -16,7 +16,8 @@ from typing import Any
 from ..api import tasks
 from ..api.errors import Invalid, TaskFailed, TimedOut
 from ..api.upid import Upid
-from ..surface import Call, Spec, Work
+from ..argument_spec import Spec
+from ..surface import Call, Work
 from ..work.report import SILENT, Report, Row
 
 _DEPRECATED = {"removed_in_version": "2.0.0", "removed_from_collection": "pve.mobility"}

@@ -13,6 +13,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
     MobilityError,
     NodeUnreachable,
 )
+from ansible_collections.pve.mobility.plugins.module_utils.api.task_list import TaskList
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.stop import Shutdowns
 from ansible_collections.pve.mobility.plugins.module_utils.execution.offsite import restore_guest
 from ansible_collections.pve.mobility.plugins.module_utils.execution.replication import decide
@@ -106,11 +107,11 @@ def test_a_guest_is_only_shut_down_if_that_is_needed_and_allowed(kind, renamed, 
     monkeypatch.setattr(prepare.read, "is_running", lambda *_given: running)
     monkeypatch.setattr(prepare, "was_stopped_by_earlier_run", lambda *_given, unmoved: not unmoved)
     work = disk_work(kind, renamed)
-    prepare._plan_shutdown(None, work, [])
+    prepare._plan_shutdown(None, work, TaskList())
     assert (work.phase == "stop", work.restart) == (stops, stops)
     if stops:
         with pytest.raises(Invalid, match="two IDs" if renamed else "running container"):
-            prepare._plan_shutdown(None, disk_work(kind, renamed, allow_stop=False), [])
+            prepare._plan_shutdown(None, disk_work(kind, renamed, allow_stop=False), TaskList())
 
 
 def test_no_more_guests_are_shut_down_than_max_down_allows():

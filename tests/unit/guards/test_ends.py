@@ -144,7 +144,13 @@ def test_a_backup_only_excuses_a_guest_that_it_has_halted_itself(kind, end, stop
         lines += [f"INFO: Starting Backup of VM {vmid} (qemu)", "INFO: backup mode: stop"]
         lines += ["INFO: stopping virtual guest"] * (vmid == stopped)
     log = [{"n": number, "t": line} for number, line in enumerate(lines, 1)]
-    session = SimpleNamespace(get=lambda path, _params: log if path.endswith("/log") else [row])
+
+    def get(path, params):
+        if path.endswith("/log"):
+            return log
+        return [row] if params.get("typefilter", kind) == kind else []
+
+    session = SimpleNamespace(get=get)
     guest = replace(VM, status="stopped", lock="backup")
     in_backup, unread = halted_by_backups(session, [guest], NOW)
     assert not unread

@@ -53,7 +53,7 @@ def test_a_node_that_is_emptied_or_in_maintenance_is_no_target(node, monkeypatch
     ("change", "refused"), [({}, True), ({"type": "vzdump"}, False), ({"node": "pve3"}, False), ({"endtime": 9}, False)]
 )
 def test_a_node_that_is_stopping_its_guests_is_no_target(change, refused):
-    session = Mock(**{"get.return_value": [{"type": "stopall", "node": "pve2"} | change]})
+    session = Mock(**{"get.return_value": [{"upid": "A", "type": "stopall", "node": "pve2"} | change]})
     assert refuses(Blocked, cordon.require_not_stopping, session, "pve2") == refused
 
 
@@ -141,7 +141,9 @@ def test_a_late_move_of_a_disk_is_only_cancelled_on_request_by_its_own_run(chang
     monkeypatch.setattr(move_disk, "_describe_disk_locations", lambda _mover: "")
     monkeypatch.setattr(move_disk, "disk_outcome", Mock(**{"failure_details.return_value": {}}))
     mover = Mock()
-    mover.work.configure_mock(phase="move", over=False, **{"request.on_timeout": "cancel", "request.timeout": 10})
+    mover.work.configure_mock(
+        phase="move", over=False, steps=[], **{"request.on_timeout": "cancel", "request.timeout": 10}
+    )
     mover.work.step.adopted = False
     mover.configure_mock(**change)
     assert refuses(TimedOut, move_disk._handle_timeout, mover, saying=said) == bool(said)

@@ -39,7 +39,7 @@ def parse_allow(typed: Any) -> frozenset[str]:
     found = {word.lower().removesuffix("s") + "s": word for word in names_in(typed or (), "allow")}
     unknown = found.keys() - set(ALLOWANCES)
     if unknown:
-        word = next(iter(unknown))
+        word = min(unknown)
         raise Invalid(f"allow takes {', '.join(ALLOWANCES)}, not {found[word]}.{suggest_name(word, ALLOWANCES)}")
     return frozenset(found)
 

@@ -137,7 +137,7 @@ class Settlement:
             except NotOwner:
                 raise
             except MobilityError as error:
-                is_gone = "could not find" in error.message or "exist" in error.message
+                is_gone = "could not find any snapshots" in error.message or "dataset does not exist" in error.message
                 if command.startswith("zfs destroy") and is_gone:
                     return True
                 self.result.problems.append(error.message)

@@ -219,7 +219,7 @@ def _handle_timeout(mover: DiskMover) -> None:
     refused = ""
     if request.on_timeout == "cancel" and work.phase == "move" and step is not None and task and not step.adopted:
         refused = _cancel(mover, task)
-        if work.over:
+        if work.over and not work.steps:
             return
         if not refused:
             end = " and was cancelled."
@@ -238,12 +238,14 @@ def _cancel(mover: DiskMover, task: str) -> str:
         tasks.cancel(mover.session, Upid.parse(task))
     except ApiError as error:
         return f" It could not be cancelled: {error.message}"
-    # The other disks are not moved.
+    # No other move is started while this one ends.
+    not_started = work.steps[1:]
     del work.steps[1:]
     try:
         poll_until_over(mover, clock, clock.monotonic() + CANCELLING, SILENT)
     except MobilityError as error:
         work.warnings.append(error.message)
+    work.steps += not_started
     return ""
 
 

@@ -27,6 +27,7 @@ from ...api.errors import (
 from ...api.progress import Progress
 from ...api.read import cluster_time
 from ...api.session import Session
+from ...api.task_list import DISK_MOVES, TaskStatus
 from ...api.upid import Upid
 from ...model.disk import Disk
 from ...model.guest_config import GuestConfig, parse_guest_config
@@ -39,7 +40,7 @@ from ..guest.find import locate_with_status
 from ..guest.start import start_guest
 from ..move.start import find_started_task
 from . import outcome as disk_outcome
-from .in_progress import MOVE_TASKS, adopt_or_await_task, find_running_disk_move, ha_conflict_error, ha_will_start
+from .in_progress import adopt_or_await_task, find_running_disk_move, ha_conflict_error, ha_will_start
 from .new_id import StorageIdChange, describe_current_ids
 from .work import DiskStep, DiskWork
 
@@ -143,11 +144,11 @@ class DiskMover:
     def _check_for_running_move(self) -> None:
         """Adopt or wait for a disk move that is running already; otherwise enter the next phase."""
         work = self.work
-        rows, upid = find_running_disk_move(self.session, work.guest)
-        work.known = [str(row["upid"]) for row in rows]
+        history, upid = find_running_disk_move(self.session, work.guest)
+        work.known = [task.upid for task in history]
         if not work.steps:
             now = cluster_time(self.session, work.guest.node)
-            last_end = max((int(row.get("endtime") or 0) for row in rows), default=0)
+            last_end = max((task.end for task in history), default=0)
             if upid is None and (now is None or now - last_end >= QUIET):
                 work.phase = "start"
             return
@@ -318,7 +319,7 @@ class DiskMover:
             upid = Upid.parse(str(self.session.post(f"{guest.path}/{call}", params)))
         except MaybeSent as doubt:
             try:
-                upid = find_started_task(self.session, guest, doubt, types=MOVE_TASKS, known=work.known)
+                upid = find_started_task(self.session, guest, doubt, types=DISK_MOVES, known=work.known)
             except Lost as unknown:
                 return self._give_up(unknown)
         except TransientError:
@@ -398,7 +399,7 @@ class DiskMover:
         self.work.calm_since = None
         self._adopt_moved_disks(config)
 
-    def _handle_ended_task(self, step: DiskStep, status: tasks.TaskStatus) -> None:
+    def _handle_ended_task(self, step: DiskStep, status: TaskStatus) -> None:
         """Record the disk as moved, try again or give up, now that its task has ended.
 
         What counts is which volume the configuration names.
@@ -446,7 +447,7 @@ class DiskMover:
 
     # ------------------------------------------------------------ reading
 
-    def _poll_copy_task(self, upid: Upid) -> tasks.TaskStatus:
+    def _poll_copy_task(self, upid: Upid) -> TaskStatus:
         """Update the progress from the log of the task, and return its status.
 
         That takes one request while the log grows; its last line has the exit status.
@@ -458,18 +459,18 @@ class DiskMover:
         lines = log.read_on(self.session)
         self.progress.feed(lines, now)
         if lines:
-            return tasks.TaskStatus(upid.text, log.exitstatus is None, log.exitstatus)
+            return TaskStatus(upid.text, log.exitstatus is None, log.exitstatus)
         status = self._status(upid)
         if not status.running:
             self.progress.feed(log.read_on(self.session), now)
         return status
 
-    def _status(self, upid: Upid) -> tasks.TaskStatus:
+    def _status(self, upid: Upid) -> TaskStatus:
         try:
             return tasks.status(self.session, upid)
         except NotFound as error:
             log_ignored(error)
-            return tasks.TaskStatus(upid.text, False, "the node no longer has the task")
+            return TaskStatus(upid.text, False, "the node no longer has the task")
 
     def config(self) -> GuestConfig:
         """Return the current configuration of the guest."""

@@ -12,6 +12,7 @@ from ...api import tasks
 from ...api.errors import ApiError, Lost, MaybeSent, MobilityError, TaskFailed
 from ...api.progress import Progress
 from ...api.session import Session
+from ...api.task_list import TaskStatus
 from ...model.disk import Disk, DiskKind
 from ...model.guest_config import GuestConfig
 from ...model.ignoring import log_ignored
@@ -75,7 +76,7 @@ def move_row(step: DiskStep, disk: Disk, config: GuestConfig, progress: Progress
 
 
 def moved_disk_warnings(
-    work: DiskWork, step: DiskStep, disk: Disk, config: GuestConfig, status: tasks.TaskStatus, lines: list[str]
+    work: DiskWork, step: DiskStep, disk: Disk, config: GuestConfig, status: TaskStatus, lines: list[str]
 ) -> list[str]:
     """Return what is wrong with a disk that has arrived."""
     key, source = step.disk.key, step.disk.volid

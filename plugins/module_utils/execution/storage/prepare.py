@@ -9,9 +9,8 @@ needed the state of the guest, its snapshots and its replication jobs.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
-from typing import Any
 
 from ...api import read
 from ...api.errors import (
@@ -24,6 +23,7 @@ from ...api.errors import (
     Unsupported,
 )
 from ...api.session import Session
+from ...api.task_list import TaskList
 from ...checks.finding import Finding
 from ...checks.judge import judge_disks
 from ...checks.locks import lock_remedy
@@ -131,7 +131,7 @@ def _decide(
         if request.preflight != "skip":
             decision.orphans = _find_orphans_on_node(session, guest, config)
         return decision
-    rows, upid = find_running_disk_move(session, guest)
+    history, upid = find_running_disk_move(session, guest)
     if upid is None and config.lock is not None:
         how = lock_remedy(guest, config.lock)
         raise Locked(f"{guest.label} on {guest.node} is locked ({config.lock}): {how}.", lock=config.lock)
@@ -147,7 +147,7 @@ def _decide(
         request,
         [DiskStep(move.disk, move.format if guest.type == "qemu" else None, move.renamed) for move in moves],
         digest=config.digest,
-        known=[str(row["upid"]) for row in rows],
+        known=[task.upid for task in history],
     )
     if upid is not None:
         adopt_or_await_task(session, work, upid)
@@ -159,7 +159,7 @@ def _decide(
         refuse_blocking(what, decision.findings, request.accept, request.preflight)
     if request.planned is None:
         _require_volumes_on_target(session, work)
-    _plan_shutdown(session, work, rows)
+    _plan_shutdown(session, work, history)
     if work.phase == "stop" and is_controller(config.name, config.nics):
         decision.findings.append(replace(stops_controller_finding(guest.label), guest=guest.vmid))
     return decision
@@ -254,7 +254,7 @@ def _require_volumes_on_target(session: Session, work: DiskWork) -> None:
             )
 
 
-def _plan_shutdown(session: Session, work: DiskWork, rows: Sequence[Mapping[str, Any]]) -> None:
+def _plan_shutdown(session: Session, work: DiskWork, history: TaskList) -> None:
     """Plan the stop of a container, or of a VM if only the storage ID of a disk changes.
 
     A guest that an interrupted run has stopped is started again at the end.
@@ -264,7 +264,7 @@ def _plan_shutdown(session: Session, work: DiskWork, rows: Sequence[Mapping[str,
     if guest.type != "lxc" and renamed is None:
         return
     if not read.is_running(session, guest):
-        work.restart = request.allow_stop and was_stopped_by_earlier_run(session, guest, rows, unmoved=True)
+        work.restart = request.allow_stop and was_stopped_by_earlier_run(session, guest, history, unmoved=True)
         return
     if not request.allow_stop:
         why = f"{guest.label} is a running container, and Proxmox VE only moves volumes of stopped containers."
@@ -279,7 +279,7 @@ def _plan_shutdown(session: Session, work: DiskWork, rows: Sequence[Mapping[str,
     work.restart = True
     if work.phase == "move":
         work.phase = "stop"
-        work.power_task = find_running_shutdown(session, rows)
+        work.power_task = find_running_shutdown(session, history)
         work.power_since = session.clock.monotonic() if work.power_task else None
 
 
@@ -292,10 +292,10 @@ def _plan_pending_restart(session: Session, decision: DiskDecision) -> DiskWork 
     renamed = len(storage_aliases(read.storages(session), request.storage)) > 1
     if guest.type != "lxc" and not renamed:
         return None
-    rows, upid = find_running_disk_move(session, guest)
+    history, upid = find_running_disk_move(session, guest)
     if upid is None and config.lock is not None:
         return None
-    if not was_stopped_by_earlier_run(session, guest, rows, unmoved=renamed):
+    if not was_stopped_by_earlier_run(session, guest, history, unmoved=renamed):
         return None
     return DiskWork(guest, request, [], digest=config.digest, phase="look", restart=True)
 
