@@ -143,7 +143,7 @@ def test_a_cancel_that_comes_too_late_does_not_hide_the_disks_that_never_started
 ) -> None:
     monkeypatch.setattr(move_disk.tasks, "cancel", lambda _session, _upid: None)
     monkeypatch.setattr(move_disk, "CANCELLING", 3600.0)
-    with pytest.raises(TimedOut, match="virtio0 is dir:101/") as error:
+    with pytest.raises(TimedOut, match="virtio0 is tank:") as error:
         move(lab, timeout=1.5, on_timeout="cancel")
     assert [row["disk"] for row in error.value.details["moves"]] == ["scsi0"]
     assert error.value.details["not_moved"] == ["virtio0"]
