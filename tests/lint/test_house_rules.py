@@ -24,6 +24,7 @@ MACHINE = re.compile(r"(?<![\w.}\]])/(?:w[o]rk|r[o]ot|f[a]rm|tmp/b[r]ief|tmp/v[e
 LEFT_OVER = re.compile(r"\b(?:TO[D]O|FIX[M]E|XX[X])\b|NotImplemented[E]rror|mark\.s[k]ip|unittest\.s[k]ip")
 # Texts of other hands: the licence, and what genuine clusters answered.
 FOREIGN = ("LICENSES/", "tests/conformance/recorded/", "tests/conformance/timelines/")
+TASK_LIST = re.compile(r'/tasks"|"(?:starttime|endtime)"')
 CLOCK_CALLS = {"sleep", "time", "time_ns", "monotonic", "monotonic_ns", "perf_counter", "now", "utcnow", "today"}
 CLOCK_MODULES = {"time", "datetime", "date", "asyncio"}
 MODULE_CODE_LINES = 160
@@ -153,6 +154,12 @@ def test_only_the_clock_reads_the_clock() -> None:
     nothing(nodes_with(reads_the_clock, texts))
 
 
+def test_one_file_reads_lists_of_tasks() -> None:
+    """The session and its shapes only name the paths."""
+    texts = (item for item in files("plugins") if Path(item[0]).name not in ("task_list.py", "session.py", "shapes.py"))
+    nothing(lines_with(TASK_LIST, texts))
+
+
 def test_a_class_name_is_used_once() -> None:
     """Ansible looks for the same name in every action plugin, callback, filter file and documentation fragment."""
     given = {"ActionModule", "CallbackModule", "FilterModule", "ModuleDocFragment"}
@@ -254,7 +261,12 @@ def test_a_rule_sees_what_it_forbids(rule: Callable[[ast.AST], bool], text: str)
 
 @pytest.mark.parametrize(
     ("pattern", "line"),
-    [(MACHINE, "cd /wo" + "rk/main"), (MACHINE, '"/ro' + 'ot/.ssh"'), (LEFT_OVER, "# TO" + "DO: later")],
+    [
+        (MACHINE, "cd /wo" + "rk/main"),
+        (MACHINE, '"/ro' + 'ot/.ssh"'),
+        (LEFT_OVER, "# TO" + "DO: later"),
+        (TASK_LIST, 'get("/cluster/tasks")'),
+    ],
 )
 def test_a_pattern_sees_what_it_forbids(pattern: re.Pattern[str], line: str) -> None:
     assert len(lines_with(pattern, iter([("file", line)]))) == 1

@@ -8,6 +8,7 @@ from unittest.mock import Mock
 
 import pytest
 
+from ansible_collections.pve.mobility.plugins.module_utils.api.errors import MobilityError
 from ansible_collections.pve.mobility.plugins.module_utils.api.task_list import parse_tasks
 from ansible_collections.pve.mobility.plugins.module_utils.execution.remote import attempt, deletion, settle
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
@@ -186,3 +187,18 @@ def test_only_volumes_that_the_log_names_are_freed(monkeypatch):
 def test_the_target_has_only_taken_over_when_its_log_says_so(command, took_over, monkeypatch):
     monkeypatch.setattr(attempt.tasks.TaskLog, "read_on", lambda *_given: [f"received command '{command}'"])
     assert attempt.Reception.took_over(Mock(), None) == took_over
+
+
+@pytest.mark.parametrize(
+    ("output", "done"),
+    [
+        ("could not find any snapshots to destroy; check snapshot names.", True),
+        ("cannot open 'existing/vm-100-disk-0': dataset does not exist", True),
+        ("cannot destroy snapshot existing/vm-100-disk-0@__migration__: dataset is busy", False),
+    ],
+)
+def test_a_snapshot_only_counts_as_destroyed_if_zfs_says_that_it_is_gone(output, done):
+    it = Mock(**{"result.problems": [], "result.commands": []})
+    side = Mock(**{"shell_problem.return_value": "", "write.side_effect": MobilityError(output)})
+    assert settle.Settlement._run_or_suggest(it, side, "pve1", "zfs destroy existing/…", "to clean up") == done
+    assert bool(it.result.commands) != done
