@@ -16,7 +16,7 @@ class Clock:
 
     :param speed: virtual seconds per real second; for rehearsals against a simulated cluster that runs faster than real
         time. Taken from the environment variable ``PVE_MOBILITY_SPEED`` when not given; 1 by default.
-    :ivar announce: prints a line about a long wait; None where there is no terminal.
+    :ivar announce: a function that prints a line about a long wait; None where there is no terminal.
     """
 
     announce: Callable[[str], None] | None = None

@@ -20,7 +20,7 @@ TIMEOUT = 35.0
 
 CA = "/etc/pve/pve-root-ca.pem"
 OWN_CERTIFICATE = "/etc/pve/local/pveproxy-ssl.pem"
-"""Of another CA, if a node has it; it is not valid for localhost."""
+"""The path of a node's certificate from another CA, if it has one. That certificate is not valid for localhost."""
 
 _HOST = re.compile(r"(\[[\w:.%]+\]|[\w.-]+)(?::(\d{1,5}))?")
 
@@ -30,9 +30,9 @@ class Connection:
     """How to reach the API.
 
     :ivar hosts: ``host`` or ``host:port``, in the order in which they are tried.
-    :ivar password: beside a token, it is only used if the user has no such token.
+    :ivar password: the user's password. Beside a token, it is only used if the user has no such token.
     :ivar timeout: seconds that a request may take, answer included.
-    :ivar verify: True, False, or the path of a CA file.
+    :ivar verify: whether to verify the host's certificate, or the path of a CA file with which to verify it.
     """
 
     hosts: tuple[str, ...]

@@ -19,25 +19,25 @@ MobilityError = errors.MobilityError
 
 
 class Unsupported(MobilityError):
-    """This release, or this kind of guest, does not support it."""
+    """This release, or this kind of guest, does not support what was asked for."""
 
     kind = "unsupported"
 
 
 class Conflict(MobilityError):
-    """Another user is doing something that prevents it."""
+    """Another user or run is doing something that prevents the operation."""
 
     kind = "conflict"
 
 
 class Blocked(MobilityError):
-    """Findings forbid it; ``findings`` in the details."""
+    """Findings of the checks forbid the operation. The details have them as ``findings``."""
 
     kind = "blocked"
 
 
 class TimedOut(MobilityError):
-    """It did not finish in time. Work in progress continues."""
+    """The operation did not finish in time. Work in progress continues."""
 
     kind = "timeout"
     is_refusal = False
@@ -61,7 +61,7 @@ class ApiError(MobilityError):
     """The API refused a request.
 
     :ivar status: HTTP status (also 595 to 599).
-    :ivar reason: its words.
+    :ivar reason: the server's own words for the error.
     :ivar parameters: errors by parameter.
     """
 

@@ -47,12 +47,13 @@ class Progress:
 
     ``done`` and ``total`` are bytes of the present phase (0: unknown); ``rate`` bytes/s.
 
-    :ivar carried: bytes of all phases so far.
+    :ivar carried: the bytes that all phases have copied so far.
     :ivar downtime_ms: pause of a live migration, when it is over.
     :ivar target: the node that the log names.
     :ivar memory: bytes of memory in use, 0 when that is not known. The log counts all of the guest's memory, but only
         what is in use is sent.
-    :ivar allowed_pause_ms: to what Proxmox VE has raised the allowed pause of a move that does not converge.
+    :ivar allowed_pause_ms: the milliseconds to which Proxmox VE has raised the allowed pause of a move that does not
+        converge.
     :ivar dirty_rate: bytes/s of memory that the VM changes, while that is more than is sent; otherwise 0.
     """
 

@@ -81,7 +81,7 @@ def current_status(session: Session, guest: Guest) -> Mapping[str, Any]:
 def refreshed_guest(session: Session, guest: Guest) -> Guest:
     """Return the guest with the status and the lock that its node reports.
 
-    :raises NotFound: it is not there.
+    :raises NotFound: the guest is not on that node.
     """
     row = current_status(session, guest)
     return replace(guest, status=guest_status(row), lock=row.get("lock") or None)

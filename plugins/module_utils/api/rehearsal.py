@@ -26,8 +26,8 @@ class SimulatedCluster:
 
     :ivar hosts: ``host:port`` of each node's API.
     :ivar addresses: the address that each node has in the cluster, by its name.
-    :ivar password: of root@pam.
-    :ivar other_secrets: of the other tokens in its cluster file.
+    :ivar password: the password of root@pam.
+    :ivar other_secrets: the secrets of the other tokens in the file that describes the cluster.
     :ivar second: the cluster to which guests can move, if one is simulated.
     """
 
@@ -67,7 +67,7 @@ def is_rehearsal() -> bool:
 def read_simulated_cluster() -> SimulatedCluster | None:
     """Return the simulated cluster of this rehearsal, or None outside of one.
 
-    :raises Invalid: its description cannot be read. Nothing may be contacted then.
+    :raises Invalid: the description of the simulated cluster cannot be read. Nothing may be contacted then.
     """
     if not is_rehearsal():
         return None
@@ -98,7 +98,7 @@ def _parse_cluster(info: Mapping[str, Any]) -> SimulatedCluster:
 def with_simulated_connection(options: Mapping[str, Any]) -> dict[str, Any]:
     """Return the options of a module. In a rehearsal, their connections are those of the simulated clusters.
 
-    :raises Invalid: see :func:`read_simulated_cluster`.
+    :raises Invalid: this is a rehearsal, and the description of its simulated cluster cannot be read.
     """
     copy = read_simulated_cluster()
     if copy is None:

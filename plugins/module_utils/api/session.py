@@ -30,7 +30,10 @@ from .writes import Writes
 RESTART = 20.0
 """Seconds for which hosts that have answered may be silent, as when pveproxy restarts."""
 SLOW = ("/storage", "/cluster/resources", "/cluster/firewall/options", "/cluster/tasks")
-"""Answers that stay cached after a write: it does not change them, they show it late, or they are about others."""
+"""The paths whose answers stay cached after a write.
+
+A write does not change these answers, or they show it late, or they are about other things.
+"""
 TOKEN_RETRY_PAUSE_S = 5.0
 """Seconds after which a host is asked again that refuses a token which it has accepted before."""
 IDLE = 3.0
@@ -46,9 +49,9 @@ class Session:
     """Sends requests to a cluster, through whichever API host answers.
 
     :ivar host: the API host in use.
-    :ivar clock: that all work with this session waits by.
-    :ivar sent: how many requests were sent, for those who count.
-    :ivar written: whether any changed something.
+    :ivar clock: the clock by which all work with this session waits.
+    :ivar sent: the number of requests that were sent.
+    :ivar written: tracks whether any request has changed something.
     """
 
     def __init__(self, connection: Connection, clock: Clock | None = None) -> None:
@@ -57,7 +60,7 @@ class Session:
         self.written = Writes()
         self.clock = clock or Clock()
         self.host_of: Callable[[Session, str], Any] | None = None
-        """Returns the shell of a node, where the task has an inventory."""
+        """A function that returns the shell of a node; None if the task has no inventory."""
         self.encryption: dict[str, dict[str, bool]] = {}
         """By node, whether each dataset is encrypted, as its shell has reported."""
         self.pool_health: dict[str, tuple[float, dict[str, str]]] = {}
@@ -65,7 +68,7 @@ class Session:
         self.typed_names: set[str] = set()
         """The names and patterns by which the task selects guests, until they were found in the list of guests."""
         self.new_rows: dict[int, dict[str, Any]] = {}
-        """By VMID, what the nodes have said of guests that this list does not know by their names yet."""
+        """By VMID, what the nodes have said of guests whose names the list of guests does not have yet."""
         self.kernel_links: dict[tuple[str, str], tuple[float, tuple[KernelLink, ...]]] = {}
         """By method of reading and node: when the network interfaces of its kernel were read, and the interfaces."""
         self._summaries: dict[str, str] = {}
@@ -82,7 +85,8 @@ class Session:
     def get(self, path: str, params: dict[str, Any] | None = None, *, fresh: float = 0.0) -> Any:
         """Read ``path`` (below ``/api2/json``).
 
-        :param fresh: an answer that is at most so many seconds old will do, for those that ask the same at one time.
+        :param fresh: the greatest age in seconds of a cached answer that may be returned, so that callers who ask the
+            same at one time share a request; 0 for no cache.
         """
         if not fresh:
             return self._send_with_retries("GET", path, params or {})
@@ -128,7 +132,7 @@ class Session:
 
         This is for calls on which the success of long work depends.
 
-        It may write: a request that raises :class:`TransientError` was not carried out.
+        ``look`` may write: a request that raises :class:`TransientError` was not carried out.
         """
         began = self.clock.monotonic()
         while True:
@@ -207,7 +211,7 @@ class Session:
     def _send_to_current_host(self, method: str, path: str, params: dict[str, Any], renew: bool = True) -> Any:
         """Send one request to the current host.
 
-        :param renew: log in again if the ticket has expired.
+        :param renew: whether to log in again if the ticket has expired.
         """
         host = self.host
         if host not in self._transports or (method != "GET" and self.clock.monotonic() - self._answered_at > IDLE):

@@ -56,7 +56,7 @@ _NUMBERS = frozenset(
     "avail endtime last_sync maxdisk maxmem mem size starttime time timestamp total uptime used vmid".split()
 )
 _WITH_NUMBERS = re.compile(r"/cluster/(?:resources|tasks)|/nodes(?:/.*/(?:content|current|storage|tasks|time))?")
-"""Answers in which those fields are numbers. In a backup job, for example, ``vmid`` is a list."""
+"""The paths in whose answers the fields of ``_NUMBERS`` are numbers. In a backup job, ``vmid`` is a list."""
 _PATTERNS = [
     (re.compile(path), kind, fields)
     for kind, table in ((list, _LISTS), (dict, _OBJECTS))

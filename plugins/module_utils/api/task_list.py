@@ -27,7 +27,10 @@ RESTORES = ("qmrestore", "vzrestore")
 CREATIONS = ("qmcreate", "vzcreate", *RESTORES)
 DELETIONS = ("qmdestroy", "vzdestroy")
 HA_MOVE_REQUEST = "hamigrate"
-"""It ends as soon as the HA manager has the request. The move itself is another task."""
+"""The type of the task that asks HA for a move. It ends as soon as the HA manager has the request.
+
+The move itself is another task.
+"""
 BACKUP = "vzdump"
 
 ALL = 5000
@@ -38,7 +41,7 @@ _SHARED_S = 0.4
 _WARNINGS = re.compile(r"^WARNINGS: \d+$")
 
 Get = Callable[[str, dict[str, Any]], Any]
-"""Sends a GET request with a path and parameters, as ``Session.get`` does."""
+"""A function that sends a GET request with a path and parameters, as ``Session.get`` does."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,7 +49,7 @@ class TaskStatus:
     """Whether a task is running, and how it has ended.
 
     :ivar upid: the identifier of the task.
-    :ivar exitstatus: None while the task runs.
+    :ivar exitstatus: the exit status of the task; None while it runs.
     """
 
     upid: str
@@ -69,8 +72,8 @@ class ListedTask(TaskStatus):
     """A task as a list of tasks shows it.
 
     :ivar id: mostly the VMID of a guest; empty for a backup of several guests.
-    :ivar start: Unix time on its node.
-    :ivar end: Unix time on its node; 0 while it runs.
+    :ivar start: the Unix time at which the task started, by the clock of its node.
+    :ivar end: the Unix time at which the task ended, by the clock of its node; 0 while it runs.
     """
 
     node: str
@@ -162,8 +165,8 @@ def search_tasks(
 ) -> TaskList:
     """Return the tasks of a node that match: the running ones first, and then the newest.
 
-    :param get: sends the request.
-    :param since: Unix time at which they have started, at the earliest.
+    :param get: the function that sends the request.
+    :param since: the earliest Unix time at which the tasks may have started.
     """
     wanted = {
         "source": "archive" if only_ended or only_failed else "all",
@@ -187,7 +190,7 @@ def cluster_tasks(get: Get) -> TaskList:
 
     The tasks that were running when a node died stay in this list as running ones.
 
-    :param get: sends the request.
+    :param get: the function that sends the request.
     """
     return parse_tasks(get("/cluster/tasks", {}))
 

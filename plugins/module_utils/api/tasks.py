@@ -131,7 +131,7 @@ _NO_CAUSE = re.compile(
     r"|importing with a different name|conntrack|[Ll]ogical volume .* (?:created|removed)|records (?:in|out)$",
     re.IGNORECASE,
 )
-"""Consequences of a failure at the other end of a pipe, and harmless lines."""
+"""Log lines that are no cause: consequences of a failure at the other end of a pipe, and harmless lines."""
 _COMPLAINT = re.compile(rf"{_TROUBLE}|\b(?:no|not|denied|exists|exceeded|insufficient|invalid|timed out|busy)\b", re.I)
 _STEP = re.compile(
     r"\d|(?:copying|starting|found|full|incremental|send from|total|TIME|using|create|allocated|transferred|Formatting"
@@ -144,7 +144,7 @@ def failure_cause(lines: list[str], exitstatus: str | None) -> str:
     """Return the cause of a task's failure: the specific line rather than ``migration aborted``.
 
     :param lines: the whole log.
-    :param exitstatus: used when the log does not say more.
+    :param exitstatus: the exit status of the task, which is used if the log does not say more.
     """
     if exitstatus == "unexpected status":
         return "the task was killed, or its node restarted (unexpected status)"

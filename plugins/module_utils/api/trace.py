@@ -14,14 +14,17 @@ from typing import Any
 
 LONGEST_LINE = 1000
 KEPT_READS = 1000
-"""Successful reads are logged at the level DEBUG. A long wait has thousands, which must not displace the rest."""
+"""The most lines about successful reads (level DEBUG) that a trace keeps.
+
+A long wait has thousands, which must not displace the other lines.
+"""
 KEPT_OTHERS = 1000
 
 _SHOWN_PARAMETERS = frozenset(
     "bwlimit delete disable disk format id node online poolid rate restart schedule sid state storage target"
     " target-storage targetstorage type vmid volume with-conntrack-state with-local-disks".split()
 )
-"""Other parameters of a write are logged without their values, which may be secret."""
+"""The parameters of a write that are logged with their values. The values of others may be secret."""
 _CREDENTIALS = re.compile(r"(?<=://)[^/\s@]+(?=@)|(?<=PVEAPIToken=)\S+|PVE:[^\s:]+@[^\s:]+:[0-9A-F]{8}::\S+")
 """The login in a URL, an API token, and a ticket."""
 _MASK = "********"
@@ -35,7 +38,7 @@ _collection_log.propagate = False
 class Trace(logging.Handler):
     """Keeps the newest lines of the log.
 
-    :param show: gets each line as it is written.
+    :param show: a function that gets each line as it is written.
     """
 
     def __init__(self, show: Callable[[str], None] | None = None) -> None:

@@ -40,7 +40,7 @@ logging.getLogger("proxmoxer.core").addFilter(lambda _record: False)
 class Answer(NamedTuple):
     """The status, reason phrase and body of an HTTP answer.
 
-    :ivar body: empty unless it is a JSON object.
+    :ivar body: the decoded body; empty unless it is a JSON object.
     """
 
     status: int
@@ -82,7 +82,7 @@ class Transport:
     def request(self, method: str, path: str, params: Mapping[str, Any]) -> Answer:
         """Send one request and return the answer, after logging in if needed.
 
-        :raises NoHttpAnswer: no answer.
+        :raises NoHttpAnswer: the host gave no answer.
         :raises MobilityError: the login, the certificate or an option is wrong.
         """
         if not self._logged_in:
@@ -216,7 +216,7 @@ def _make_tls_adapter(*, verify: bool) -> Any:
     context = urllib3.util.ssl_.create_urllib3_context(cert_reqs=ssl.CERT_REQUIRED if verify else ssl.CERT_NONE)
     context.verify_flags &= ~ssl.VERIFY_X509_STRICT
     if not verify:
-        # It was asked for, and a warning for each request would break Ansible's output.
+        # The user has turned verification off, and a warning for each request would break Ansible's output.
         urllib3.disable_warnings(urllib3.exceptions.InsecureRequestWarning)
     adapter = requests.adapters.HTTPAdapter()
     adapter.init_poolmanager(connections=1, maxsize=1, ssl_context=context)
@@ -230,7 +230,7 @@ def _check_response(host: str, response: Any, **_options: Any) -> None:
     It runs before requests follows an answer or proxmoxer reads it.
 
     :raises Invalid: following the redirect would expose a secret, or drop a write.
-    :raises _Unusual: to read it here.
+    :raises _Unusual: the answer is one that proxmoxer would misread. The exception carries it to the caller.
     """
     status = response.status_code
     if response.is_redirect:
@@ -242,7 +242,7 @@ def _check_response(host: str, response: Any, **_options: Any) -> None:
         if status == 303:
             raise NoHttpAnswer("HTTP 303", sent=True)
         if encrypted and not is_same_host:
-            # It would get the ticket, or the password in the body of a login.
+            # The other host would get the ticket, or the password in the body of a login.
             raise Invalid(f"{host} redirects requests to {_normalize_netloc(target.netloc)}: set api_host to a node.")
         harm = f"with HTTP {status}, which turns a write into a read" if encrypted else "to an address without TLS"
         raise Invalid(f"{host} redirects requests {harm}: set api_host to a node, or to a proxy that passes /api2 on.")
@@ -264,7 +264,7 @@ def _call_with_timeout(send: Callable[[], Any], seconds: float) -> Any:
 
     Sockets only limit each read: a host could send a byte a second.
 
-    :raises NoHttpAnswer: it takes longer. Its thread is left behind.
+    :raises NoHttpAnswer: the call takes longer than ``seconds``. Its thread is left behind.
     """
     outcome: SimpleQueue[Any] = SimpleQueue()
 

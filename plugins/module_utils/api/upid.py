@@ -33,7 +33,7 @@ class Upid:
     def parse(cls, text: str) -> Upid:
         """Split the text of a UPID into its fields.
 
-        :raises Invalid: it is not a UPID.
+        :raises Invalid: the text is not a UPID.
         """
         match = _UPID.match(text)
         if not match:

@@ -15,8 +15,8 @@ from ..model.record import PARENT_POOL
 class Writes:
     """Tracks whether a task has written anything; all sessions of the task share it.
 
-    :ivar made: a write was accepted, or may have been.
-    :ivar mention_none: a refusal says that nothing was changed.
+    :ivar made: whether a write was accepted, or may have been.
+    :ivar mention_none: whether the message of a refusal is to say that nothing was changed.
     :ivar off: the guests that stay shut down if the task ends now, by the title of their record.
     """
 

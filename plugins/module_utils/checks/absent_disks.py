@@ -20,7 +20,7 @@ from .scope import Scope
 
 WITHOUT_DISKS = Kind("guest-without-disks", Severity.WARN)
 SLOW_START_S = 60
-"""A start waits 300 s for a ZFS volume that does not exist."""
+"""Seconds after which a start counts as hanging. A start waits 300 s for a ZFS volume that does not exist."""
 
 
 def check_absent_disks(scope: Scope) -> Iterator[Finding]:
@@ -46,7 +46,7 @@ def without_unsafe_destroy_advice(findings: Sequence[Finding]) -> Iterator[Findi
 def report_guests_without_disks(state: ClusterState, datasets: Mapping[str, Collection[str]]) -> Iterator[Finding]:
     """Report stopped guests that cannot start because their node lacks a disk, or may lack one.
 
-    :param datasets: the names on the nodes whose shell was asked.
+    :param datasets: the names of the datasets on each node whose shell was asked.
     """
     names = {node: frozenset(listed) for node, listed in datasets.items()}
     for config in state.guest_configs:
@@ -100,7 +100,7 @@ def _disk_exists(state: ClusterState, config: GuestConfig, disk: Disk, datasets:
 def is_replicating(state: ClusterState, vmid: int) -> bool:
     """Return whether a replication job of the guest works on its present node.
 
-    It only does so if the node has all replicated disks.
+    A job only works if the node has all replicated disks.
     """
     replicas = (judge_replica(state, job) for job in state.jobs_of(vmid) if job.last_sync and not job.disabled)
     return any(replica.presumed and not replica.broken for replica in replicas)

@@ -20,7 +20,7 @@ STRANDED = Kind("guest-stranded", Severity.BLOCK)
 PAUSED = Kind("guest-paused", Severity.WARN, "resume it and shut it down, or move it live, which keeps it paused")
 LIVE_MOVES_KILL = "live-moves-kill"
 MOST_DEATHS = 2
-"""VMs that may die of their live moves in one run. The first death may be the fault of its target."""
+"""The most VMs that may die of their live moves in one run. The first death may be the fault of its target."""
 
 
 def check_guest_condition(move: MoveFacts) -> Iterator[Finding]:
@@ -126,7 +126,7 @@ def live_moves_kill_finding(dead: Sequence[str]) -> Finding:
 def unsure_guest_finding(guest: Guest, *, off: bool, home: str) -> Finding:
     """Return the warning for a guest that was not started or moved back, as it may be another one.
 
-    :param home: empty if it is not away.
+    :param home: the node to which the guest had to move back; empty if it is not away.
     """
     owed, steps = [], []
     if home:

@@ -146,7 +146,7 @@ def check_args_and_ct_devices(move: MoveFacts) -> Iterator[Finding]:
     if config.args:
         yield ARGUMENTS.found(f"{guest.label} has custom QEMU arguments: {config.args}", args=config.args)
     for key, value in _container_devices(config):
-        # It is only started on the target when it has left its node.
+        # A container is only started on the target after it has left its node.
         harmless = move.mode is Mode.OFFLINE or parse_properties(value, "path").get("path") in _EVERYWHERE
         yield CONTAINER_DEVICE.found(
             f"{key} of {guest.label} is {value} of {guest.node}, which may be missing on {move.target.name}",

@@ -22,8 +22,8 @@ _WHILE_OFF = "move it while the VM is off"
 class MirroredDisk:
     """A disk of a running VM that is copied to a new raw volume.
 
-    :ivar listed: its bytes according to its storage; None if only the configuration tells them.
-    :ivar source_type: of its storage; empty if that is unknown.
+    :ivar listed: the size of the disk in bytes according to its storage; None if only the configuration tells it.
+    :ivar source_type: the type of the storage that the disk is on; empty if that is unknown.
     """
 
     guest: Guest

@@ -130,7 +130,10 @@ GUEST_ENTERS_CLUSTER: Effect[MoveFacts] = Effect(
         encryption.check_move_encryption,
     ]
 )
-"""Storages, HA and replication follow other rules between clusters: see :mod:`remote`."""
+"""The checks of a guest's arrival from another cluster.
+
+Storages, HA and replication follow other rules between clusters: see :mod:`remote`.
+"""
 
 DISKS_CHANGE_STORAGE: Effect[Sequence[DiskMove]] = Effect(
     [
@@ -142,7 +145,7 @@ DISKS_CHANGE_STORAGE: Effect[Sequence[DiskMove]] = Effect(
         disks.check_target_pool,
     ]
 )
-"""The disks are of one guest, and go to one storage."""
+"""The checks of disk moves. All disks are of one guest, and go to one storage."""
 
 STORAGE_GOES: Effect[storage_loss.StorageLoss] = Effect(
     [

@@ -104,7 +104,7 @@ def _check_encrypted_send(
 ) -> Iterator[Finding]:
     """Report an encrypted volume that a node is too old to send or to receive.
 
-    :param sender: None if it is proven to be able to send.
+    :param sender: the node that sends the volume; None if it is proven to be able to send.
     """
     cannot_send = sender is not None and _is_too_old(state, sender)
     cannot_receive = _is_too_old(state, target) and not volume.replica

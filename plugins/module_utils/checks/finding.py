@@ -64,7 +64,7 @@ class Finding:
         Such a finding blocks because a failed attempt could leave a guest down. Warnings are returned as they are.
 
         :param doubt: why the operation may still work.
-        :param accept: the IDs that have to be accepted, if its own is not enough.
+        :param accept: the IDs of the findings that have to be accepted, if this finding's ID is not enough.
         """
         if self.severity is not Severity.BLOCK:
             return self
@@ -82,8 +82,8 @@ class Kind:
 
     ``docs/docsite/rst/findings.rst`` describes each one under its ID.
 
-    :ivar severity: the usual one.
-    :ivar remedy: how to fix it; empty if that depends on each finding.
+    :ivar severity: the usual severity of such findings.
+    :ivar remedy: the usual remedy; empty if it depends on each finding.
     """
 
     id: str

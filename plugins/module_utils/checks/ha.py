@@ -122,7 +122,7 @@ def stuck_remedy(sid: str) -> str:
 def check_ha_retries(move: MoveFacts, judge: Callable[[MoveFacts], Iterable[Finding]]) -> Iterator[Finding]:
     """Report that the HA manager repeats a move of its own that fails.
 
-    :param judge: all checks of one move.
+    :param judge: a function that runs all checks of one move.
     """
     service, guest = _ha_service(move), move.guest
     if service is None or service.state not in MOVING:

@@ -18,9 +18,9 @@ from .finding import Finding, block
 class RuleChange:
     """An HA rule that is about to be written, with the other rules of the cluster.
 
-    :ivar rule: as it is to be written.
-    :ivar others: the rules of the cluster by then, which may include its earlier form.
-    :ivar node_count: of the cluster.
+    :ivar rule: the rule as it is to be written.
+    :ivar others: the rules that the cluster has by then, which may include the earlier form of ``rule``.
+    :ivar node_count: the number of nodes in the cluster.
     """
 
     rule: HaRule

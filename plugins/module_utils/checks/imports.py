@@ -90,15 +90,16 @@ class ImportFacts:
     :ivar memory: bytes that are free on the node for a VM that is started; None if unknown, or if it is not started.
     :ivar maybe_cache: bytes that the node uses beside its guests. The cache of ZFS among them shrinks when needed.
     :ivar places: the storages, as the node sees them.
-    :ivar taken: bytes that others of the same wave need, by storage.
-    :ivar bridges: of the node; None if unknown.
+    :ivar taken: the bytes that other VMs of the same wave need, by storage.
+    :ivar bridges: the bridges of the node; None if unknown.
     :ivar unreadable: why disks cannot be read, by volume.
     :ivar working: the storage to which an OVA is extracted; None if there is none.
-    :ivar namesake: a guest with the name.
+    :ivar namesake: an existing guest that has the name of the new VM.
     :ivar owner: the guest that has the wanted ID.
     :ivar unread: guests whose notes may say that they were imported from this source.
     :ivar sibling: another VM from this source.
-    :ivar maybe_renamed: its notes lack the name that it was given.
+    :ivar maybe_renamed: whether the notes of ``sibling`` lack the name that its import gave it, so that it may be this
+        VM under another name.
     :ivar outdated: why disks that an earlier run has copied may not match the source any more.
     """
 

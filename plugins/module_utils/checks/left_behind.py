@@ -27,7 +27,7 @@ def check_left_behind(scope: Scope) -> Iterator[Finding]:
 def report_left_behind(state: ClusterState, datasets: Mapping[str, Collection[str]]) -> Iterator[Finding]:
     """Report unrecovered guests, disabled failback, kept datasets and kept sources of remote moves.
 
-    :param datasets: the names on the nodes that were asked. For the others, the record is believed.
+    :param datasets: the names of the datasets on each node that was asked. For the other nodes, the record is believed.
     """
     for item in state.left_behind:
         guest = state.guest(item.vmid)

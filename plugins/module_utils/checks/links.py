@@ -25,8 +25,8 @@ PortSpeeds = Mapping[str, Mapping[str, "int | None"]]
 class Link:
     """The connection of a node to a network.
 
-    :ivar mbit: its speed; None if it is unknown.
-    :ivar asked: the node has a shell.
+    :ivar mbit: the speed of the link in Mbit/s; None if it is unknown.
+    :ivar asked: whether the node was asked for its speeds through a shell.
     """
 
     node: str

@@ -72,9 +72,9 @@ _WITHOUT_WIRE = ("loopback", "dummy")
 class NodeNetwork:
     """The network interfaces and corosync links of a node.
 
-    :ivar interfaces: None if they could not be read, for the reason in ``why``.
+    :ivar interfaces: the interfaces of the node; None if they could not be read, for the reason in ``why``.
     :ivar links: corosync's addresses of the node, link 0 first.
-    :ivar hidden: bridges may be missing because a privilege is missing.
+    :ivar hidden: whether bridges may be missing from the list, because the user lacks a privilege.
     """
 
     node: str
@@ -103,7 +103,7 @@ class NetworkPlace:
 class CheckedNetwork:
     """The verdict on a network.
 
-    :ivar places: of the nodes with exactly one address in it.
+    :ivar places: the interface and address of each node that has exactly one address in the network.
     :ivar unplaced: nodes that have an address too, but on an unknown interface.
     """
 

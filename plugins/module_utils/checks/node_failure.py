@@ -23,7 +23,7 @@ UNKNOWN = Kind("failover-unknown", Severity.INFO, "fix what could not be read, a
 def no_quorum_finding(node: str, certain: bool) -> Finding:
     """Return the warning that the cluster loses its quorum if this node fails.
 
-    :param certain: the votes are known, or a QDevice would not help.
+    :param certain: whether the loss is certain, because the votes are known or a QDevice would not help.
     """
     but = "" if certain else ", unless it has a QDevice"
     return QUORUM.found(f"if {node} fails, the cluster loses its quorum{but}, and no guest can be started", node=node)
@@ -32,8 +32,8 @@ def no_quorum_finding(node: str, certain: bool) -> Finding:
 def not_restarted_finding(kind: Kind, node: str, guests: Sequence[tuple[Guest, str]], remedy: str = "") -> Finding:
     """Return the finding for guests that would not be restarted elsewhere if this node fails.
 
-    :param guests: with the reason for each.
-    :param remedy: by default that of the kind.
+    :param guests: the guests, each with the reason why it would not be restarted.
+    :param remedy: the remedy; by default that of ``kind``.
     """
     what: Mapping[str, str] = {
         NO_START.id: "cannot start elsewhere",

@@ -19,7 +19,7 @@ MAINTENANCE = Kind("node-maintenance", Severity.BLOCK)
 CORDONED = Kind("node-cordoned", Severity.BLOCK, "choose another target, or finish that work (see pve.mobility.status)")
 STOPPING = Kind("node-shutting-down", Severity.BLOCK, "choose another target, or wait until the node is back")
 STOP_ALL = "stopall"
-"""The task of a node that shuts down. It stays online for as long as that waits for its guests."""
+"""The type of the task of a node that shuts down. The node stays online while this task waits for its guests."""
 UNREPORTED = "restart pvestatd there (systemctl restart pvestatd), because the node runs but does not report its state"
 """What to do about nodes of unknown status. A storage that does not respond may stop pvestatd."""
 UNREAD = "not readable"

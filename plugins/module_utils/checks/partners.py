@@ -21,8 +21,8 @@ def check_ha_partners(
 ) -> Iterator[Finding]:
     """Report guests that an HA rule would take along, but that cannot move to the target.
 
-    :param judge: all checks of one move.
-    :param own: IDs of what blocks the guest itself, which is not reported again.
+    :param judge: a function that runs all checks of one move.
+    :param own: the IDs of the findings that block the guest itself, which are not reported again.
     """
     state, target = move.state, move.target
     known = set(own)

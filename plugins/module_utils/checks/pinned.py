@@ -47,7 +47,7 @@ def pinned_finding(
 def no_target_finding(node: str, others: Iterable[Node]) -> Finding:
     """Return the finding that no other node can take guests from this node.
 
-    :param others: the candidates.
+    :param others: the other nodes that were considered as targets.
     """
     states = {item.name: "in maintenance" if item.online and not item.takes_guests else item.status for item in others}
     listed = ", ".join(f"{name} is {state}" for name, state in states.items())

@@ -47,7 +47,7 @@ def check_offsite_for_disk_moves(moves: Sequence[DiskMove]) -> Iterator[Finding]
 
     A copy of a disk has none of its snapshots.
 
-    :param moves: of one guest.
+    :param moves: the disk moves of one guest.
     """
     copied = [move for move in moves if move.offsite_jobs and not move.renamed and move.disk.attached]
     if copied:
@@ -72,7 +72,7 @@ def check_lost_protection(scope: Scope) -> Iterator[Finding]:
 def report_unprotected(state: ClusterState, homes: Mapping[int, str]) -> Iterator[Finding]:
     """Report guests whose backup or offsite jobs no longer cover them since a move.
 
-    :param homes: where guests were before unfinished work.
+    :param homes: the node on which each guest was before unfinished work, by VMID.
     """
     for guest in state.guests:
         # Each kind once, however many nodes have such a job.

@@ -26,9 +26,9 @@ DEFAULT_HEADROOM = Thresholds().storage_headroom
 class ReceivingPool:
     """An active storage of any type, on the node where data arrives.
 
-    :ivar total: bytes; 0 if unknown.
+    :ivar total: the size of the storage in bytes; 0 if unknown.
     :ivar avail: bytes that are free now.
-    :ivar health: of its ZFS pool; None if that is unknown, or it has none.
+    :ivar health: the health of the storage's ZFS pool; None if that is unknown, or it has no such pool.
     """
 
     storage: str
@@ -66,12 +66,13 @@ def judge_pool(
 ) -> Iterator[Finding]:
     """Warn if a pool that receives data is unhealthy, or would be left with too little free space.
 
-    :param need: all that the same work brings there. If it may not fit, the caller reports that instead of headroom.
-    :param what: brings the data, such as ``the move of 100 web``.
+    :param need: the space for all that the same work brings to the pool. If that may not fit, the caller reports the
+        shortage instead of the headroom.
+    :param what: words for the work that brings the data, such as ``the move of 100 web``.
     """
     where = f"storage {pool.storage} on {pool.node}"
     if is_unhealthy(pool.health):
-        # It names no guest, so that work on many guests prints it once.
+        # The finding names no guest, so that work on many guests prints it once.
         yield UNHEALTHY.found(
             f"the ZFS pool of {where} is {pool.health}, and would receive data",
             node=pool.node,
@@ -98,7 +99,7 @@ def check_pool_for_new_replica(
 ) -> list[Finding]:
     """Return the warnings about a storage that gets the first copy of a guest.
 
-    :param need: of this copy, and of the other new replicas on the same pool.
+    :param need: the space that this copy and the other new replicas on the same pool need.
     """
     pool = ReceivingPool.of_state(state, storage, target)
     if pool is None:

@@ -17,7 +17,7 @@ class ReplicaLoss:
     """The replicas of a guest that are about to be removed.
 
     :ivar lost: the nodes whose replicas go.
-    :ivar home_online: whether the node of the guest is.
+    :ivar home_online: whether the guest's own node is online.
     :ivar staying: nodes in reach whose replicas the user has chosen to rely on.
     """
 

@@ -118,7 +118,7 @@ def check_replica_gaps(
 ) -> Iterator[Finding]:
     """Report disks that get no replica, or a decrypted one, from a valid job.
 
-    :param others: jobs of the cluster.
+    :param others: the replication jobs of the cluster.
     """
     yield from check_replica_encryption(state, guest, job.target)
     config = state.config(guest.vmid)
@@ -186,9 +186,10 @@ def check_first_copy_space(
 ) -> Iterator[Finding]:
     """Report a lack of space for a new replica, on the source or the target.
 
-    ``certain`` in the evidence: it does not fit by itself.
+    The evidence ``certain`` says that the replica does not fit even by itself.
 
-    :param taken: what other new replicas need, by node and pool. This one is added unless that is certain.
+    :param taken: the space that other new replicas need, by node and pool. The need of this replica is added to it,
+        unless the replica certainly does not fit.
     """
     config = state.config(guest.vmid)
     disks = replicated_disks(state, guest.vmid)
@@ -226,7 +227,8 @@ def check_receiving_pools(
 ) -> Iterator[Finding]:
     """Warn of the health and the headroom of the pools that get a new replica.
 
-    :param taken: see :func:`check_first_copy_space`.
+    :param taken: the space that all new replicas need, by node and pool, as :func:`check_first_copy_space` has summed
+        it.
     """
     for name in sorted({str(disk.storage) for disk in replicated_disks(state, guest.vmid)}):
         if (storage := state.storage(name)) is not None:
@@ -294,7 +296,7 @@ def check_replica_storages(
 ) -> Iterator[Finding]:
     """Report storages without which each replication run to the target fails.
 
-    :param zfs: facts of nodes, if known.
+    :param zfs: the results of ``zfs_info`` by node, as far as they are known.
     """
     node, facts = state.node(target), zfs.get(target)
     used = {disk.storage for disk in replicated_disks(state, guest.vmid)}

@@ -21,12 +21,12 @@ class Scope:
     """A snapshot with the nodes and guests to check, and what else the cluster checks need.
 
     :ivar only_nodes: nodes of the planned work, None for all.
-    :ivar only_guests: the same for guests, as VM IDs.
+    :ivar only_guests: the VMIDs of the guests of the planned work, None for all.
     :ivar now: Unix time of the snapshot by the cluster's clock; 0 if it is unknown.
     :ivar zfs: results of ``zfs_info`` by node; empty if there are none.
     :ivar port_speeds: Mbit/s by node and port, of the nodes whose shell was asked.
-    :ivar old_code: by node, likewise.
-    :ivar isolated: the administrator declares that nobody else can listen to the migration network.
+    :ivar old_code: the outdated code that still runs on each node whose shell was asked.
+    :ivar isolated: whether the administrator declares that nobody else can listen to the migration network.
     """
 
     state: ClusterState

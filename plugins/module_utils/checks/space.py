@@ -37,8 +37,8 @@ SOURCE = Kind("space-source", Severity.WARN)
 class StorageNeed:
     """The space that the disks of a guest need on one target storage.
 
-    :ivar keys: of copied disks.
-    :ivar replicas: keys of those that are only updated.
+    :ivar keys: the keys of the disks that are copied in full.
+    :ivar replicas: the keys of the disks whose replicas are only updated.
     """
 
     space: SpaceNeed = field(default_factory=SpaceNeed)
@@ -65,7 +65,7 @@ def check_move_space(move: MoveFacts) -> Iterator[Finding]:
 def _check_shortages(move: MoveFacts, pool: ReceivingPool, need: StorageNeed, together: SpaceNeed) -> Iterator[Finding]:
     """Report that a target storage is too small for the guest, alone or with the others that arrive.
 
-    :param together: ``need``, and that of the other guests that the same work brings.
+    :param together: the sum of ``need`` and the needs of the other guests that the same work brings.
     """
     name, free = pool.storage, pool.avail
     if not free and need.replicas:

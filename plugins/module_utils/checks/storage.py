@@ -51,8 +51,8 @@ TWICE = Kind(
 class _StorageUse:
     """What a guest needs a storage for on one node.
 
-    :ivar copied: volumes are written to it.
-    :ivar used: it has to be active.
+    :ivar copied: whether the move writes volumes to the storage.
+    :ivar used: whether the storage has to be active.
     """
 
     contents: set[str] = field(default_factory=set)
@@ -175,7 +175,7 @@ def _storage_uses(move: MoveFacts) -> tuple[dict[str, _StorageUse], dict[str, _S
 
 
 def _is_shared_snapshot_volume(move: MoveFacts, volume: VolumeTransfer) -> bool:
-    """Return whether it is a shared volume that only a snapshot of a container has. The target need not reach it."""
+    """Return whether a volume is shared and only in a snapshot of a container. The target need not reach it."""
     storage = volume.storage
     if move.guest.type != "lxc" or storage is None or not _snapshot_only_evidence([volume.disk.key]):
         return False

@@ -28,7 +28,7 @@ PERMISSIONS = "storage-has-permissions"
 class StorageUsers:
     """Who may use a storage ID.
 
-    :ivar unknown: why there may be more.
+    :ivar unknown: the reason why there may be more users than are listed; empty if all are known.
     """
 
     grants: Sequence[RoleGrant] = ()
@@ -40,12 +40,12 @@ class StorageUsers:
 class StorageLoss:
     """What the nodes lose when a storage, or some of its nodes or content types, is removed.
 
-    :ivar content: the types that each node loses.
-    :ivar volumes: by node, of those that lose something.
+    :ivar content: the content types that each node loses.
+    :ivar volumes: the volumes on the storage, for each node that loses something.
     :ivar unseen: nodes whose volumes or guests could not be read, with the reason.
-    :ivar configs: of the VMs on the nodes that lose something.
-    :ivar users: of an ID that is removed.
-    :ivar heirs: the IDs that take its place, with their users.
+    :ivar configs: the configurations of the VMs on the nodes that lose something.
+    :ivar users: the permissions and pools of the storage ID, if the ID is removed.
+    :ivar heirs: the storage IDs that take the place of this one, with their users.
     """
 
     storage: str

@@ -52,7 +52,7 @@ def _is_relevant(scope: Scope, item: Unknown) -> bool:
 def _is_harmless(item: Unknown) -> bool:
     """Return whether the unread part is only the list of volumes, for lack of ``Datastore.Allocate``.
 
-    Only who may delete all volumes may list them all, which no token for moves or audits should.
+    Only a user who may delete all volumes may list them all, and no token for moves or audits should be able to.
 
     A disk that is missing, or a cloud-init drive that is in the way, ends a move before it does harm. Hook scripts and
     snippets have findings of their own, which say what is unknown.

@@ -24,7 +24,7 @@ def current_events(events: Iterable[dict[str, Any]]) -> list[dict[str, Any]]:
 def _fields_changed_by_event(row: dict[str, Any], failed: dict[int, dict[str, str]]) -> dict[str, Any]:
     """Return the fields of a move that an event of version 1 changes; empty for other events.
 
-    :param failed: for each move, why its targets have failed so far; it is updated.
+    :param failed: the reason why each target has failed so far, by move. This function updates it.
     """
     now: dict[str, Any] = {}
     match row["event"]:

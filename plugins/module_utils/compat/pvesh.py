@@ -18,7 +18,7 @@ class PveshSession(Session):
 
     It refuses writes as an old release does, so that the module runs ``ha-manager``.
 
-    :param run: runs a command on the host, and returns its exit status and output.
+    :param run: a function that runs a command on the host, and returns its exit status and output.
     """
 
     def __init__(self, host: str, run: Callable[[list[str]], tuple[int, str]]) -> None:

@@ -11,11 +11,11 @@ from ..model.record import RecordedGuest, WorkRecord
 from ..planning.upgrade.progress import UpgradeChoices, UpgradeProgress, from_record
 
 ANY_PROOF = "proof"
-"""Those records do not say whether it was ``proof`` or ``proof_by_tag``."""
+"""The safeguard of a record before format 3, which does not say whether ``proof`` or ``proof_by_tag`` was set."""
 
 
 def is_unfinished_state(journal: Mapping[str, Any]) -> bool:
-    """Return whether the file is such a state. From version 2 on it only serves the report."""
+    """Return whether the file is the state of an unfinished upgrade. From version 2 on it only serves the report."""
     return journal.get("version", 1) == 1 and not journal.get("finished", True)
 
 
@@ -24,7 +24,7 @@ def progress_from_state(state: Mapping[str, Any], given: UpgradeChoices) -> Upgr
 
     Those releases may have returned a node to service after a failure at any step, so an open node starts again.
 
-    :param given: for the choices that the first release did not store.
+    :param given: the choices of this run, which replace those that the first release did not store.
     """
     plan = state["plan"]
     nodes = {}

@@ -47,7 +47,7 @@ def parse_int_cell(text: str, least: int = 0, most: int = 999_999_999) -> int:
 def parse_mib_cell(text: str, unit: str = "M") -> int:
     """Parse a size such as ``4096``, ``16G`` or ``1,5 GB`` into MiB.
 
-    :param unit: of a number that has none.
+    :param unit: the unit of a number that has none.
     """
     match = _SIZE.fullmatch(text)
     if match is None:

@@ -34,7 +34,7 @@ _AD_HOC = re.compile(r"^[\w.:-]+ \| (?:SUCCESS|CHANGED|FAILED!) => (?=\{)", re.M
 def absolute_path(path: str | Path) -> Path:
     """Return a path as an absolute one, with ``~`` expanded, as messages print it.
 
-    A relative one starts at the user's folder.
+    A relative path starts at the current working directory.
     """
     return Path(os.path.expanduser(path)).absolute()
 

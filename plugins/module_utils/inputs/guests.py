@@ -16,11 +16,11 @@ from ..model.grouped import group_by_key
 from ..model.spelling import match_ignoring_case, suggest_name
 
 KEYS = ("vmids", "names", "tags", "pools", "nodes", "listed")
-"""Of a selector. ``listed`` holds the IDs, ranges and names that were typed without a key."""
+"""The keys of a selector. ``listed`` holds the IDs, ranges and names that were typed without a key."""
 SELECTING = ("guest", "guests", "exclude")
 """The options and variables that take a selector."""
 ALL = "all"
-"""Selects every guest, unless one has this name."""
+"""The word that selects every guest, unless a guest has this name."""
 _VISIBLE = "that the user may see (VM.Audit)"
 _RANGE = re.compile(r"([0-9]{1,9})(?:[-\u2013]([0-9]{1,9}))?")
 
@@ -45,7 +45,7 @@ def parse_guests(typed: Any, option: str = "guests") -> dict[str, list[str]]:
         if key is None:
             raise Invalid(f"{option} has no option {word}: use {', '.join(KEYS[:-1])}.")
         if not values:
-            # It would be left out, and more guests would match than meant.
+            # An empty key would be left out, and more guests would match than meant.
             raise Invalid(f"{option}.{key} is empty. Omit it, or add values.")
         found.setdefault(key, []).extend(values)
     if "listed" not in found and any(_is_range(word) for word in found.get("vmids", ())):
@@ -56,7 +56,7 @@ def parse_guests(typed: Any, option: str = "guests") -> dict[str, list[str]]:
 def _group_words_by_key(words: Iterable[str], option: str) -> list[tuple[str, list[str]]]:
     """Return each key of a typed selector with the values that follow it. Words without a key are ``listed``.
 
-    :raises Invalid: a key follows such words.
+    :raises Invalid: a key follows words that have no key.
     """
     groups: list[tuple[str, list[str]]] = []
     for word in words:
@@ -112,9 +112,9 @@ def select_guests(
 ) -> tuple[Guest, ...]:
     """Return the guests that match one value of each key, in the order in which they were typed.
 
-    :param guests: all of the cluster.
-    :param among: which guests these are.
-    :return: none if nothing was typed.
+    :param guests: all guests of the cluster.
+    :param among: words that say which guests were searched, for the message that a value selects none.
+    :return: the matching guests; none if nothing was typed.
     :raises Invalid: a value matches no guest, so that a typing error never leaves a guest out unnoticed.
     """
     return GuestIndex(guests, among=among).select(typed, option)
@@ -123,7 +123,7 @@ def select_guests(
 class GuestIndex:
     """An index of guests that resolves many selectors with one pass over them.
 
-    :param lenient: a value may match no guest.
+    :param lenient: whether a value may match no guest without raising an error.
     """
 
     def __init__(self, guests: Iterable[Guest], *, lenient: bool = False, among: str = _VISIBLE) -> None:

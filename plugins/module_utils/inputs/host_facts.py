@@ -32,7 +32,7 @@ def zfs_by_node(results: Results) -> dict[str, Any]:
 def port_speeds(results: Results) -> dict[str, dict[str, int | None]]:
     """Return Mbit/s by node and port.
 
-    :raises Invalid: these are no results of ``node_identity_info``.
+    :raises Invalid: an entry is not a result of ``node_identity_info``.
     """
     found = {}
     for result in results:
@@ -48,7 +48,7 @@ def port_speeds(results: Results) -> dict[str, dict[str, int | None]]:
 def old_code_by_node(results: Results) -> dict[str, OldCode]:
     """Return the outdated code that still runs on each node.
 
-    :raises Invalid: these are no results of ``node_identity``.
+    :raises Invalid: an entry is not a result of ``node_identity``.
     """
     try:
         return {

@@ -22,7 +22,7 @@ from .values import yes_or_no
 
 _KEYS = ("name", "guests", "keep", "nodes", "strict", "ha", "priorities")
 _KNOWN, _MARKS, _VERDICTS = "pve_guests", "pve_identities", "pve_verdicts"
-"""What is added to a rule on its way from the file to the work."""
+"""The keys that are added to a rule on its way from the file to the work: its guests' names, marks and verdicts."""
 _SINGULAR = {"guest": "guests", "node": "nodes"}
 _PROXLB = {"plb_anti_affinity_": APART, "plb_affinity_": TOGETHER}
 _PROXLB_PIN = "plb_pin_"
@@ -122,7 +122,7 @@ def identities_in(rules: Any) -> dict[int, Identity]:
 def renamed_guests_in(rules: Any, guests: Collection[Guest]) -> dict[int, Identity]:
     """Return the known identities of the rules' guests whose VMID has another name now.
 
-    With the old ID and name, any guest keeps a rule.
+    A guest that has the old ID and the old name keeps its rules, even if it is another guest.
     """
     known = identities_in(rules)
     named = (guest for guest in guests if guest.name and guest.vmid in known)
@@ -151,8 +151,9 @@ def build_placement(
 ) -> Placement:
     """Return all rules with their guests. Templates have no place, and a single guest that is gone is left out.
 
-    :param lenient: for work that must not wait for a tidy file. A condition may select nobody, and a node be gone.
-    :param with_tags: add the rules that tags stand for.
+    :param lenient: whether a condition may select nobody and a node may be gone, for work that must not wait for a tidy
+        file.
+    :param with_tags: whether to add the rules that tags stand for.
     :raises Invalid: a rule selects nobody, names a node that is gone, or can never hold.
     """
     # Some minutes after a node has gone off, the names of its guests are unknown.
@@ -254,7 +255,7 @@ def _refuse_unit_contradictions(unit: set[int], rules: Sequence[PlacementRule]) 
     """Raise ``Invalid`` if guests that stay together are also kept apart, or have no node in common.
 
     :param unit: guests that are kept together, or a single one.
-    :param rules: all that name any of them.
+    :param rules: all rules that name any guest of ``unit``.
     """
     together = [rule for rule in rules if rule.keep == TOGETHER]
     for rule in rules:

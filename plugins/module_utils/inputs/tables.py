@@ -43,9 +43,9 @@ def column_key(heading: str) -> str:
 class UserTable:
     """A table in a user's file: its headings, and the rows below them.
 
-    :ivar name: file and sheet, for messages.
-    :ivar line: of the headings.
-    :ivar below: what follows them.
+    :ivar name: the file and the sheet, as messages name them.
+    :ivar line: the number of the line with the headings.
+    :ivar below: the rows below the headings, with their line numbers.
     """
 
     name: str
@@ -56,7 +56,7 @@ class UserTable:
     def place(self, line: int, column: int | None = None) -> str:
         """Return the file, line and column with which a message about a cell begins.
 
-        :param column: from 0.
+        :param column: the index of the column, counted from 0.
         """
         place = f"{self.name}, line {line}"
         if column is None:
@@ -89,9 +89,9 @@ def read_table(
 ) -> UserTable:
     """Find the table in a file.
 
-    :param needed: keys of columns, of which it must have one; messages name the first.
+    :param needed: the keys of columns of which the table must have one; messages name the first.
     :param known: keys of all columns, to tell the headings from titles.
-    :param sheets: preferred in a workbook.
+    :param sheets: the names of the sheets that are preferred in a workbook.
     """
     name = str(absolute_path(path))
     content = read_bytes(path, "table", max_bytes=MAX_TABLE_BYTES)

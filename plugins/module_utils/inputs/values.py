@@ -16,7 +16,7 @@ _TRUTH = {"true": True, "yes": True, "on": True, "1": True, "false": False, "no"
 def yes_or_no(value: Any, where: str) -> bool:
     """Parse a boolean such as ``true``, ``yes``, ``on`` or ``1``.
 
-    :raises Invalid: it is none.
+    :raises Invalid: the value is not a boolean.
     """
     if str(value).lower() not in _TRUTH:
         raise Invalid(f"{where} must be true or false.")
@@ -26,7 +26,7 @@ def yes_or_no(value: Any, where: str) -> bool:
 def options_in(value: Any, known: Collection[str], where: str) -> dict[str, Any]:
     """Validate a dictionary's keys, and return its entries that are not None.
 
-    :raises Invalid: it is no dictionary, or has an unknown key.
+    :raises Invalid: the value is not a dictionary, or has an unknown key.
     """
     if not isinstance(value, Mapping):
         raise Invalid(f"{where} must be a dictionary with options such as {', '.join(list(known)[:3])}.")

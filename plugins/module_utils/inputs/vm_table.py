@@ -21,7 +21,7 @@ from .tables import FORMULA_ERROR, UserTable, clean_cell, column_key, read_table
 def _parse_text(text: str) -> str:
     """Return the text of a cell unchanged, unless it has control characters.
 
-    :raises ValueError: it has some.
+    :raises ValueError: the text has control characters.
     """
     if re.search(r"[\x00-\x1f\x7f-\x9f]", text):
         raise ValueError("write it on one line, without tabs or control characters")
@@ -97,7 +97,7 @@ class VmList:
     """The VMs that a table lists.
 
     :ivar rows: the place of each VM for messages, and its options.
-    :ivar notes: what was left out.
+    :ivar notes: sentences about the rows and columns that were left out.
     """
 
     rows: list[tuple[str, dict[str, Any]]] = field(default_factory=list)
@@ -107,8 +107,8 @@ class VmList:
 def read_vm_table(path: str, networks: Any = None) -> VmList:
     """Read the VMs to import, with their options, from a CSV or xlsx file.
 
-    :param networks: the option for all VMs.
-    :raises Invalid: with file, line and column.
+    :param networks: the option ``networks``, which is the default for all VMs.
+    :raises Invalid: the table cannot be read, or has a wrong heading or cell. The message names file, line and column.
     """
     known = {*_KEYS, *_NO_VM, *_CARDS, "powerstate"}
     table = read_table(path, needed=("source", "sources", *_VM_NAME), known=known, sheets=("vinfo", "tabvinfo"))

@@ -21,7 +21,7 @@ from .limits import MAX_COLUMNS, MAX_ROWS, MAX_WORKBOOK_BYTES, MAX_WORKBOOK_ELEM
 Lines = Iterator[tuple[int, list[str]]]
 """The number of each line, and its cells."""
 SHEET_LINES = 2**20
-"""A spreadsheet has so many, and may save all of them, however empty."""
+"""The number of lines that a spreadsheet has. It may save all of them, however empty."""
 
 _HIDDEN = re.compile(rb'<(?:\w+:)?row r="(\d+)"[^<>]{0,300} hidden="(?:1|true)"[^<>/]{0,300}>')
 _NOT_CALCULATED = re.compile(rb'<c r="(\w+)"(?: s="\d+")?><f>[^<]*</f>(?:<v ?/>|<v></v>)?</c>')
@@ -107,7 +107,7 @@ def read_sheets(content: bytes, name: str, preferred: Collection[str]) -> Iterat
 def _sheet_rows(sheet: Any, xml: bytes, name: str, merged: dict[tuple[int, int], int]) -> Lines:
     """Yield the rows of a sheet as text, and refuse hidden rows and formulas without a result.
 
-    :param merged: by line and column of a cell, the last line for which its value counts.
+    :param merged: the last line for which the value of each merged cell counts, by the line and column of the cell.
     """
     # Some programs state a wrong size.
     sheet.reset_dimensions()

@@ -49,7 +49,7 @@ _PLAIN = re.compile(
     r"\w{1,3}|[\d.:+-]+|__[\w-]+__|\d+\.(?:conf|fw)"
     r"|(?:efidisk|hostpci|ide|mp|net|sata|scsi|serial|tpmstate|unused|usb|virtio|virtiofs)\d+"
 )
-"""Short words, numbers, what replication and migration call their snapshots, files and keys of guests."""
+"""Words that reveal nothing: short words, numbers, names of system snapshots, and files and keys of guests."""
 _GUESTS = re.compile(r"(?:\d+(?:-[a-z]+\d+)?)?(?:>\d+-[a-z]+\d+)?")
 _HOST = re.compile(r"(?:[\w-]+\.)+[a-z]{2,}")
 _FILE = re.compile(r"\.(?:cfg|conf|img|iso|log|pid|pl|pm|qcow2|raw|service|sh|sock|socket|target|timer|vmdk)$")
@@ -231,7 +231,7 @@ class _NameReplacer:
         except ValueError:
             return self._replace_name("host", text)
         bits = address.max_prefixlen
-        # A network stays one: the bits after its prefix are all zero.
+        # A network address stays a network address: the bits after its prefix are all zero.
         length = int(prefix) if slash and prefix.isdigit() and int(prefix) <= bits else bits
         number = int(address)
         is_network = length < bits and number & ((1 << (bits - length)) - 1) == 0

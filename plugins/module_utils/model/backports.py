@@ -18,8 +18,8 @@ from .version import is_older_version
 class Threshold:
     """The versions from which a package has a change.
 
-    :ivar first: the first version with it on the main branch. All later major versions have it too.
-    :ivar backports: the first version with it of each earlier major version that got it.
+    :ivar first: the first version with the change on the main branch. All later major versions have the change too.
+    :ivar backports: the first version with the change in each earlier major version that got it.
     """
 
     package: str
@@ -29,7 +29,7 @@ class Threshold:
     def needed_by(self, version: str) -> str:
         """Return the first version with the change that ``version`` can be updated to.
 
-        It is on the same branch if that has a backport.
+        That version is on the branch of ``version`` if this branch has a backport.
         """
         major = version.partition(".")[0]
         return next((backport for backport in self.backports if backport.partition(".")[0] == major), self.first)
@@ -45,7 +45,7 @@ class Threshold:
 
 
 PORTS_BY_KIND = Threshold("libpve-common-perl", "9.1.1", ("8.3.5",))
-"""A card is recognized as the port for a VLAN tag whatever its name. Bonds and VLANs no longer are, at first."""
+"""A card of any name is recognized as the port for a VLAN tag. Bonds and VLANs need the two changes below."""
 BOND_AS_PORT = Threshold("libpve-common-perl", "9.1.3", ("8.3.6",))
 VLAN_AS_PORT = Threshold("libpve-common-perl", "9.1.4", ("8.3.7",))
 
@@ -54,11 +54,11 @@ INHERITS_MTU = Threshold("qemu-server", "9.0.3")
 HANDS_OVER_MTU = Threshold("qemu-server", "9.0.20", ("8.4.2",))
 """The source of a live move sends ``nets-host-mtu``, and the target understands it."""
 SPARES_TARGETS_OF_8 = Threshold("qemu-server", "9.0.0", ("8.4.3",))
-"""Only on 8: the source sends it to a target of 8 only for devices with ``mtu=1``."""
+"""Only on Proxmox VE 8: the source sends ``nets-host-mtu`` to a target of 8 only for devices with ``mtu=1``."""
 
 CERTIFICATES_2023W = Threshold("qemu-server", "9.1.4", ("8.4.6",))
 CERTIFICATES_2023K = Threshold("qemu-server", "9.1.5", ("8.4.6",))
-"""An EFI disk can have these values of ``ms-cert``."""
+"""An EFI disk can have ``ms-cert=2023k``. The threshold above is for ``ms-cert=2023w``."""
 
 SENDS_ENCRYPTED = Threshold("libpve-storage-perl", "9.1.3")
 """Encrypted ZFS volumes can be sent, and a received one gets the encryption of its parent."""

@@ -20,8 +20,9 @@ from .propstring import parse_bool, parse_list, parse_properties
 class BackupJob:
     """A backup job and the guests that it selects.
 
-    :ivar everything: it selects all guests but those in ``exclude``; otherwise ``vmids``, or the members of ``pool``.
-    :ivar fleecing: the storage on which it first creates temporary images for a VM; None without fleecing.
+    :ivar everything: whether the job selects all guests but those in ``exclude``. Otherwise it selects ``vmids``, or
+        the members of ``pool``.
+    :ivar fleecing: the storage on which the job first creates temporary images for a VM; None without fleecing.
     """
 
     id: JobName = ""

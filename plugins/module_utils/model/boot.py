@@ -10,15 +10,15 @@ from typing import Any
 from .quantity import format_size
 
 FIRMWARE_READS = 4 * 2**20
-"""Bytes below which no kernel was loaded. The firmware reads 512 even from an empty disk."""
+"""Bytes read from disk below which no kernel was loaded. The firmware reads 512 even from an empty disk."""
 SYSTEM_READS = 100 * 2**20
-"""Bytes above which more than a kernel and its initial RAM disk was probably loaded."""
+"""Bytes read from disk above which more than a kernel and its initial RAM disk was probably loaded."""
 
 
 def disk_counter(status: Mapping[str, Any], name: str) -> int | None:
     """Return the counter ``diskread`` or ``diskwrite`` from a VM's status, or None.
 
-    They are missing if QEMU's monitor has not answered in time.
+    The counters are missing if QEMU's monitor has not answered in time.
     """
     return None if status.get(name) is None else int(status[name])
 

@@ -32,8 +32,8 @@ Row = Mapping[str, Any]
 class CephDaemon:
     """One OSD, monitor, manager or metadata server.
 
-    :ivar id: ``3`` of osd.3, ``pve1`` of mon.pve1.
-    :ivar standby: of a metadata server that serves no rank.
+    :ivar id: the daemon's name without its kind: ``3`` of osd.3, ``pve1`` of mon.pve1.
+    :ivar standby: whether the daemon is on standby, such as a metadata server that serves no rank.
     """
 
     kind: str
@@ -67,8 +67,8 @@ class CephPool:
 class CephCheck:
     """A health check.
 
-    :ivar blocks: kinds of daemons that it forbids to restart.
-    :ivar flags: that it reports.
+    :ivar blocks: the kinds of daemons that must not be restarted while Ceph reports this check.
+    :ivar flags: the OSD flags that the check reports, such as ``noout``.
     """
 
     code: str
@@ -83,8 +83,8 @@ class CephCheck:
 class Ceph:
     """The health, daemons and pools of Ceph.
 
-    :ivar health: ``unknown`` if it could not be read.
-    :ivar recovering: placement groups that lack a copy.
+    :ivar health: the overall status that Ceph reports; ``unknown`` if it could not be read.
+    :ivar recovering: the number of placement groups that lack a copy.
     """
 
     health: str = "unknown"
@@ -218,8 +218,8 @@ def parse_ceph_osd(row: Row, node: str) -> CephDaemon:
 def parse_ceph_pool(row: Row, crush: str, paths: Iterable[tuple[Row, ...]], nodes: Mapping[str, str]) -> CephPool:
     """Read a row of ``ceph/pool``.
 
-    :param crush: the map as text.
-    :param nodes: by the ID of each OSD.
+    :param crush: the CRUSH map as text.
+    :param nodes: the node of each OSD, by the ID of the OSD.
     """
     rule = dict(re.findall(r"^rule (\S+) \{(.*?)^\}", crush, re.M | re.S)).get(row.get("crush_rule_name"), "")
     takes = re.findall(r"step take (\S+)(?: class (\S+))?", rule)

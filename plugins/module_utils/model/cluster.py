@@ -100,8 +100,8 @@ class Node:
 
     Memory is in bytes.
 
-    :ivar maintenance: it is in HA maintenance mode.
-    :ivar cordon: the kind of recorded work that keeps guests away from it, such as ``drain``.
+    :ivar maintenance: whether the node is in HA maintenance mode.
+    :ivar cordon: the kind of recorded work that keeps guests away from the node, such as ``drain``.
     """
 
     name: NodeName

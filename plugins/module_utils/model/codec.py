@@ -16,7 +16,7 @@ from .propstring import parse_bool, parse_list
 
 T = TypeVar("T")
 Visitor = Callable[[str, str], str]
-"""Takes the kind of a name (see :mod:`names`) and the name."""
+"""A function that takes the kind of a name (see :mod:`names`) and the name, and returns the name to use."""
 UNSAVED = {"saved": False}
 """The metadata of a field that is not serialized."""
 _Builder = Callable[[Any, Visitor], Any]
@@ -33,7 +33,7 @@ class Malformed(ValueError):
     def within(self, step: str) -> Malformed:
         """Prepend a key or index to the place of the error, and return the error.
 
-        Only a failure pays for naming its place.
+        The place is built only while an error is raised, so valid data costs nothing extra.
         """
         self.place = step + self.place
         return self
@@ -86,7 +86,8 @@ def from_api_row(of: Callable[..., T], row: Mapping[str, Any], /, **given: Any) 
 
     What is missing, empty or makes no sense keeps its default, and so does 0 where None is possible.
 
-    :param given: the fields for which that is not so. Numbers belong here if their default would look fine.
+    :param given: the values of fields that are not taken from the row in this way. Pass a number here if its default
+        would hide an invalid value.
     """
     found = dict(given)
     for name, convert, optional, required in _simple_fields(of):
@@ -129,8 +130,8 @@ def deserialize(kind: type[T], value: Any, visit: Visitor = lambda _kind, name: 
 
     Unknown keys are ignored; missing ones keep their default.
 
-    :param visit: replaces names, also those that are keys.
-    :raises Malformed: what does not fit, and where.
+    :param visit: a function that returns the replacement for each name, also for names that are keys.
+    :raises Malformed: a value does not fit its type. The message says which value, and where.
     """
     try:
         result: T = _deserializer_for(cast(Any, kind))(value, visit)

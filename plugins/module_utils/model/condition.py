@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """What a guest is doing, and what that means for a move, a drain and a restart of its node.
 
-Decided here alone.
+Only this module decides that.
 
 ``status/current`` calls every VM ``running`` that has a process; what its QEMU is doing is in ``qmpstatus``. The list
 of resources has that word in ``status``, up to ten seconds late.
@@ -26,18 +26,18 @@ class Condition(enum.Enum):
     """
 
     RUNNING = "running"
-    """Moves live. Can be shut down where it cannot move."""
+    """The guest works. It moves live, and can be shut down if it cannot move."""
     PAUSED = "paused"
-    """Moves live and stays paused. A stop, and so a restart of its node, loses its memory."""
+    """The VM is paused. It moves live and stays paused. A stop, and so a restart of its node, loses its memory."""
     STRANDED = "down"
-    """Its QEMU waits for a migration whose source has died. It does no work and holds no memory worth keeping; a
-    migration of it hangs. A stop and a start repair it."""
+    """The VM's QEMU waits for a migration whose source has died. It does no work and holds no memory worth keeping;
+    a migration of it hangs. A stop and a start repair it."""
     HIBERNATED = "hibernated"
-    """Its memory is on a disk: it survives a restart of its node, but cannot move until it is resumed."""
+    """The VM's memory is on a disk. The VM survives a restart of its node, but cannot move until it is resumed."""
     STOPPED = "stopped"
-    """Moves offline, and survives a restart of its node where it is."""
+    """The guest is off. It moves offline, and can stay on its node while that restarts."""
     UNKNOWN = "unknown"
-    """Nobody knows: never to be taken for stopped."""
+    """The state of the guest is unknown. Never treat it as stopped."""
 
 
 _BY_STATUS = {
@@ -51,7 +51,7 @@ _BY_STATUS = {
 def guest_condition(status: str, lock: str | None = None) -> Condition:
     """Return the condition of a guest with this status and lock.
 
-    :param status: as :func:`guest_status` and the list of resources give it.
+    :param status: the guest's status, as :func:`guest_status` and the list of resources give it.
     """
     if lock == "suspended" and status in AT_REST:
         return Condition.HIBERNATED

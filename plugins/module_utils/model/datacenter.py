@@ -29,7 +29,7 @@ class Property:
     :ivar subs: the sub-keys that can be set.
     :ivar default: the sub-key whose name may be omitted.
     :ivar since: the first release that has the key.
-    :ivar whole: the first release that can read every value of it.
+    :ivar whole: the first release that can read every value of the key.
     """
 
     name: str
@@ -169,9 +169,9 @@ def format_property(values: Values) -> str:
 def parse_wanted_options(options: Mapping[str, Any], absent: Iterable[str]) -> WantedOptions:
     """Validate a module's options, and return the wanted changes to datacenter.cfg.
 
-    Those that were not given are None.
+    Options that were not given are None.
 
-    :raises Invalid: with one sentence.
+    :raises Invalid: an option has an invalid value, or is both set and listed in ``absent``.
     """
     values: dict[str, Values] = {}
     for name, item in PROPERTIES.items():
@@ -231,7 +231,8 @@ def plan_datacenter_change(answer: Mapping[str, Any], wanted: WantedOptions) -> 
 
     Sub-keys that are not mentioned stay.
 
-    :raises Invalid: for what cannot be written.
+    :raises Invalid: the resulting options would have overlapping networks, an invalid range of IDs, or rebalancing
+        details without ``ha-auto-rebalance``.
     """
     before = current_options(answer)
     after: dict[str, Values] = dict(before)

@@ -30,9 +30,9 @@ _COLUMNS = (
 class DatasetSnapshot:
     """A ZFS snapshot of a dataset.
 
-    :ivar written: bytes since the snapshot before, None if unknown.
-    :ivar holds: their tags, once they are read.
-    :ivar used: bytes that only it holds.
+    :ivar written: the bytes written since the previous snapshot; None if unknown.
+    :ivar holds: the tags of the snapshot's holds, once they have been read.
+    :ivar used: the bytes that only this snapshot holds.
     """
 
     name: str
@@ -62,12 +62,13 @@ class Dataset:
 
     Sizes are in bytes.
 
-    :ivar snapshots: oldest first.
-    :ivar written: since the last one, None if unknown.
+    :ivar snapshots: the snapshots of the dataset, oldest first.
+    :ivar written: the bytes written since the last snapshot; None if unknown.
     :ivar unused_reservation: the part of ``used`` that is only reserved.
     :ivar locked_by: the encryption root whose key is not loaded.
-    :ivar only_touched: ZFS counts written bytes, but the data is that of the last snapshot.
-    :ivar left_at: when a live move has left it, if it and the other disks of its VM are still as they were then.
+    :ivar only_touched: whether the data is still that of the last snapshot, although ZFS counts written bytes.
+    :ivar left_at: the time at which a live move left the dataset behind, if it and the other disks of its VM are
+        unchanged since; otherwise 0.
     """
 
     name: str
@@ -95,7 +96,7 @@ class Dataset:
 
     @property
     def kept_from(self) -> str | None:
-        """The dataset whose data it keeps, if a recovery or a repair has set it aside."""
+        """The dataset whose data this one keeps, if a recovery or a repair has set it aside."""
         name, found = _KEPT.subn("", self.name)
         return name if found else None
 
@@ -111,7 +112,7 @@ class Dataset:
 
     @property
     def ahead(self) -> bool:
-        """Whether it has, or may have, data that replication has not sent or brought."""
+        """Whether the dataset has, or may have, data that replication has not sent or brought."""
         last = next((item for item in reversed(self.snapshots) if item.time), None)
         return last is None or self.beyond(last.name) != 0
 
@@ -187,7 +188,7 @@ def _parse_dataset(row: Mapping[str, str], snapshots: Iterable[DatasetSnapshot])
 def newest_common_snapshot(disks: Sequence[Dataset]) -> DatasetSnapshot | None:
     """Return the newest replication snapshot that all disks have.
 
-    They are sent one after the other.
+    Replication sends the disks one after the other, so some may have a newer snapshot than others.
     """
     names = set.intersection(*({item.name for item in disk.snapshots} for disk in disks))
     return next((item for item in reversed(disks[0].snapshots) if item.time and item.name in names), None)
@@ -240,5 +241,5 @@ class PoolRoom:
 
 
 def lacking_space(disks: Iterable[Dataset], there: NodeDatasets) -> int:
-    """Return the bytes that a node lacks for a new replica of each of these."""
+    """Return the bytes that a node lacks for a new replica of each of these disks."""
     return PoolRoom(there).lacking((disk.name, disk.replica_size) for disk in disks)

@@ -19,7 +19,7 @@ CT_KEYS = re.compile(r"^(?:rootfs|(?:mp|unused)\d+)$")
 
 _CLOUDINIT = re.compile(r"[:/](?:vm-\d+-)?cloudinit(?:\.(?:raw|qcow2?|qed|vmdk|cloop))?$")
 _OWNER = re.compile(r"[:/](?:(\d+)/|(?:vm|base|subvol|basevol)-(\d+)-)[^/]+$")
-"""On file storage the folder names the owner, elsewhere the volume."""
+"""Finds the owner's VMID in a volume ID: in the folder on file storage, elsewhere in the name of the volume."""
 _BASE = re.compile(r"(?:^|[:/])((?:base|basevol)-(\d+)-[^/]+)/")
 _VOLUME = re.compile(r"^([A-Za-z][\w.-]*):(.+)$")
 _SPLIT_OFF = "size format media backup replicate shared mp ro serial wwn model vendor product"
@@ -48,10 +48,10 @@ class DiskKind(enum.Enum):
 class Disk:
     """One volume, medium or path in a guest's configuration.
 
-    :ivar storage: None for paths, physical drives and empty ones.
-    :ivar size: bytes, as the configuration says; None when it does not.
+    :ivar storage: the ID of the volume's storage; None for paths, physical drives and empty drives.
+    :ivar size: the size in bytes that the configuration states; None if it states none.
     :ivar base: volume of the template that a linked clone needs.
-    :ivar shared: a bind mount or path that the administrator says is on every node.
+    :ivar shared: whether the administrator has marked this bind mount or path as present on every node.
     :ivar options: the other properties, without what names the disk inside the guest.
     """
 

@@ -21,7 +21,10 @@ from .zfs_space import Layout, SpaceNeed, VolumeCopy, ZfsPlace, block_size, zfs_
 
 MIB = 2**20
 SMALL = {DiskKind.CLOUDINIT: 4 * MIB, DiskKind.EFIDISK: 4 * MIB, DiskKind.TPMSTATE: 4 * MIB}
-"""Sizes that Proxmox VE gives these whatever their configuration says; some storages round up to 4 MiB."""
+"""The bytes that Proxmox VE allocates for these kinds of disk, whatever their configuration says.
+
+Some storages round up to 4 MiB.
+"""
 _NOT_LAYOUT = frozenset(
     """
     storage type digest content nodes disable shared bwlimit format prune-backups max-protected-backups maxfiles
@@ -38,15 +41,15 @@ class StoragePlace:
 
     Sizes are in bytes.
 
-    :ivar formats: what volumes on it can be, empty when the release does not say.
-    :ivar default: the format that it gives a volume whose own it cannot hold.
-    :ivar nodes: where it is defined, None for everywhere.
-    :ivar thin: volumes take only what is written to them.
-    :ivar backing: see :attr:`Storage.backing`.
+    :ivar formats: the volume formats that the storage supports; empty if the release does not report them.
+    :ivar default: the format that a volume gets if the storage does not support the volume's own.
+    :ivar nodes: the nodes for which the storage is defined; None for all.
+    :ivar thin: whether volumes take only the space that is written to them.
+    :ivar backing: the names of the pool, path or export behind the storage ID; see :attr:`Storage.backing`.
     :ivar layout: the other options that apply when a volume is created, such as ``data-pool`` and ``blocksize``.
     :ivar pool: the dataset of a ZFS storage.
-    :ivar vdevs: of its pool, if they were read.
-    :ivar health: of its pool; None if it is unknown.
+    :ivar vdevs: the kinds of vdevs in the storage's ZFS pool; empty if they were not read.
+    :ivar health: the health of the storage's ZFS pool; None if it is unknown.
     """
 
     id: str
@@ -174,7 +177,7 @@ def _is_thin_provisioned(kind: str, definition: Mapping[str, Any]) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class StoredVolume:
-    """A volume as its storage lists it. Bytes; ``used`` None where the storage does not say."""
+    """A volume as its storage lists it. Sizes are in bytes; ``used`` is None if the storage does not report it."""
 
     volid: str
     vmid: int | None = None
@@ -197,22 +200,23 @@ def parse_stored_volume(row: Mapping[str, Any]) -> StoredVolume:
 class DiskMove:
     """The move of one disk of a guest to another storage, with the facts needed to check it.
 
-    :ivar volume: as its storage lists it; None when that could not be read.
-    :ivar source: None likewise.
-    :ivar format: what it will be.
-    :ivar delete: the source goes away when it is copied.
-    :ivar running: the guest runs while it is copied.
+    :ivar volume: the disk's volume as its storage lists it; None if that could not be read.
+    :ivar source: the storage that the disk is on now; None if it could not be read.
+    :ivar format: the format that the disk will have on the target.
+    :ivar delete: whether the source volume is deleted after the copy.
+    :ivar running: whether the guest runs while the disk is copied.
     :ivar machine: machine version of the running VM.
     :ivar snapshots: the guest's snapshots that hold this volume.
     :ivar jobs: the guest's replication jobs.
-    :ivar clones: volumes that are linked clones of it.
+    :ivar clones: the volumes that are linked clones of the disk.
     :ivar aliases: other attached disks with the same volume.
-    :ivar qemu_server: the version on its node, if that matters; empty if it is unknown.
-    :ivar protected: the guest has the option ``protection``.
+    :ivar qemu_server: the version of qemu-server on the guest's node, if that matters; empty if it is unknown.
+    :ivar protected: whether the guest has the option ``protection``.
     :ivar balancing: the options of the cluster, which matter if HA manages the guest; None if they are unknown.
-    :ivar encrypted: the volume, by ZFS; None if that is unknown.
-    :ivar target_encrypted: the same for a new volume on the target.
-    :ivar offsite_jobs: the names of the jobs that copy it, as the role has noted them.
+    :ivar encrypted: whether ZFS encrypts the volume; None if that is unknown.
+    :ivar target_encrypted: whether ZFS would encrypt a new volume on the target; None if that is unknown.
+    :ivar offsite_jobs: the names of the pve-zsync jobs that copy the guest, as the role ``offsite_copies`` has noted
+        them.
     """
 
     guest: Guest
@@ -244,7 +248,7 @@ class DiskMove:
 
     @property
     def restarts(self) -> bool:
-        """Whether the guest has to be shut down for it, and is started again."""
+        """Whether the guest has to be shut down for the move, and started again afterwards."""
         return self.guest.running and (self.renamed or self.guest.type == "lxc")
 
     @property

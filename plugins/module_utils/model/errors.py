@@ -10,7 +10,8 @@ from typing import Any
 class MobilityError(Exception):
     """The base of all errors: ``message`` is for people, ``kind`` and ``details`` for playbooks.
 
-    :ivar is_refusal: no work has failed or continues. If nothing was written either, the result says so.
+    :ivar is_refusal: whether the error only refuses a request, so that no work has failed or continues. If nothing was
+        written either, the result says so.
     """
 
     kind = "invalid"

@@ -19,11 +19,11 @@ from .quantity import format_short_list
 from .start_command import start_command
 
 PAUSED_ON_REQUEST = frozenset({"paused", "suspended"})
-"""QEMU has other words for a VM that has halted by itself, such as ``io-error``."""
+"""The statuses of a VM that was paused on request. One that has halted by itself has others, as ``io-error``."""
 HALTED_IN_BACKUP = frozenset({"stopped", "prelaunch", "paused"})
 _START_IN_UPID = 4
 MOST_NAMED = 20
-"""Guests in one message. The result lists all."""
+"""The most guests that one message names. The result lists all."""
 STOPPED_IN_HA = frozenset({"stopped", "request_stop", "disabled"})
 
 
@@ -31,11 +31,12 @@ STOPPED_IN_HA = frozenset({"stopped", "request_stop", "disabled"})
 class GuestStart:
     """A guest as the run has found it, and what the run wants for it.
 
-    :ivar ran: it worked, and has to work at the end.
-    :ivar targets: it has to be on one of these nodes; empty for any.
-    :ivar arrived: its move was seen to end well. Only a request can have paused it since.
+    :ivar ran: whether the guest was running at the start, and so has to run at the end.
+    :ivar targets: the nodes of which one must have the guest at the end; empty for any node.
+    :ivar arrived: whether the guest's move was seen to end well. Only a request can have paused the guest since.
     :ivar moved_live_at: Unix time at which the live move of a VM under HA began; 0 for other guests.
-    :ivar move_failed: its move was seen to fail, so HA is about to start it again if it is off.
+    :ivar move_failed: whether the guest's move was seen to fail, so that HA is about to start the guest again if it is
+        off.
     """
 
     guest: Guest
@@ -62,11 +63,11 @@ class End(enum.Enum):
 
     AS_BEFORE = "as before"
     BY_OTHERS = "by others"
-    """A person or other work has stopped, paused or deleted it. That is no failure of the run."""
+    """A person or other work has stopped, paused or deleted the guest. That is no failure of the run."""
     ELSEWHERE = "elsewhere"
     DOWN = "down"
     RESTARTED = "restarted"
-    """It runs, but only because HA has started it again: it has lost its memory."""
+    """The guest runs, but only because HA has started it again: it has lost its memory."""
     UNKNOWN = "unknown"
 
 
@@ -74,8 +75,8 @@ class End(enum.Enum):
 class GuestEnd:
     """One guest at the end of a run.
 
-    :ivar facts: what each result says about it.
-    :ivar sentence: without a full stop; empty if the guest is as before.
+    :ivar facts: the guest's ``node``, ``status``, ``lock`` and ``seen_at``, as results show them.
+    :ivar sentence: a description of the final state, without a full stop; empty if the guest is as before.
     """
 
     start: GuestStart
@@ -143,8 +144,9 @@ class GuestEnd:
 class ClosingLook:
     """The cluster at the end of a run.
 
-    :ivar guests: all of them. Those of the run have the status that their own node reports, or ``unknown``.
-    :ivar halted_by: the user whose task has stopped or paused a guest.
+    :ivar guests: all guests of the cluster, by VMID. Those of the run have the status that their own node reports, or
+        ``unknown``.
+    :ivar halted_by: the user whose task has stopped or paused a guest, by VMID.
     :ivar time: Unix time in the cluster, None if no node told it.
     :ivar problem: why not even the list of guests could be read.
     :ivar in_backup: guests that a backup has halted, and will start again.

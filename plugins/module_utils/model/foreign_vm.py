@@ -13,7 +13,7 @@ from .names import Address, BridgeName, GuestName, StorageName, VolumeId
 from .propstring import natural_item_key, natural_sort_key, parse_int, parse_properties
 
 ANY_ESXI = "*"
-"""In place of the storage of a source: the ESXi host that has a VM of that name."""
+"""The storage ID in a source that stands for whichever ESXi host has a VM of that name."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,14 +42,14 @@ class ForeignVm:
     """A VM on another hypervisor, or in an OVA or OVF file.
 
     :ivar settings: parameters for the new VM.
-    :ivar disks: in boot order.
-    :ivar cdrom: it has a CD-ROM drive.
-    :ivar running: on its old host.
-    :ivar archive: the disks are in an OVA, which has so many bytes; 0 if they are not.
+    :ivar disks: the disks of the VM, in boot order.
+    :ivar cdrom: whether the VM has a CD-ROM drive.
+    :ivar running: whether the VM is running on its old host.
+    :ivar archive: the size in bytes of the OVA that holds the disks; 0 if they are not in an OVA.
     :ivar hidden: keys under which Proxmox VE has found another disk, which it leaves out.
     :ivar split: VMDK files whose data is in other files.
-    :ivar version: changes when its files do.
-    :ivar file_bytes: the size of the files with its disks, which may be compressed; 0 if unknown.
+    :ivar version: a value that changes when the files of the VM change.
+    :ivar file_bytes: the size of the files that hold the disks, which may be compressed; 0 if unknown.
     """
 
     source: VolumeId
@@ -117,7 +117,7 @@ def _boot_position(key: str, order: Sequence[str]) -> int:
 class NewDisk:
     """A disk to import.
 
-    :ivar format: None for what the storage takes by itself.
+    :ivar format: the format of the new volume; None for the default of the storage.
     """
 
     key: str
@@ -139,8 +139,8 @@ class NewDisk:
 class NewCard:
     """A network card of the VM to create.
 
-    :ivar network: what it was connected to, if known.
-    :ivar bridge: None if the user has not chosen one.
+    :ivar network: the network to which the card was connected on the old host, if known.
+    :ivar bridge: the bridge that the card gets; None if the user has not chosen one.
     """
 
     key: str
@@ -153,9 +153,9 @@ class NewCard:
 class NewVm:
     """The VM that an import will create.
 
-    :ivar settings: all but the disks.
-    :ivar disks: the first is the one to boot from.
-    :ivar virtio: the guest has the drivers.
+    :ivar settings: all parameters of the VM except its disks.
+    :ivar disks: the disks to import; the VM boots from the first.
+    :ivar virtio: whether the guest has the VirtIO drivers.
     """
 
     name: GuestName
@@ -190,11 +190,11 @@ _NOTE = re.compile(
 class ImportNote:
     """The line in the notes of an imported VM that says where it comes from.
 
-    :ivar live: it runs while it is copied.
-    :ivar vmid: of the VM that is not complete; None when all is copied.
-    :ivar proof: of its boot; empty without one.
-    :ivar name: that it was given.
-    :ivar version: of its source. Older notes have neither.
+    :ivar live: whether the VM runs while it is copied.
+    :ivar vmid: the ID of the VM while its import is incomplete; None when all is copied.
+    :ivar proof: what has shown that the VM boots; empty if nothing has.
+    :ivar name: the name that the import gave the VM; empty in older notes.
+    :ivar version: the version of the source's files; empty in older notes.
     """
 
     source: str

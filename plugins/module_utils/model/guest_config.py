@@ -42,8 +42,9 @@ class Device:
     """A passed-through device of a guest.
 
     :ivar kind: the key without its number.
-    :ivar mapping: None if the node's device is named directly.
-    :ivar bound: it really is a part of the node; ``spice`` USB ports and ``socket`` serial ports are not.
+    :ivar mapping: the name of the device's resource mapping; None if the node's device is named directly.
+    :ivar bound: whether the device really is a part of the node; ``spice`` USB ports and ``socket`` serial ports are
+        not.
     """
 
     key: str
@@ -77,7 +78,7 @@ class Nic:
     """A network device of a guest.
 
     :ivar bridge: a bridge or a VNet; None for user-mode networking.
-    :ivar mtu: 1 means that of the bridge.
+    :ivar mtu: the configured MTU; 1 means the MTU of the bridge.
     """
 
     key: str
@@ -107,7 +108,7 @@ class CpuType:
     """The virtual CPU of a VM.
 
     :ivar type: a model, ``host``, an x86-64 level or ``custom-NAME``.
-    :ivar flags: such as ``+aes`` and ``-pcid``.
+    :ivar flags: the flags that are added to the model or removed from it, such as ``+aes`` and ``-pcid``.
     """
 
     type: CpuName = DEFAULT_CPU
@@ -149,7 +150,7 @@ def pending_disks(config: GuestConfig, pending: Mapping[str, Any]) -> tuple[Disk
 def apply_pending_changes(current: Mapping[str, Any], pending: Mapping[str, Any]) -> dict[str, Any]:
     """Return a guest's configuration with its pending changes applied, except those of disks.
 
-    :param pending: new values. Its entry ``delete`` lists the keys that go away.
+    :param pending: the new values by key. The entry ``delete`` lists the keys that go away.
     """
     deleted = {key.lstrip("!") for key in parse_list(pending.get("delete"))}
     values = dict(current)
@@ -197,22 +198,24 @@ class GuestConfig:
 
     Memory in bytes; ``balloon`` None when ballooning is off or not set (then memory does not shrink).
 
-    :ivar machine: as configured (``q35``, ``pc-i440fx-10.1``), None for the newest i440fx.
+    :ivar machine: the configured machine type (``q35``, ``pc-i440fx-10.1``); None for the newest i440fx.
     :ivar snapshot: the snapshot that the present state descends from; None when there is none.
-    :ivar confidential: ``amd-sev`` or ``intel-tdx``.
-    :ivar kvm: False when QEMU emulates the processor.
-    :ivar identified: it has a ``uid``, so Proxmox VE refuses to move it to nodes that are too old to keep it.
-    :ivar snapshot_disks: what its snapshots refer to; None if they were not read.
-    :ivar absent: volumes that were looked for on its node, and are not there.
+    :ivar confidential: the kind of memory encryption, ``amd-sev`` or ``intel-tdx``; None without it.
+    :ivar kvm: whether the VM uses KVM; False when QEMU emulates the processor.
+    :ivar identified: whether the guest has a ``uid``. Proxmox VE then refuses to move it to nodes that are too old to
+        keep the ``uid``.
+    :ivar snapshot_disks: the volumes that the guest's snapshots refer to; None if the snapshots were not read.
+    :ivar absent: volumes that were looked for on the guest's node, and are not there.
     :ivar snippets: the files of ``cicustom`` by their role.
-    :ivar ties: see :mod:`node_dependencies`.
-    :ivar controller: the machine that read this configuration seems to be this guest.
-    :ivar pending_disks: what only changes that wait for a restart refer to.
-    :ivar migrate_speed: MiB/s; 0 for no limit.
+    :ivar ties: the settings that need something of the guest's node, by key; see :mod:`node_dependencies`.
+    :ivar controller: whether the machine that read this configuration seems to be this guest.
+    :ivar pending_disks: the volumes that only pending changes refer to.
+    :ivar migrate_speed: the guest's own limit for migrations in MiB/s; 0 for no limit.
     :ivar used: bytes that disks take on their storage, without snapshots, by key; only where that was read.
     :ivar listed_sizes: bytes of disks according to their storage, by key; only where a target might round them up.
-    :ivar next_start: what pending changes make of it at its next start; None if it has none.
-    :ivar marks: see :mod:`identity`. An anonymous snapshot drops them: they could give a MAC address away.
+    :ivar next_start: the configuration that the guest will have at its next start; None if it has no pending changes.
+    :ivar marks: the marks by which the guest is recognized; see :mod:`identity`. An anonymous snapshot drops them: they
+        could give a MAC address away.
     """
 
     vmid: int
@@ -269,7 +272,7 @@ class GuestConfig:
 
     @property
     def all_disks(self) -> tuple[Disk, ...]:
-        """Return its disks and those that only snapshots or pending changes have: Proxmox VE moves all of them."""
+        """Return the guest's disks and those that only snapshots or pending changes have: Proxmox VE moves them all."""
         if not self.snapshot_disks and not self.pending_disks:
             return self.disks
         current = {disk.volid for disk in self.disks}
@@ -311,7 +314,7 @@ class GuestConfig:
 
     @property
     def storages(self) -> frozenset[str]:
-        """Return the storages of all its volumes, including media."""
+        """Return the storages of all the guest's volumes, including media."""
         return frozenset(disk.storage for disk in self.disks if disk.storage)
 
     def disk(self, key: str) -> Disk | None:

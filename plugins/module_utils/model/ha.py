@@ -22,7 +22,7 @@ MAY_START = frozenset({"started", "request_start", "request_start_balance", "fre
 class Service:
     """The state of one guest in the HA manager.
 
-    :ivar command: a request that the manager has not acted on yet.
+    :ivar command: a request for this guest that the manager has not acted on yet.
     """
 
     sid: str
@@ -54,8 +54,8 @@ class LrmResult:
 class HaStatus:
     """The status of the HA manager at one moment.
 
-    :ivar timestamp: the Unix time of its master's last round.
-    :ivar written: when each node's local resource manager wrote last, by that node's own clock.
+    :ivar timestamp: the Unix time of the last round of the HA master.
+    :ivar written: the Unix time of the last write of each node's local resource manager, by that node's own clock.
     """
 
     master: NodeName | None = None

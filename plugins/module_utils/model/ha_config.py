@@ -44,13 +44,15 @@ class HaRule:
     """An HA rule, or an HA group expressed as the equivalent rule.
 
     :ivar type: ``node-affinity`` or ``resource-affinity``.
-    :ivar sids: the resources that it is about.
-    :ivar positive: together, or on these nodes; otherwise apart, or not on these nodes.
-    :ivar nodes: name → priority, for node affinity.
-    :ivar strict: no other node is allowed.
-    :ivar errors: why the HA manager ignores it.
-    :ivar group: it is a group.
-    :ivar failback: guests of a group return to nodes of higher priority; since 9.0, resources say so themselves.
+    :ivar sids: the IDs of the resources to which the rule applies.
+    :ivar positive: whether the rule keeps its resources together, or on ``nodes``. Otherwise it keeps them apart, or
+        off ``nodes``.
+    :ivar nodes: the priority of each node of a node affinity rule, by name.
+    :ivar strict: whether the resources may only run on ``nodes``.
+    :ivar errors: the reasons why the HA manager ignores the rule.
+    :ivar group: whether the rule stands for an HA group.
+    :ivar failback: whether the guests of a group return to nodes of higher priority. Since 9.0, this is a setting of
+        each resource.
     """
 
     id: RuleName

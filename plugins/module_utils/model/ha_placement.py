@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Translates placement rules into HA rules.
 
-The HA manager follows only its own when it recovers or balances guests.
+The HA manager follows only HA rules when it recovers or balances guests.
 """
 
 from __future__ import annotations

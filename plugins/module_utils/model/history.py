@@ -18,8 +18,9 @@ class ObservedMove:
 
     Times are in seconds.
 
-    :ivar bytes: as its log accounts for them; 0 if it says nothing.
-    :ivar rate: bytes a second while it copied, as its log says; None when it copied for less than a second or two.
+    :ivar bytes: the bytes that were copied according to the log; 0 if the log does not say.
+    :ivar rate: the bytes a second during the copy, according to the log; None if the copy took less than a second or
+        two.
     :ivar downtime_ms: pause of a live migration; None for all others.
     """
 

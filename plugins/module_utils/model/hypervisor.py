@@ -13,11 +13,14 @@ from .kernel import kernels_in
 from .quantity import format_short_list
 
 Versions = Mapping[str, str]
-"""By the name of the package, and under :data:`KERNEL` the newest kernel."""
+"""Versions by the name of the package. The entry :data:`KERNEL` has the newest kernel."""
 
 MANAGER = "pve-manager"
 KERNEL = "kernel"
-"""Each kernel is a package with a name of its own, and nodes differ in the old ones that they have kept."""
+"""The key of the newest kernel in :data:`Versions`.
+
+Each kernel is a package with a name of its own, and nodes differ in the old ones that they have kept.
+"""
 
 _PARTS = {
     "kernel": r"(proxmox|pve)-(kernel|headers)-[0-9].*|proxmox-default-(kernel|headers)|pve-(firmware|headers)",
@@ -29,7 +32,7 @@ _PARTS = {
     r"|python3-(ceph.*|rados|rbd|rgw)",
     "Proxmox VE": r"(lib)?(pve|proxmox)-.*|qemu-server|ifupdown2",
 }
-"""The first that matches applies."""
+"""A pattern for the names of each component's packages. The first that matches applies."""
 
 _NEVER_FIXED = re.compile(r".*-keyring|(proxmox|pve)-(kernel|headers)-.*-pve(-signed)?")
 _NAME = re.compile(r"[a-z0-9][a-z0-9.+-]{1,99}")
@@ -47,7 +50,7 @@ def component_of(package: str) -> str | None:
 def hypervisor_versions(packages: Mapping[str, str], kernels: Iterable[str] = ()) -> dict[str, str]:
     """Return the versions of a node's hypervisor packages and of its newest kernel.
 
-    :param kernels: that its boot loader knows.
+    :param kernels: the kernels that the node's boot loader knows.
     """
     found = {name: version for name, version in packages.items() if component_of(name)}
     if kernel := newest_version([*kernels, *kernels_in(packages)]):

@@ -31,11 +31,11 @@ class Identity:
 
     Anything may be missing. Times are Unix seconds, and marks are shortened.
 
-    :ivar uid: from Proxmox VE 9.3 on.
-    :ivar uuid: of a VM's SMBIOS.
-    :ivar mac: of its first network device, which is all that an older container has.
+    :ivar uid: the guest's ``uid``, which guests have from Proxmox VE 9.3 on.
+    :ivar uuid: the SMBIOS UUID of a VM.
+    :ivar mac: the MAC address of the first network device, which is the only mark that an older container has.
     :ivar genid: the ``vmgenid`` of a VM. Only moves between clusters read it.
-    :ivar created: of a VM. A clone has the time of its source.
+    :ivar created: the time at which a VM was created. A clone has the time of its source.
     :ivar seen: a time after which the deletion of a guest with this ID was the deletion of this one.
     """
 
@@ -95,10 +95,11 @@ def parse_marks(marks: str, *, name: str = "", seen: int = 0) -> Identity:
 def compare_identities(known: Identity, now: Identity, deleted_at: int = 0, *, kept: bool = False) -> Sameness:
     """Judge whether the guest that has an ID now is the one that was known under it.
 
-    One that was restored from its backup is the same.
+    A guest that was restored from its backup counts as the same.
 
-    :param deleted_at: when a guest with that ID was last deleted; 0 if no node remembers that.
-    :param kept: the tasks of all nodes show that no guest was created or restored with this ID since.
+    :param deleted_at: the Unix time at which a guest with that ID was last deleted; 0 if no node remembers that.
+    :param kept: whether the tasks of all nodes show that no guest was created or restored with this ID since
+        ``known.seen``.
     """
     was_deleted = deleted_at > known.seen and bool(known.marks)
     renamed = _known_and_different(known.name, now.name)
@@ -156,7 +157,7 @@ class TransferMarks:
     def identities(self) -> Iterator[Identity]:
         """Yield each identity that these marks can stand for.
 
-        They do not say which address is the first, or which word is which.
+        The marks do not say which MAC address is the first, nor which word is the ``uid`` and which the ``vmgenid``.
         """
         for word in self.instance:
             yield Identity(uid=short_uid(word), genid=short_hash(word))
@@ -172,9 +173,10 @@ class TransferMarks:
 class Occupants:
     """The identity of the guest that has each VMID of a cluster.
 
-    :ivar now: by VMID; without marks where the configuration was not read.
-    :ivar deleted_at: by VMID, when the ID last lost its guest.
-    :ivar kept: see :func:`compare_identities`. It is only found out for guests with a new MAC address.
+    :ivar now: the identity of each present guest, by VMID; without marks where the configuration was not read.
+    :ivar deleted_at: the Unix time at which each VMID last lost its guest.
+    :ivar kept: the VMIDs for which the tasks of all nodes show that no guest was created or restored since the known
+        one was seen. This is only found out for guests with a new MAC address.
     """
 
     now: Mapping[int, Identity]

@@ -35,5 +35,5 @@ class ignoring:
 
 def _log_error(error: BaseException) -> None:
     """Log an ignored error, attributed to the code that has ignored it."""
-    # The record names the code that has called one of the two above.
+    # The log record names the caller of log_ignored, or the code with the ``with ignoring`` block.
     log.debug("went on after %s: %s", type(error).__name__, error, stacklevel=3)

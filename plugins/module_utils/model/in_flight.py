@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Moves of guests and disks that others have in progress, and what they add to the state of the cluster.
 
-They count at their worst. So a refusal that they may have caused is not final: it is judged again after their end.
+Each move counts at its worst. So a refusal that it may have caused is not final, and is judged again after its end.
 """
 
 from __future__ import annotations
@@ -15,17 +15,17 @@ from .quantity import format_short_list
 from .state import ClusterState
 
 UNKNOWN_PLACE = ""
-"""A node or storage that the move has not named yet. It counts as each one."""
+"""Stands for a node or storage that a move has not named yet. It counts as every node or storage."""
 
 
 @dataclass(frozen=True, slots=True)
 class MoveInFlight:
     """A move of a guest or of its disks that is in progress.
 
-    :ivar target: the node; for disks, the one that the guest is on.
-    :ivar ran: the guest will run afterwards.
-    :ivar stops: and does not serve meanwhile.
-    :ivar brings: the bytes that it writes at most, by storage.
+    :ivar target: the node that the guest moves to; for a move of disks, the node that the guest is on.
+    :ivar ran: whether the guest will run after the move.
+    :ivar stops: whether the guest is out of service during the move.
+    :ivar brings: the most bytes that the move writes, by storage.
     """
 
     guest: Guest

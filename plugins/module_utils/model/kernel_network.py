@@ -38,7 +38,7 @@ class KernelLink:
 def parse_kernel_links(text: str) -> tuple[KernelLink, ...]:
     """Parse the output of ``ip``, without the links that were made for guests.
 
-    Other text has no links.
+    Text that is not such output gives no links.
     """
     return tuple(link for link in _parse_links(text) if not _OF_GUEST.fullmatch(link.interface.name))
 

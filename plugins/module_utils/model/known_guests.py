@@ -21,11 +21,11 @@ from .identity import Identity, Occupants, Sameness, compare_identities, parse_m
 from .spelling import match_ignoring_case, suggest_name
 
 KnownGuests = Mapping[int, str]
-"""Names by VMID; empty for a name that was unknown."""
+"""The names of guests by VMID; a name is empty if it was unknown."""
 Selection = Mapping[str, Sequence[str]]
-"""As ``parse_guests`` returns it."""
+"""A guest selector: its values by key, as ``parse_guests`` returns them."""
 NOBODY: Selection = {"vmids": ["0"]}
-"""No guest has the number 0, and an empty selection would choose all."""
+"""A selection that matches no guest: none has the VMID 0. An empty selection would choose all."""
 _NAME = re.compile(r"[\w.-]+(?: [\w.-]+)*", re.ASCII)
 _RANGE = re.compile(r"\d+-\d+")
 _FORMAT = "format 1"
@@ -37,7 +37,7 @@ def parse_known_guests(value: Any) -> KnownGuests | None:
 
     Ansible loads one text much faster than thousands of entries.
 
-    Inventories may have had a list of their own by that name, which is not for us.
+    Some inventories have a list of their own by that name. For anything but text, the result is None.
     """
     if not isinstance(value, str):
         return None
@@ -53,7 +53,7 @@ def parse_known_guests(value: Any) -> KnownGuests | None:
 def format_known_guests(guests: Collection[Guest], earlier: KnownGuests | None = None) -> str:
     """Return the text of ``pve_guests``: a line with the VMID and the name of each guest.
 
-    :param earlier: has the names that a node does not report while it is off.
+    :param earlier: the names that were known before, for guests whose node is off and does not report them.
     """
     lines = []
     for guest in sorted(guests, key=lambda guest: guest.vmid):
@@ -65,7 +65,7 @@ def format_known_guests(guests: Collection[Guest], earlier: KnownGuests | None =
 def parse_identities(names: KnownGuests | None, value: Any) -> dict[int, Identity]:
     """Return what a file knows of each guest of ``pve_guests``.
 
-    :param value: of ``pve_identities``.
+    :param value: the value of the variable ``pve_identities``.
     """
     heading, *lines = str(value or _FORMAT).strip().splitlines() or [_FORMAT]
     if heading.strip() != _FORMAT:
@@ -96,9 +96,9 @@ class GoneGuest:
     """A guest that a rule names, and that no longer exists or may have been replaced.
 
     :ivar word: the ID or name in a rule.
-    :ivar label: as the file knows it.
-    :ivar why: a part of a sentence.
-    :ivar unsure: the guest with its ID may be the same, so it keeps what protects it.
+    :ivar label: the guest's ID and name, as the file knows them.
+    :ivar why: the reason why the guest counts as gone, as a part of a sentence.
+    :ivar unsure: whether the guest that has the ID now may be the same one. If so, it keeps what protects it.
     """
 
     word: str
@@ -165,7 +165,7 @@ class Roster:
     def remove_gone_guests(self, selection: Selection, keep: Container[int] = ()) -> tuple[Selection, list[GoneGuest]]:
         """Return the selection without the named guests that are gone, and a list of those guests.
 
-        :param keep: IDs that stay in the selection although they may have another guest.
+        :param keep: the VMIDs that stay in the selection even if they may belong to another guest now.
         """
         left = dict(selection)
         gone: list[GoneGuest] = []

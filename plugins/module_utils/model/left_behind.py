@@ -21,7 +21,7 @@ from .recovery import KIND
 
 GUEST, DATASET, FAILBACK, SOURCE = "guest", "dataset", "failback", "source"
 MOST_REMINDERS = 500
-"""Entries that fit into the record beside other work. The audit finds more on the nodes."""
+"""The most entries that fit into the record beside other work. The audit finds further ones on the nodes."""
 LIST_DATASETS = ("zfs", "list", "-H", "-o", "name")
 _KEPT = re.compile(r"[A-Za-z][\w.:/-]*/kept-\d{8}-\d{6}-(?:vm|base|subvol|basevol)-(\d{1,9})-[\w.-]+", re.ASCII)
 _SUBJECT = re.compile(r"([A-Za-z0-9][A-Za-z0-9-]*) (\S+)")
@@ -31,7 +31,7 @@ _SUBJECT = re.compile(r"([A-Za-z0-9][A-Za-z0-9-]*) (\S+)")
 class LeftBehind:
     """A guest, a dataset or a disabled failback that the operator still has to deal with.
 
-    :ivar node: that has the guest or the dataset, or to which a failback would lead.
+    :ivar node: the node that has the guest or the dataset, or to which a failback would lead.
     """
 
     kind: str

@@ -24,16 +24,16 @@ AT_REST = frozenset({"stopped", "freeze", "error", "ignored", "disabled", "reque
 class Maintenance:
     """The maintenance state of one node at one moment.
 
-    :ivar known: the HA manager knows the node.
-    :ivar managed: guests are under HA at all.
+    :ivar known: whether the HA manager knows the node.
+    :ivar managed: whether any guest of the cluster is under HA.
     :ivar node_state: ``online``, ``maintenance``, ``unknown``, ``fence`` or ``gone``.
-    :ivar mode: of the local resource manager.
-    :ivar services: on the node.
-    :ivar arriving: services on their way to it.
+    :ivar mode: the mode of the node's local resource manager.
+    :ivar services: the HA services on the node.
+    :ivar arriving: the IDs of the services that are on their way to the node.
     :ivar to_return: services that maintenance mode has moved away, and that come back when it ends.
-    :ivar disarmed: how HA is disarmed, if it is.
+    :ivar disarmed: the mode in which HA is disarmed; None if it is armed.
     :ivar elsewhere: the services of all other nodes.
-    :ivar queued: the manager has yet to read a request. Older nodes than 9.2.33 do not report it.
+    :ivar queued: whether the manager has yet to read a maintenance request. Nodes older than 9.2.33 do not report this.
     """
 
     node: str
@@ -84,7 +84,7 @@ class Maintenance:
     def calm(self) -> bool:
         """Whether the node has left maintenance mode, and no service is moving to or from it.
 
-        A rule may keep away what has not come back.
+        Unlike :attr:`left`, this does not ask that all services are back: a rule may keep some away.
         """
         moving = any(item.state in MOVING for item in self.services) or bool(self.arriving)
         asked = self.requested or self.queued

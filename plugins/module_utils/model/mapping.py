@@ -27,7 +27,7 @@ class ResourceMapping:
     """A name for a device or directory on several nodes.
 
     :ivar kind: ``pci``, ``usb`` or ``dir``.
-    :ivar live: it is a PCI device whose state can be migrated.
+    :ivar live: whether the mapping is for a PCI device whose state can be migrated.
     """
 
     kind: str

@@ -42,14 +42,15 @@ class MoveFacts:
     """The move of one guest to a node, with the facts needed to check it.
 
     :ivar storage_map: source storage → target storage; the key ``""`` is the default for all others.
-    :ivar ha: None when the HA manager does not handle the guest.
-    :ivar rules: its HA rules, for HA guests.
+    :ivar ha: the status of the HA manager; None if it does not handle the guest.
+    :ivar rules: the guest's HA rules, if HA manages it.
     :ivar state: the cluster, as far as it was read: ``migrate`` asks for little, ``preflight`` for everything. A check
         that needs a part asks whether the state knows it.
     :ivar arriving: vmids of guests that the same work brings to the target, this one not among them.
-    :ivar leaving: vmids that it takes away from there first.
-    :ivar along: an HA rule takes it along with another guest, so that the HA manager starts the move, by force.
-    :ivar bwlimit: KiB/s that were asked for; 0 for no limit.
+    :ivar leaving: the VMIDs of the guests that the same work first takes away from the target.
+    :ivar along: whether an HA rule takes the guest along with another one, so that the HA manager starts the move, by
+        force.
+    :ivar bwlimit: the requested bandwidth limit in KiB/s; 0 for no limit.
     :ivar following: guests that are kept together with this one, and that the same work will bring to the target.
     """
 

@@ -35,7 +35,10 @@ _SYMPTOMS = (
     (TAINT, r"Insecure dependency in \w+ while running with -T switch"),
     (ENCRYPTED, r"may not be sent with properties without the raw flag"),
 )
-"""The first that matches counts. A group ends up in a command, so it only takes what a shell leaves alone."""
+"""The pattern by which each symptom is recognized in a log. The first that matches counts.
+
+The text of a group ends up in a command, so a group only takes characters that a shell leaves alone.
+"""
 _TO_STORAGE = re.compile(r"-cloudinit' to storage '([\w.-]+)'")
 
 
@@ -110,7 +113,7 @@ def new_root_key_command() -> str:
 def encryption_upgrade_advice(nodes: str) -> str:
     """Return the advice to upgrade nodes so that they can send encrypted volumes.
 
-    :param nodes: the receiver first.
+    :param nodes: the nodes as the message names them, the receiver first.
     """
     return f"upgrade {nodes} to {SENDS_ENCRYPTED.package} {SENDS_ENCRYPTED.first} or later (Proxmox VE 9.2)"
 
@@ -159,7 +162,7 @@ def explain_move(symptom: Symptom, source: str, target: str) -> Explanation:
 def explain_disk_move(symptom: Symptom, node: str, arguments: str | None) -> Explanation | None:
     """Return the cause and the cure for a move to another storage; None for symptoms of other moves.
 
-    :param arguments: of the same move on the command line; None for a container.
+    :param arguments: the arguments of ``qm disk move`` for the same move; None for a container.
     """
     if symptom.kind not in (MAPPING, SIZES, TAINT):
         return None

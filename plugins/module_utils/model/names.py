@@ -31,11 +31,11 @@ VolumeId = Annotated[str, "volume"]
 Path = Annotated[str, "path"]
 """A directory, a pool, a dataset: names with slashes between them."""
 DaemonId = Annotated[str, "daemon"]
-"""Of a Ceph daemon: mostly a number or the name of its node."""
+"""The ID of a Ceph daemon: mostly a number or the name of its node."""
 TaskId = Annotated[str, "upid"]
 TaskSubject = Annotated[str, "subject"]
 """What a task is about: mostly the number of a guest, else the name of anything."""
 Comment = Annotated[str, "comment"]
-"""Written by people for people: may hold anything."""
+"""Text that people wrote for people. It may hold anything."""
 Sentence = Annotated[str, "sentence"]
-"""Made by programs: may hold any of the names above."""
+"""Text that a program made. It may hold any of the names above."""

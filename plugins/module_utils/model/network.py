@@ -19,7 +19,7 @@ from .propstring import parse_bool, parse_int, parse_list
 BRIDGES = frozenset({"bridge", "OVSBridge"})
 DEFAULT_MTU = 1500
 _LINKS = 8
-"""Corosync's limit."""
+"""The most links that corosync supports."""
 _RANGE = re.compile(r"(\d+)(?:-(\d+))?")
 _CHANGED_ADDRESS = re.compile(r"^([+-])\s*address\s+([\dA-Fa-f.:]+)", re.MULTILINE)
 
@@ -28,11 +28,11 @@ _CHANGED_ADDRESS = re.compile(r"^([+-])\s*address\s+([\dA-Fa-f.:]+)", re.MULTILI
 class Interface:
     """A network interface of a node.
 
-    :ivar addresses: with their prefix lengths.
-    :ivar mtu: None if the configuration sets none (then 1500).
-    :ivar ports: of a bridge, or the links of a bond. Speed is not known to the API.
+    :ivar addresses: the IP addresses of the interface, with their prefix lengths.
+    :ivar mtu: the configured MTU; None if the configuration sets none (then 1500).
+    :ivar ports: the ports of a bridge, or the links of a bond. The API does not know their speed.
     :ivar vids: VLANs that a VLAN-aware bridge carries, as ranges; empty when the node does not say.
-    :ivar dynamic: it gets addresses that the configuration does not show (DHCP).
+    :ivar dynamic: whether the interface gets addresses that the configuration does not show (DHCP).
     """
 
     name: BridgeName
@@ -79,8 +79,8 @@ class Interface:
 class NetworkEvidence:
     """What is known about the network of a node besides its interfaces, which the API reads from a file.
 
-    :ivar from_kernel: the interfaces are those of the kernel. Only then is it certain that one is missing.
-    :ivar pending: the API lists /etc/network/interfaces.new, which is not in effect.
+    :ivar from_kernel: whether the interfaces were read from the kernel. Only then is it certain that one is missing.
+    :ivar pending: whether the API lists /etc/network/interfaces.new, which is not in effect.
     :ivar unapplied: addresses that are configured, but not in effect.
     :ivar fabrics: prefixes of the SDN fabrics that the node is in.
     :ivar reached: addresses and networks over which a recent migration or replication has reached the node.
@@ -110,7 +110,7 @@ class VNet:
 class Zone:
     """An SDN zone.
 
-    :ivar nodes: None for every node.
+    :ivar nodes: the nodes that have the zone; None for every node.
     """
 
     name: ZoneName
@@ -134,7 +134,7 @@ def parse_interfaces(rows: Iterable[Mapping[str, Any]]) -> tuple[Interface, ...]
 def parse_pending_network(rows: Iterable[Mapping[str, Any]]) -> NetworkEvidence:
     """Return whether ``GET /nodes/{node}/network`` has pending changes, and the addresses they add.
 
-    Proxmox VE also moves lines that stay the same.
+    An address that the diff both adds and removes does not count: Proxmox VE also moves lines that stay the same.
     """
     if not isinstance(rows, RowsWithChanges):
         return NetworkEvidence()

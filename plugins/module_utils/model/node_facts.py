@@ -33,7 +33,7 @@ PACKAGES = frozenset(
         "zfsutils-linux",
     }
 )
-"""Those whose versions matter when a guest moves or a node restarts."""
+"""The packages whose versions matter when a guest moves or a node restarts."""
 _KERNEL = re.compile(r"^proxmox-kernel-\d+\.\d+$")
 
 
@@ -114,7 +114,7 @@ def network_fields(rows: Iterable[Mapping[str, Any]]) -> dict[str, Any]:
 def package_fields(rows: Iterable[Mapping[str, Any]]) -> dict[str, Any]:
     """Return the installed versions and available updates of the relevant packages and the kernel.
 
-    :param rows: of ``GET /nodes/{node}/apt/versions``.
+    :param rows: the rows of ``GET /nodes/{node}/apt/versions``.
     """
     known = sorted((str(row["Package"]), row) for row in rows if row.get("Package") and row.get("OldVersion"))
     kernels = [name for name, _row in known if kernels_in([name])]

@@ -16,7 +16,7 @@ from .record import REMINDER, WorkRecord
 class NoteKind(enum.Enum):
     """The kind of a note, whose value is the subject of its record.
 
-    One that ends with a hyphen is followed by what the note is about.
+    A value that ends with a hyphen is a prefix, and is followed by what the note is about.
     """
 
     LEFT_BEHIND = ""

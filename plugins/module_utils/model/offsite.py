@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The node on which the job for each guest's offsite copies runs.
 
-The API does not show pve-zsync, so the role notes it.
+The API does not show the jobs of pve-zsync, so the role ``offsite_copies`` notes them in a record.
 """
 
 from __future__ import annotations
@@ -16,14 +16,15 @@ from .notes import NoteKind, note_kind
 from .record import WorkRecord, printable_line
 
 _DISK_MOVED = "!"
-"""From format 4 on, this follows a guest whose disk had moved when the note was written."""
+"""The mark after the VMID of a guest whose disk had moved when the note was written; from record format 4 on."""
 
 
 @dataclass(frozen=True, slots=True, order=True)
 class OffsitePlace:
     """A job of pve-zsync. It only copies its guest while that is on its node.
 
-    :ivar disk_moved: a disk of the guest is known to have moved since the role has last seen to the job.
+    :ivar disk_moved: whether a disk of the guest is known to have moved since the role ``offsite_copies`` last handled
+        the job.
     """
 
     vmid: int

@@ -12,9 +12,9 @@ from .version import is_older_version
 
 QEMU_PACKAGE = "pve-qemu-kvm"
 BOOT_PACKAGES = frozenset({"amd64-microcode", "dbus", "intel-microcode", "libc6", "pve-firmware"})
-"""Their updates take full effect only when the node boots."""
+"""The packages whose updates take full effect only when the node boots."""
 _BOOT_SERVICES = frozenset({"dbus", "dbus-broker", "lxcfs", "watchdog-mux"})
-"""A restart of these breaks sessions or containers, or has HA reset the node."""
+"""The services whose restart breaks sessions or containers, or has HA reset the node."""
 
 _DISRUPTIVE = re.compile(
     r"pve-(container|guests|cluster|ha-|firewall|sdn).*|proxmox-firewall|lxc.*|qemu.*|qmeventd|corosync.*|ceph.*"
@@ -22,16 +22,16 @@ _DISRUPTIVE = re.compile(
     r"|(open-)?iscsid?|multipath.*|nfs.*|rpc.*|glusterd|drbd.*|linstor.*|zfs-(import|mount|volume).*|docker|containerd"
     r"|pvedaemon|pvescheduler|pvenetcommit"
 )
-"""A restart of these can stop guests or tasks, or cut the node off from the cluster, its network or its storage."""
+"""The services whose restart can stop guests or tasks, or cut the node off from cluster, network or storage."""
 
 
 @dataclass(frozen=True, slots=True)
 class OldCode:
     """The code that still runs on a node although a newer version is installed.
 
-    :ivar restart_for: what only a restart of the node puts into effect.
-    :ivar vms: whose QEMU was replaced.
-    :ivar services: that use replaced files, and can be restarted one by one. None without needrestart.
+    :ivar restart_for: the updates that only a restart of the node puts into effect.
+    :ivar vms: the VMIDs of the VMs that still run a QEMU which an update has replaced.
+    :ivar services: the services that use replaced files, and can be restarted one by one; None without needrestart.
     """
 
     restart_for: tuple[str, ...] = ()
@@ -44,8 +44,8 @@ def parse_needrestart(text: str, *, microcode_is_new: bool = False) -> OldCode:
 
     Another version of the kernel is left out, because needrestart does not know whether the running one is pinned.
 
-    :param microcode_is_new: it came after the boot. Older microcode that was not loaded then would not be loaded by
-        another restart either, and needrestart goes on reporting it.
+    :param microcode_is_new: whether the microcode was installed after the boot. Older microcode that was not loaded
+        then would not be loaded by another restart either, and needrestart goes on reporting it.
     """
     if not re.search(r"^NEEDRESTART-VER: ", text, re.M):
         return OldCode()

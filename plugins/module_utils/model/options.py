@@ -20,8 +20,9 @@ class ClusterOptions:
 
     If replication has no settings of its own, it uses all those of migration.
 
-    :ivar migration_network: None for the address by which the cluster knows the node.
-    :ivar bwlimit: KiB/s by class.
+    :ivar migration_network: the network for migrations; None if they use the address by which the cluster knows the
+        node.
+    :ivar bwlimit: the bandwidth limits in KiB/s, by class of operation.
     """
 
     migration_type: str = "secure"

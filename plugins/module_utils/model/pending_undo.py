@@ -52,7 +52,7 @@ def owed_settings(records: Iterable[WorkRecord]) -> list[OwedSetting]:
 def why_setting_is_held(records: Iterable[WorkRecord], kind: str, subjects: Collection[str], *, own: str = "") -> str:
     """Return a refusal if other unfinished work has temporarily changed one of these settings.
 
-    :param own: the kind of work that asks.
+    :param own: the kind of work that asks; records of this kind do not count.
     """
     for owed in owed_settings(records):
         if owed.kind == kind and owed.subject in subjects and owed.record.kind != own:

@@ -16,7 +16,7 @@ from .known_guests import GoneGuest
 
 APART, TOGETHER, HOME = "apart", "together", "home"
 Where = Callable[[int], "str | None"]
-"""Returns the node of a guest; None for one that does not count, such as one that is about to leave."""
+"""A function that returns a guest's node; None for a guest that does not count, such as one about to leave."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,10 +24,11 @@ class WantedRule:
     """A placement rule as the user has written it.
 
     :ivar guests: a selector, as ``inputs/guests.py`` parses it.
-    :ivar known: the names that its VMIDs had when it was written.
-    :ivar verdicts: whether those that have another name now are the same guests, as far as that was read.
-    :ivar ha: it is also kept as a rule of HA.
-    :ivar priorities: of its nodes in that rule; 0 for one that is left out.
+    :ivar known: the names that the rule's VMIDs had when the rule was written.
+    :ivar verdicts: whether each guest that has another name now is still the same one, by VMID, as far as that was
+        read.
+    :ivar ha: whether the rule is also kept as an HA rule.
+    :ivar priorities: the priority of each node in the HA rule; 0 for a node that is left out.
     """
 
     name: str
@@ -45,14 +46,15 @@ class WantedRule:
 class PlacementRule:
     """A placement rule, resolved to the VMIDs of its guests.
 
-    One that is not ``strict`` yields if they cannot be placed otherwise.
+    A rule that is not ``strict`` gives way if its guests cannot be placed otherwise.
 
-    :ivar nodes: the only nodes for them; empty for all.
-    :ivar per_node: how many may share a node if kept apart.
-    :ivar ha, priorities: see :class:`WantedRule`.
-    :ivar implied: it follows from ``max_down``.
-    :ivar tagged: it stands for a tag of ProxLB.
-    :ivar relaxed: it stands for an HA rule that is disabled during the work.
+    :ivar nodes: the only nodes that the guests may be on; empty for all.
+    :ivar per_node: the most guests that may share a node if the rule keeps them apart.
+    :ivar ha: whether the rule is also kept as an HA rule.
+    :ivar priorities: the priority of each node in the HA rule; 0 for a node that is left out.
+    :ivar implied: whether the rule follows from the option ``max_down``.
+    :ivar tagged: whether the rule stands for a tag of ProxLB.
+    :ivar relaxed: whether the rule stands for an HA rule that is disabled during the work.
     """
 
     name: str
@@ -68,13 +70,13 @@ class PlacementRule:
     tagged: bool = False
 
     def count(self, where: Where, without: int | None = None) -> Counter[str]:
-        """Return how many of its guests each node has."""
+        """Return how many of the rule's guests each node has."""
         return Counter(node for vmid in self.guests if vmid != without and (node := where(vmid)) is not None)
 
     def excess(self, counts: Counter[str]) -> int:
         """Return the least number of guests that have to move for the rule to hold.
 
-        :param counts: see :meth:`count`.
+        :param counts: the number of the rule's guests on each node, as :meth:`count` returns it.
         """
         allowed = [number for node, number in counts.items() if not self.nodes or node in self.nodes]
         if self.keep == APART:
@@ -99,7 +101,7 @@ class PlacementRule:
 class Placement:
     """All rules of a cluster, except those of HA, which the snapshot has.
 
-    :ivar gone: the name of a rule, and a guest that it names and that the cluster does not have.
+    :ivar gone: pairs of a rule's name and a guest that the rule names but the cluster does not have.
     :ivar home: the guests that return to their node after any work, and that no repair moves.
     """
 

@@ -30,7 +30,7 @@ class Hindrance:
 class LocalDisk:
     """A volume on storage that is not shared.
 
-    :ivar snapshots: the snapshots that hold it.
+    :ivar snapshots: the snapshots that hold the volume.
     """
 
     volid: str
@@ -53,10 +53,10 @@ _NONE = Hindrance()
 class Precondition:
     """Proxmox VE's answer on whether and where a guest can migrate.
 
-    :ivar running: exact, unlike the list of guests.
+    :ivar running: whether the guest runs. Unlike the list of guests, this does not lag.
     :ivar local_resources: the configuration keys of devices of the node.
     :ivar mapped: the mapping of each mapped device, and whether it can move live.
-    :ivar conntrack: the source can transfer the firewall's connection tracking (9.0 and later).
+    :ivar conntrack: whether the source can transfer the firewall's connection tracking (9.0 and later).
     """
 
     running: bool

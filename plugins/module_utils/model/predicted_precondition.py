@@ -113,7 +113,8 @@ def _local_resources(
 def local_disks(state: ClusterState, config: GuestConfig, *, flagged: bool = False) -> list[LocalDisk]:
     """Return the local disks that the precondition lists.
 
-    :param flagged: instead those that it leaves out for ``shared=1``, which a migration honours only for paths.
+    :param flagged: whether to return instead the disks that the precondition leaves out for ``shared=1``, which a
+        migration honours only for paths.
     """
     found = []
     for number, disk in enumerate(config.all_disks):

@@ -20,14 +20,14 @@ class Lack(Enum):
     UNKNOWN = "unknown"
     """The result says which part is unknown, and by the lack of which privilege."""
     LESS = "less"
-    """It works; ``Need.lost`` says what it does without."""
+    """The module works, with the limit that ``Need.lost`` describes."""
 
 
 @dataclass(frozen=True, slots=True)
 class Need:
     """A privilege that is needed on a path.
 
-    :ivar path: a name in braces stands for one object; without it, all of a kind are meant.
+    :ivar path: the ACL path. A name in braces stands for one object; without one, all objects of a kind are meant.
     """
 
     privilege: str
@@ -45,7 +45,7 @@ class Need:
 class Use:
     """The privileges that a module needs, either always or in the case that ``when`` describes.
 
-    :ivar like: modules whose needs it has as well.
+    :ivar like: the modules whose needs this module has as well.
     """
 
     module: str
@@ -77,7 +77,7 @@ SEE_ALL = Need("VM.Audit", GUESTS)
 CLUSTER = Need("Sys.Audit", "/")
 NODES = Need("Sys.Audit", "/nodes")
 REPLICATE = Need("VM.Replicate", GUEST)
-"""To write replication jobs. Releases before 9.0 do not have it."""
+"""The privilege to write replication jobs. Releases before 9.0 do not have it."""
 _ADOPT = "moves started by other users or the HA manager are reported without their task, progress and cause"
 _SIGHT = (
     SEE_ALL,
@@ -87,7 +87,7 @@ _SIGHT = (
     Need("SDN.Audit", "/sdn/zones"),
     Need("Mapping.Audit", "/mapping"),
 )
-"""What a plan needs that moves guests: with less it would fit only on paper."""
+"""The privileges to read all that a plan for moves depends on. With fewer, the plan would fit only on paper."""
 _SNAPSHOT = tuple(replace(need, lack=Lack.UNKNOWN) for need in _SIGHT)
 
 USES: tuple[Use, ...] = (
@@ -285,7 +285,7 @@ USES: tuple[Use, ...] = (
         Need("Permissions.Modify", "/"),
     )),
 )  # fmt: skip
-"""What nobody needs a privilege for is left out: ``zfs_info`` runs on a shell and asks no API."""
+"""The privileges that each module needs. A module that needs none is left out, as ``zfs_info``, which asks no API."""
 
 _FOLLOW = ("follow", "follow.ha", "follow.task")
 _READY = ("cluster_ready", "cluster_ready.node", "cluster_ready.backups", "cluster_ready.replication")
@@ -329,7 +329,7 @@ FEATURES: dict[str, tuple[str, ...]] = {
         "node_maintenance", "node_maintenance.api", "node_packages", "node_restart", "node_restart.api",
     ),
 }  # fmt: skip
-"""What an account may be for, and the uses in it. The page of privileges says what a stolen token could do."""
+"""The uses of each feature that an account can be given. The page of privileges says what a stolen token could do."""
 GROUPS = {
     "everyday": (
         "audit", "migrate", "target_storage", "sync", "move_disk", "stop", "drain", "maintenance", "drain_storage",
@@ -351,7 +351,7 @@ SHARED_USES = (
         "pools", "read", needs=(_optional_need("Pool.Audit", "/pool", "the guests and storages of pools are unknown"),)
     ),
 )
-"""Uses of many modules, none of which fails without them."""
+"""The uses that many modules share. No module fails without their privileges."""
 
 _POOLS = Need("Pool.Allocate", "/pool"), Need("Pool.Audit", "/pool")
 REMOTE_USES = (
@@ -375,7 +375,10 @@ REMOTE_USES = (
     )),
     Use("remote", "backup", needs=(Need("Sys.Modify", "/"), Need("Datastore.Allocate", STORAGE))),
 )  # fmt: skip
-"""What usual guests need to change clusters. ``checks/remote_access.py`` works out what each one needs."""
+"""The privileges to move a usual guest to another cluster.
+
+``checks/remote_access.py`` works out what each single guest needs.
+"""
 
 _BY_ID = {use.id: use for use in (*USES, *REMOTE_USES, *SHARED_USES)}
 

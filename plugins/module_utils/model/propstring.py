@@ -48,7 +48,7 @@ def parse_bool(value: Any, default: bool = False) -> bool:
 def parse_list(value: Any) -> tuple[str, ...]:
     """Return the items of a list, or of text separated by commas, semicolons or spaces.
 
-    Sorted, because the order varies.
+    The items are sorted, because the API returns them in varying order.
     """
     parts = value if isinstance(value, list | tuple) else re.split(r"[,;\s]+", str(value or ""))
     return tuple(sorted(str(part) for part in parts if str(part)))

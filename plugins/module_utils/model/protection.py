@@ -24,7 +24,7 @@ class Protection:
     """Whether a guest runs, and which backup and offsite jobs cover it.
 
     :ivar backups: jobs that save the guest on its node.
-    :ivar offsite: jobs of pve-zsync that copy it there.
+    :ivar offsite: the pve-zsync jobs that copy the guest from its node.
     """
 
     runs: bool
@@ -37,7 +37,7 @@ class Loss:
     """Something that a guest has lost: its running state, its backups or its offsite copies.
 
     :ivar what: :data:`RUNNING`, :data:`BACKUP` or :data:`OFFSITE`.
-    :ivar message: without a full stop.
+    :ivar message: a sentence that describes the loss, without a full stop.
     """
 
     vmid: int
@@ -48,7 +48,7 @@ class Loss:
 def protection_of(state: ClusterState, guest: Guest) -> Protection:
     """Return whether a guest runs, and which backup and offsite jobs cover it on its node.
 
-    :param guest: as it is or would be, which may differ from the state.
+    :param guest: the guest as it is or would be, which may differ from what ``state`` has.
     """
     return Protection(
         runs=guest.running,

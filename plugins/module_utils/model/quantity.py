@@ -77,7 +77,7 @@ def format_duration(seconds: float) -> str:
 def parse_seconds(value: Any) -> float:
     """Parse a duration such as ``90``, ``15m``, ``1h30m`` or ``1 h 30 min`` into seconds.
 
-    :raises ValueError: with a sentence for the user.
+    :raises ValueError: the value is not a duration, or is ambiguous. The message is a sentence for the user.
     """
     text = require_unambiguous(value)
     if text and not _PART.sub("", text):
@@ -88,7 +88,7 @@ def parse_seconds(value: Any) -> float:
 def parse_rate_kib(value: Any) -> float:
     """Parse a rate into KiB/s, from a bare number or text such as ``100M`` or ``1.5 GiB/s``.
 
-    :raises ValueError: with a sentence for the user.
+    :raises ValueError: the value is not a rate, or is ambiguous. The message is a sentence for the user.
     """
     return _parse_rate(value, 2**10, "KiB/s")
 
@@ -96,7 +96,7 @@ def parse_rate_kib(value: Any) -> float:
 def parse_rate_mb(value: Any) -> float:
     """Parse a rate into MB/s, from a bare number or text such as ``100M``.
 
-    :raises ValueError: with a sentence for the user.
+    :raises ValueError: the value is not a rate, or is ambiguous. The message is a sentence for the user.
     """
     return _parse_rate(value, 2**20, "MB/s")
 

@@ -20,7 +20,9 @@ from .codec import Malformed, deserialize, serialize
 from .names import TaskSubject
 
 FORMAT = 4
-"""Records of format 1 are only in nested pools, and are removed without a last revision.
+"""The format in which records are written.
+
+Records of format 1 are only in nested pools, and are removed without a last revision.
 
 Format 3 adds safeguards, and the versions and health of an upgrade. An older release would resume without them.
 Format 4 adds HA rules that are disabled for a while, the identities of guests, and moved disks to the note on offsite
@@ -39,7 +41,7 @@ TITLES = {
     "apply": "repair of drift",
     REMINDER: "reminder",
 }
-"""The kinds of work, as people call them. The subject follows."""
+"""The title of each kind of work in messages. The subject of the record follows it, as in ``drain of pve1``."""
 EMPTIED = "emptied"
 """The flag of a node that was drained and is not back in service yet."""
 HELD = "replication-held"
@@ -54,7 +56,7 @@ RESTORED = "restored"
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,99}")
 _POOL = re.compile(rf"{PARENT_POOL}/([a-z]+)(?:-({_NAME.pattern}))?-r([1-9][0-9]{{0,17}})")
 _RESTING = re.compile(rf"\[([a-z]+(?:-{_NAME.pattern})?-r[0-9]+)\]")
-"""In the comment of the parent, this precedes the text of each record."""
+"""The name in brackets that precedes the text of each record in the comment of the parent pool."""
 _HEADING = "pve.mobility records its work in progress"
 PARENT_COMMENT = f"{_HEADING} in this comment. Do not edit it, and keep the pool: permissions depend on it."
 # The web interface drops the line break when a comment is saved.
@@ -65,7 +67,8 @@ _BODY = re.compile(r"\[format ([0-9]{1,9})\] ?([A-Za-z0-9+/=]*)")
 class OwnerProcess:
     """A process of the run that owns a record.
 
-    :ivar started: distinguishes it from a later process with the same ID; empty if the system does not report it.
+    :ivar started: the start time, which tells the process from a later one with the same ID; empty if the system does
+        not report it.
     """
 
     pid: int
@@ -76,7 +79,7 @@ class OwnerProcess:
 class RecordOwner:
     """The run that owns a record.
 
-    It is dead when any of its ``processes`` is gone, which only the same ``machine`` can see.
+    The run is dead when any of its ``processes`` is gone, which can only be seen on the same ``machine``.
     """
 
     run: str
@@ -97,9 +100,9 @@ class RecordFlag:
 class RecordedGuest:
     """A guest and the node that it was on.
 
-    :ivar home: where earlier work took it from, if that was not undone yet.
-    :ivar marks: see :mod:`identity`.
-    :ivar since: when it was recorded.
+    :ivar home: the node from which earlier work took the guest, if that was not undone yet.
+    :ivar marks: the marks by which the guest is recognized; see :mod:`identity`.
+    :ivar since: the Unix time at which the guest was recorded.
     """
 
     vmid: int
@@ -115,14 +118,17 @@ class WorkRecord:
 
     Times are Unix seconds by the cluster's clock.
 
-    :ivar owner: the last run; it is at work until ``lease_until``, which is 0 once it has ended.
-    :ivar step: for people, such as ``installing on pve2``.
+    :ivar owner: the last run that has owned the record. It is at work until ``lease_until``, which is 0 once it has
+        ended.
+    :ivar step: the current step in words for people, such as ``installing on pve2``.
     :ivar cordoned: nodes that take no guests.
     :ivar away: guests to bring home.
     :ivar stopped: guests to start again.
-    :ivar ran: guests that worked before their move, until a closing look has seen what became of them.
-    :ivar safeguards: the names of those that a run needs to resume the work, such as ``proof``.
-    :ivar through_eight: it is written through Proxmox VE 8, because 9 would change a role.
+    :ivar ran: the VMIDs of the guests that ran before their move. They stay until the check at the end of a run has
+        seen what became of them.
+    :ivar safeguards: the names of the safeguards that a run needs to resume the work, such as ``proof``.
+    :ivar through_eight: whether the record is written through a node of Proxmox VE 8, because a write through 9 would
+        change a role.
     :ivar data: plain values of the feature, which has to validate them.
     :ivar problem: why the record cannot be read; then only ``kind``, ``subject`` and ``format`` are known.
     """
@@ -181,8 +187,8 @@ class WorkRecord:
 class WorkSummary:
     """The part of a record that a snapshot keeps.
 
-    :ivar emptied: its node was drained and is not back in service.
-    :ivar paused: guests whose replication rests during a change of their storage ID.
+    :ivar emptied: whether the work's node was drained and is not back in service.
+    :ivar paused: the guests whose replication jobs are disabled during a change of their storage ID.
     """
 
     kind: str
@@ -236,7 +242,7 @@ def _is_unfinished_work(record: WorkRecord) -> bool:
 def with_guest_times(record: WorkRecord, *, with_marks: bool = True) -> WorkRecord:
     """Return the record with the time of its last update for each guest that has no time.
 
-    :param with_marks: False drops the marks to save room. The time alone still tells much.
+    :param with_marks: whether to keep the guests' marks. Dropping them saves room, and the time alone still tells much.
     """
 
     def complete(guest: RecordedGuest) -> RecordedGuest:
@@ -270,7 +276,7 @@ class Revision:
 
     The one with the highest ``number`` for a kind and subject is current.
 
-    :ivar resting: it is in the comment of the parent, not in a pool of its own.
+    :ivar resting: whether the revision is in the comment of the parent pool, and not in a pool of its own.
     """
 
     kind: str
@@ -340,7 +346,7 @@ def printable_line(text: str) -> str:
 def encode_record(record: WorkRecord) -> str:
     """Return a record as the text of a pool comment: a readable sentence, then the packed data.
 
-    :raises Malformed: it would not be readable.
+    :raises Malformed: the record has an invalid name, text, ID or time, and so could not be read back.
     """
     _validate(record)
     packed = zlib.compress(json.dumps(serialize(record), separators=(",", ":")).encode(), 9)

@@ -30,7 +30,7 @@ _MARK = re.compile(r" ?\[held by the recovery of ([A-Za-z0-9-]+)\]")
 class RecoveryData:
     """The data that only the record of a recovery has.
 
-    :ivar unsaved: nodes whose disks of a guest may hold data that the guest does not have.
+    :ivar unsaved: the guests, each with a node whose disks of that guest may hold data that the guest does not have.
     """
 
     unsaved: tuple[RecordedGuest, ...] = ()
@@ -39,7 +39,7 @@ class RecoveryData:
 def unsaved_copies(record: WorkRecord) -> tuple[RecordedGuest, ...]:
     """Return the guests and nodes whose old disks may hold data that the guest does not have.
 
-    :raises Invalid: the record was edited.
+    :raises Invalid: the data of the record is damaged, as after an edit.
     """
     try:
         return deserialize(RecoveryData, record.data).unsaved

@@ -13,17 +13,17 @@ from dataclasses import dataclass
 Version = tuple[int, ...]
 """A full version of pve-manager: 9.2.33 is (9, 2, 33). Unknown is (), which is older than every version."""
 Release = tuple[int, int]
-"""(9, 2) is older than (9, 2, 33), so releases and versions can be compared."""
+"""A major and a minor number. (9, 2) is older than (9, 2, 33), so releases and versions can be compared."""
 
 GUEST_IDENTITY: Version = (9, 2, 33)
-"""From here on guests have a uid, and Proxmox VE refuses to move them to an older node."""
+"""The version from which guests have a uid, and Proxmox VE refuses to move them to an older node."""
 HA_REFUSES: Version = (9, 3)
-"""From here on HA refuses requests to nodes from which a node affinity rule would bring the guest back."""
+"""The version from which HA refuses a move to a node from which a node affinity rule would bring the guest back."""
 MAINTENANCE_API: Version = (9, 2, 33)
-"""From here on ``PUT /nodes/{node}/maintenance`` exists."""
+"""The version from which ``PUT /nodes/{node}/maintenance`` exists."""
 
 NEWEST_KNOWN: Release = (9, 3)
-"""What comes after it may have brought keys that nobody here has heard of."""
+"""The newest release that this collection knows. A later one may have added keys that are not listed here."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,11 +43,13 @@ class CommonFile:
 
 
 DATACENTER = CommonFile("datacenter.cfg", ((9, 0), (9, 2), (9, 3)))
-"""9.0: ``replication``; 9.2: ``location``, more of ``crs``; 9.3: ``token-policy``, more of ``next-id``."""
+"""Added to datacenter.cfg in 9.0: ``replication``; 9.2: ``location``, more of ``crs``; 9.3: ``token-policy``, more
+of ``next-id``."""
 USERS = CommonFile("user.cfg", ((9, 0), (9, 2, 34)))
-"""9.0: privileges such as ``VM.Replicate``; 9.2.34: networks in pools."""
+"""Added to user.cfg in 9.0: privileges such as ``VM.Replicate``; in 9.2.34: networks in pools."""
 STORAGE = CommonFile("storage.cfg", ((9, 0), (9, 2, 29), (9, 2, 38), (9, 3)))
-"""9.0: ``snapshot-as-volume-chain``; 9.2.29: ``vm-vol``; 9.2.38: ``nvmeof``; 9.3: ``managed-multipath``."""
+"""Added to storage.cfg in 9.0: ``snapshot-as-volume-chain``; 9.2.29: ``vm-vol``; 9.2.38: ``nvmeof``;
+9.3: ``managed-multipath``."""
 
 
 def parse_version(text: str | None) -> Version:

@@ -47,7 +47,7 @@ class GuestCopy:
 
     @property
     def marks(self) -> TransferMarks:
-        """Return its identity as it is recorded."""
+        """Return the guest's identity in the form in which the record of a move stores it."""
         macs = ",".join(sorted(nic.mac.upper() for nic in self.config.nics if nic.mac))
         hardware = parse_properties(str(self.raw.get("smbios1", ""))).get("uuid") or macs or self.config.name
         typed = f"{self.guest.type} {hardware}" if hardware else ""
@@ -86,9 +86,9 @@ class GuestCopy:
 class Belongings:
     """The HA settings, jobs and pool that a cluster keeps for a guest outside its configuration.
 
-    :ivar ha: settings of its HA resource, None without one.
-    :ivar rules: only resource affinities have ``sids``.
-    :ivar comments: of the rules.
+    :ivar ha: the settings of the guest's HA resource; None without one.
+    :ivar rules: the guest's HA rules. Only resource affinity rules have ``sids``.
+    :ivar comments: the comments of the HA rules.
     :ivar backups: IDs of backup jobs.
     """
 
@@ -114,11 +114,12 @@ class Belongings:
 class Transfer:
     """The move of one guest, as it is planned and recorded.
 
-    :ivar status: that it has to have afterwards; empty if any will do.
-    :ivar had: on the source.
-    :ivar gets: on the target.
-    :ivar omitted: what is not rebuilt there, and why.
-    :ivar earlier_task: its newest migration before this one, which is not to be taken for this one.
+    :ivar status: the status that the guest must have after the move; empty if any will do.
+    :ivar had: the HA settings, jobs and pool that the guest had in the source cluster.
+    :ivar gets: the HA settings, jobs and pool that the guest gets in the target cluster.
+    :ivar omitted: what is not rebuilt in the target cluster, and why.
+    :ivar earlier_task: the task of the guest's newest migration before this move, which must not be taken for this
+        move's task.
     """
 
     vmid: int
@@ -149,9 +150,10 @@ class Transfer:
 class ClusterFacts:
     """A snapshot, and what else a move between clusters depends on.
 
-    :ivar may: whether the user has a privilege (second argument) on a path.
-    :ivar firewall: ``group web``, ``alias db`` and ``ipset admins``, as the datacenter defines them.
-    :ivar datacenter: its raw options.
+    :ivar may: a function that tells whether the user has a privilege (second argument) on a path (first argument).
+    :ivar firewall: the firewall objects that the datacenter defines, such as ``group web``, ``alias db`` and ``ipset
+        admins``.
+    :ivar datacenter: the options of datacenter.cfg, as the API returns them.
     """
 
     name: str
@@ -166,11 +168,12 @@ class ClusterFacts:
 class Departure:
     """A guest that is to move to another cluster, with the storages and bridges that it gets there.
 
-    :ivar storages, bridges: all that it uses, with their names on the target.
-    :ivar stored: what its storages list.
-    :ivar twins: guests of the target with its identity.
-    :ivar cpu_models: its custom model in both clusters.
-    :ivar acl: ``user (role)`` for each entry, None if they cannot be read.
+    :ivar storages, bridges: all storages and bridges that the guest uses, each with its name in the target cluster.
+    :ivar stored: the volumes that the guest's storages list, by volume ID.
+    :ivar twins: the guests of the target cluster that have the identity of this guest.
+    :ivar cpu_models: the definition of the guest's custom CPU model in each of the two clusters; None where it is
+        missing.
+    :ivar acl: the guest's ACL entries, each as ``user (role)``; None if they cannot be read.
     """
 
     copy: GuestCopy

@@ -23,9 +23,9 @@ from .storage import storage_aliases
 from .storage_types import ZFS
 
 EMPTY_STORAGE = 2**18
-"""Bytes. A dataset without volumes uses less."""
+"""The used bytes below which a storage counts as empty. A dataset without volumes uses less."""
 FILLED_STORAGE = 2**24
-"""Bytes. A storage that uses more has data."""
+"""The used bytes above which a storage counts as having data."""
 
 
 class Evidence(enum.Enum):
@@ -45,16 +45,16 @@ class Evidence(enum.Enum):
 class Replica:
     """The copy of a guest on the target of a job.
 
-    :ivar synced_at: Unix time of its data; 0 if it has none, None if that is unknown.
-    :ivar missing: the attached disks that it lacks.
-    :ivar unsure: those that it may lack.
+    :ivar synced_at: the Unix time of the replica's data; 0 if it has none, None if that is unknown.
+    :ivar missing: the attached disks that the replica lacks.
+    :ivar unsure: the attached disks that the replica may lack.
     :ivar blocking: IDs of volumes on the target that have no snapshot in common with the original. Each run fails
         until they are out of the way.
     :ivar locked_by: encryption roots whose keys the target has not loaded.
-    :ivar failure: of the last run, or of the next one if the datasets show that it will fail.
-    :ivar restarted: the target has booted since that copy, so it may have been reinstalled.
+    :ivar failure: why the last run failed, or why the next one will if the datasets show that; otherwise None.
+    :ivar restarted: whether the target has booted since the last copy, and so may have been reinstalled.
     :ivar unverified: IDs of volumes that the API lists on the target, although the job has never sent them.
-    :ivar disks_known: the configuration of the guest was read. Otherwise no single disk is known to be missing.
+    :ivar disks_known: whether the configuration of the guest was read. Otherwise no single disk is known to be missing.
     """
 
     job: ReplicationJob
@@ -103,7 +103,7 @@ class Replica:
 
     @property
     def disk_problems(self) -> list[str]:
-        """The disks that it lacks or may lack, as parts of a sentence about the copy."""
+        """The disks that the replica lacks or may lack, as parts of a sentence about the copy."""
         problems = []
         if self.missing:
             until = "its job is repaired" if self.broken else "the next run of its job"
@@ -265,7 +265,7 @@ def _base_snapshots(state: ClusterState, job: ReplicationJob, copy: Dataset) -> 
 def _is_blocking(state: ClusterState, job: ReplicationJob, copy: Dataset) -> bool:
     """Return whether a dataset on the target makes replication fail, for lack of a common snapshot.
 
-    One that is being received has no snapshot yet.
+    A dataset that is being received has no snapshot yet, so nothing counts while the job runs.
     """
     return not job.running and not _base_snapshots(state, job, copy)
 

@@ -17,7 +17,7 @@ class LoggedVolumes:
 
     :ivar sent: volumes that the copy has.
     :ivar new: volumes that a later run sends for the first time.
-    :ivar complete: the copy has no other volumes than ``sent``.
+    :ivar complete: whether the copy is known to have no other volumes than ``sent``.
     """
 
     sent: frozenset[str] = frozenset()
@@ -26,7 +26,7 @@ class LoggedVolumes:
 
 
 def logged_volumes(lines: Iterable[str], last_sync: int) -> LoggedVolumes:
-    """Return what the copy of ``last_sync`` holds, by the log of the run that made it or of a later one.
+    """Return the volumes of the copy made at ``last_sync``, by the log of the run that made it or of a later one.
 
     A node that the guest has left has an older log, so a line only counts with the snapshot of that copy.
     """
@@ -45,11 +45,11 @@ def logged_volumes(lines: Iterable[str], last_sync: int) -> LoggedVolumes:
 class ReplicaEvidence:
     """Everything that was read about the copies of guests. What is not in it is unknown.
 
-    :ivar datasets: of all ZFS storages, by the nodes whose shell has answered.
-    :ivar volumes: the names that the API lists, by node and storage ID.
-    :ivar logs: by job ID.
+    :ivar datasets: the datasets of all ZFS storages, by node; only of the nodes whose shell has answered.
+    :ivar volumes: the names of the volumes that the API lists, by node and storage ID.
+    :ivar logs: the volumes that the log of each job names, by job ID.
     :ivar causes: why jobs fail, by job ID.
-    :ivar booted_at: Unix time, by node.
+    :ivar booted_at: the Unix time at which each node has booted.
     """
 
     datasets: Mapping[str, NodeDatasets] = field(default_factory=dict)

@@ -18,7 +18,8 @@ NO_BASE = "no-base"
 _FAILED_COMMAND = re.compile(r"command '.*' failed: (?:exit code \d+|got signal \d+|got timeout)")
 _BLOCKING_VOLUMES = re.compile(r"No common base snapshot on volume\(s\) (\S+)")
 _ADVICE_OF_PROXMOX = re.compile(r" Please remove the problematic volume.*")
-"""It suggests creating the job again, which leaves the volume on the target."""
+"""Advice in an error of Proxmox VE that is cut out: it says to create the job again, which leaves the volume on
+the target."""
 
 _KINDS = (
     (NO_BASE, r"No common base snapshot|volume '\S+' already exists"),
@@ -75,7 +76,8 @@ def load_key_command(roots: Sequence[str]) -> str:
 def explain_failure(job: ReplicationJob, cause: str | None = None, locked_by: Sequence[str] = ()) -> JobFailure:
     """Return the kind, the cause and the fix of a replication job's last failure.
 
-    :param cause: from its log. The error of a job is often only a long command with its exit code.
+    :param cause: the cause according to the job's log. The error of a job is often only a long command with its exit
+        code.
     :param locked_by: the encryption roots whose keys the target has not loaded, if that is known.
     """
     text = " ".join((cause or job.error or "no reason given").split())

@@ -18,11 +18,12 @@ class ReplicationJob:
     """A replication job with its state.
 
     :ivar last_sync: the Unix time of the last good run's snapshot; 0 for never.
-    :ivar rate: MB/s.
+    :ivar rate: the job's rate limit in MB/s; None for no limit.
     :ivar duration: seconds that the last run took.
-    :ivar next_sync: Unix time; 0 when it will not run, 1 when the job is being removed.
-    :ivar skip_freeze: the guest's file systems are not frozen; only its settings have this.
-    :ivar seen: the guest's node reported its state; otherwise only its settings are known.
+    :ivar next_sync: the Unix time of the next run; 0 if the job will not run, 1 if it is being removed.
+    :ivar skip_freeze: whether the job leaves the guest's file systems unfrozen. Only the job's settings have this, not
+        its state.
+    :ivar seen: whether the guest's node has reported the job's state. Otherwise only its settings are known.
     """
 
     id: str
@@ -52,7 +53,7 @@ class ReplicationJob:
 
     @property
     def waits_for_target(self) -> bool:
-        """Return whether it has failed and is only tried again when its target is back."""
+        """Return whether the job has failed, and is only tried again when its target is back."""
         return self.seen and self.fail_count > 0 and self.next_sync == 0
 
     def with_state(self, state: ReplicationJob | None) -> ReplicationJob:

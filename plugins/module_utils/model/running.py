@@ -27,7 +27,7 @@ class RunningTask:
     """A task that has not ended.
 
     :ivar id: mostly the VMID of a guest.
-    :ivar start: Unix time on its node.
+    :ivar start: the Unix time at which the task started, by the clock of its node.
     """
 
     upid: TaskId

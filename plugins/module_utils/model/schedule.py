@@ -71,7 +71,7 @@ class Event:
         return replace(self, minutes=frozenset((minute + by) % 60 for minute in self.minutes))
 
     def shift_from(self, other: Event) -> int | None:
-        """Return the minutes, less than the period, by which it is shifted against another; None if it is not."""
+        """Return by how many minutes, less than the period, this event is a shift of another; None if it is none."""
         return next((by for by in range(other.period) if other.shifted(by) == self), None)
 
 
@@ -94,7 +94,7 @@ def longest_gap(text: str, start: int) -> tuple[int, int] | None:
 
     The result is None if the schedule cannot be read, or never occurs twice.
 
-    :param start: Unix time by a clock that shows local time as UTC.
+    :param start: the Unix time from which to search, by a clock that shows local time as UTC.
     """
     event = parse_schedule(text)
     return None if event is None else _longest_gap_of_event(event, start - start % DAY)
@@ -137,7 +137,7 @@ def _parse_normalized(text: str) -> Event | None:
 def _parse_event(words: list[str]) -> Event:
     """Read weekdays, date and time, each of which may be missing.
 
-    :raises ValueError: it is not valid.
+    :raises ValueError: the words are not a valid calendar event.
     """
     found = Event(hours=frozenset({0}), utc=words[-1:] == ["utc"])
     rest = words[:-1] if found.utc else words
@@ -179,7 +179,7 @@ def _parse_weekdays(word: str) -> Values:
 def _weekday_number(name: str) -> int:
     """Return 0 for ``mon`` or ``monday``, and so on.
 
-    :raises ValueError: it is no weekday.
+    :raises ValueError: the name is not that of a weekday.
     """
     names = _DAYS if len(name) == 3 else _FULL
     return names.index(name)
@@ -188,7 +188,7 @@ def _weekday_number(name: str) -> int:
 def _parse_values(spec: str, least: int, most: int) -> Values:
     """Return the values of a part such as ``8..18/2,22``.
 
-    :raises ValueError: it is not valid.
+    :raises ValueError: the part is malformed, or has a value outside ``least`` to ``most``.
     """
     found: set[int] = set()
     for part in spec.split(","):

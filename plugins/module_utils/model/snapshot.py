@@ -31,7 +31,7 @@ def deserialize_snapshot(value: Any) -> ClusterState:
 
     Other keys of a registered result are ignored.
 
-    :raises Invalid: it is something else, damaged, or of a newer schema.
+    :raises Invalid: the value is not a snapshot, is damaged, or has a newer schema.
     """
     if not isinstance(value, Mapping) or "schema" not in value:
         raise Invalid(

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 class VersionChange:
     """The old and the new version of a package or component on some nodes.
 
-    ``old`` is empty if it is new, ``new`` if it is removed.
+    ``old`` is empty if the package is newly installed, and ``new`` is empty if it is removed.
     """
 
     name: str
@@ -24,7 +24,7 @@ class VersionChange:
 class HeldBack:
     """A package that does not get its newest version.
 
-    :ivar why: follows the words "held back".
+    :ivar why: the reason, worded to follow "held back".
     """
 
     name: str
@@ -38,11 +38,11 @@ class Software:
     """The versions before and after an upgrade.
 
     :ivar origin: what decides on the versions, for people.
-    :ivar nodes: on which packages are installed.
-    :ivar unknown: those of them whose new versions are not known.
-    :ivar parts: Proxmox VE, the kernel, QEMU and so on, also if they stay as they are.
-    :ivar packages: all that change.
-    :ivar cached: the package lists were not refreshed, as in check mode.
+    :ivar nodes: the nodes on which packages are installed.
+    :ivar unknown: those of ``nodes`` whose new versions are not known.
+    :ivar parts: the versions of the components (Proxmox VE, the kernel, QEMU and so on), also if they stay as they are.
+    :ivar packages: all packages that change.
+    :ivar cached: whether the package lists were used without a refresh, as in check mode.
     """
 
     origin: str

@@ -7,14 +7,18 @@ from __future__ import annotations
 from .cluster import Guest
 
 HA_ROUND_S = 30
-"""The HA manager reads its configuration every 10 s. Until it has seen ``disabled``, it refuses any other state."""
+"""Seconds to wait between two changes of a guest's HA state.
+
+The HA manager reads its configuration every 10 s. Until it has seen ``disabled``, it refuses any other state.
+"""
 _RESUMABLE = frozenset({"paused", "io-error"})
 
 
 def start_command(guest: Guest, *, unlock: bool = False) -> str:
     """Return the shell commands that start or resume a guest that is down, to be run on its node.
 
-    :param unlock: the lock of a migration is known to be stale. It could also guard a guest that runs elsewhere.
+    :param unlock: whether the lock of a migration is known to be stale, and is to be removed. Such a lock could also
+        guard a guest that runs elsewhere.
     """
     tool = "pct" if guest.type == "lxc" else "qm"
     steps = []

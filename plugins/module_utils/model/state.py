@@ -37,7 +37,7 @@ from .unknown import Unknown
 from .votes import Votes
 
 SCHEMA = 4
-"""Version of the shape. It grows when a reader of the old shape would misunderstand the new one.
+"""The version of a snapshot's shape. It grows when a reader of the old shape would misunderstand the new one.
 
 Schemas 1 to 3 lack only fields that have defaults.
 """
@@ -71,7 +71,10 @@ _Pairs = Callable[["ClusterState"], Iterable[tuple[_Key, _Item]]]
 
 
 Encrypted = Callable[[str, str, "str | None"], "bool | None"]
-"""Whether ZFS encrypts a volume (None for a new one) in a dataset of a node; None if that is unknown."""
+"""A function of node, dataset and volume ID (None for a new volume) that tells whether ZFS encrypts the volume.
+
+It returns None if that is unknown.
+"""
 
 
 def _encryption_unknown(_node: str, _dataset: str, _volid: str | None) -> None:
@@ -110,9 +113,9 @@ def _lookup_all_by_key(pairs: _Pairs[_Key, _Item]) -> Callable[[ClusterState, _K
 class Load:
     """The memory in bytes and the virtual CPUs that guests take.
 
-    :ivar memory: what the guests may use in all.
-    :ivar least: what ballooning leaves them at the least.
-    :ivar used: what they use at the moment.
+    :ivar memory: the memory that the guests may use in all.
+    :ivar least: the memory that ballooning leaves the guests at the least.
+    :ivar used: the memory that the guests use at the moment.
     :ivar cpus: virtual CPUs.
     """
 
@@ -158,14 +161,16 @@ class ClusterState:
     :ivar all_guests: whether no guest was left out on request.
     :ivar collected_at: Unix time by the clock of ``local``, the node that answered; None when it was not asked.
     :ivar ca_fingerprint: identifies the cluster; another one may have the same name.
-    :ivar version: of pve-manager on the node that answered.
-    :ivar ha: None when it is not known.
+    :ivar version: the version of pve-manager on the node that answered.
+    :ivar ha: the status of the HA manager; None if it is not known.
     :ivar strays: disks that nothing uses. Only ``cluster_info`` looks for them.
-    :ivar unsearched: storages on which it could not.
-    :ivar failed_moves: only read for moves.
-    :ivar encrypted: answers on demand, because each node costs a login by SSH. A saved snapshot does not know it.
-    :ivar replica_evidence: what :func:`replica.judge_replica` judges. A saved snapshot does not have it.
-    :ivar running: of VMs whose machine version may matter, see ``execution/snapshot/collect.py``.
+    :ivar unsearched: the storages that could not be searched for unused disks.
+    :ivar failed_moves: the recent migrations that have failed for a known cause. They are only read for moves.
+    :ivar encrypted: a function that tells whether ZFS encrypts a volume. It reads on demand, because each node costs a
+        login by SSH. A saved snapshot does not have it.
+    :ivar replica_evidence: the datasets, volumes and logs by which :func:`replica.judge_replica` judges replicas. A
+        saved snapshot does not have them.
+    :ivar running: the processes of the VMs whose machine version may matter; see ``execution/snapshot/collect.py``.
     """
 
     schema: int = SCHEMA
@@ -236,13 +241,13 @@ class ClusterState:
         lambda state: (((facts.name, item.name), item) for facts in state.node_facts for item in facts.interfaces or ())
     )
     seen_on = _lookup_by_two_keys(lambda state: (((item.node, item.volid), item) for item in state.volumes))
-    """A volume that a node is known to have; those that the user may not see are not."""
+    """Returns a volume that a node is known to have, or None. Volumes that the user may not see are not known."""
     guests_on = _lookup_all_by_key(lambda state: ((item.node, item) for item in state.guests))
     jobs_of = _lookup_all_by_key(lambda state: ((item.guest, item) for item in state.replication_jobs))
     offsite_of = _lookup_all_by_key(lambda state: ((item.vmid, item) for item in state.offsite))
     tasks_of = _lookup_all_by_key(lambda state: ((item.vmid, item) for item in state.tasks))
     rules_of = _lookup_all_by_key(lambda state: ((sid, item) for item in state.ha_rules for sid in item.sids))
-    """Rules that are about a resource, those that are switched off or ignored included."""
+    """Returns the HA rules of a resource, including those that are disabled or ignored."""
     user_of = _lookup_by_two_keys(
         lambda state: (
             ((config.node, disk.volid), config.vmid)
@@ -251,7 +256,7 @@ class ClusterState:
             if disk.storage is not None
         )
     )
-    """The first guest on a node whose configuration names a volume."""
+    """Returns the VMID of the first guest on a node whose configuration names a volume, or None."""
 
     def clones_of(self, vmid: int) -> tuple[int, ...]:
         """Return the guests that have linked clones of a template's volumes."""

@@ -25,8 +25,8 @@ _DISK_CONTENT_OF = {"images": "images", "vm-vol": "images", "rootdir": "rootdir"
 class Storage:
     """The cluster-wide definition of a storage.
 
-    :ivar nodes: None for every node.
-    :ivar bwlimit: KiB/s by class (``migration``, ``default`` …).
+    :ivar nodes: the nodes for which the storage is defined; None for every node.
+    :ivar bwlimit: the bandwidth limits in KiB/s, by class of operation (``migration``, ``default`` …).
     :ivar where: pool, path, volume group, export or the like: what must be there on the node.
     """
 
@@ -105,10 +105,10 @@ def may_be_same_volume(storages: Iterable[Storage], one: str, other: str) -> boo
 
 @dataclass(frozen=True, slots=True)
 class StorageStatus:
-    """A storage as one node sees it. Bytes; all 0 when it is not active.
+    """A storage as one node sees it. Sizes are in bytes, and all 0 when the storage is not active.
 
-    :ivar layout: of a ZFS pool. It is only read where space may get short.
-    :ivar health: of a ZFS pool, such as ``ONLINE`` or ``DEGRADED``; None if it is unknown.
+    :ivar layout: the kinds of vdevs in a ZFS pool. They are only read where space may get short.
+    :ivar health: the health of a ZFS pool, such as ``ONLINE`` or ``DEGRADED``; None if it is unknown.
     """
 
     storage: StorageName
@@ -161,7 +161,10 @@ def parse_storage(row: Mapping[str, Any]) -> Storage:
 
 
 _WHERE = ("pool", "vgname", "export", "share", "target", "datastore", "fs-name", "volume", "path")
-"""The path comes last: what a server exports has one too, where it is mounted."""
+"""The options that say where a storage's volumes are; the first that is set counts.
+
+``path`` comes last, because the export of a server has a path too: its mount point.
+"""
 
 
 def parse_storage_status(node: str, row: Mapping[str, Any]) -> StorageStatus:

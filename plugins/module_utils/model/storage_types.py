@@ -20,25 +20,28 @@ class StorageType:
 
     Apart from ``built_in``, the defaults are what may be assumed of a third-party plugin.
 
-    :ivar built_in: it comes with Proxmox VE, so it is known how it names volumes.
-    :ivar shared: whatever its definition says.
-    :ivar mounted: under ``/mnt/pve``, unless its definition has a path.
-    :ivar node_local: no two nodes can have it at the same time, so it cannot be shared without that mark.
-    :ivar located: its definition says where the volumes are.
-    :ivar files: volumes are files.
-    :ivar formats: what a volume can be.
+    :ivar built_in: whether the type comes with Proxmox VE, so that it is known how it names volumes.
+    :ivar shared: whether a storage of this type is always shared, whatever its definition says.
+    :ivar mounted: whether the storage is mounted under ``/mnt/pve``, unless its definition has a path.
+    :ivar node_local: whether only one node can have the storage at a time, so that it is certainly not shared if it
+        lacks the flag ``shared``.
+    :ivar located: whether the storage's definition says where the volumes are.
+    :ivar files: whether volumes are files.
+    :ivar formats: the formats that a volume can have.
     :ivar thin: whether a volume takes only what is written, or which option decides.
-    :ivar movable: Proxmox VE can carry a local volume to another node.
-    :ivar snapshots_travel: with ``all`` volumes, or with ``plain`` ones (raw and subvol). qcow2 has its own.
-    :ivar exports_raw, imports_raw: as a stream.
-    :ivar own_stream: it only exchanges volumes with its own type.
-    :ivar exports_containers: to another cluster.
-    :ivar io_uring_trouble: a live move of such a drive is refused.
+    :ivar movable: whether Proxmox VE can copy a local volume to another node.
+    :ivar snapshots_travel: the volumes whose snapshots are copied with them: ``all``, ``plain`` ones (raw and subvol),
+        or none (empty). A qcow2 file has its snapshots inside.
+    :ivar exports_raw, imports_raw: whether the storage can send, and receive, a raw volume as a stream.
+    :ivar own_stream: whether the storage only exchanges volumes with storages of its own type.
+    :ivar exports_containers: whether the volumes of containers can be sent to another cluster.
+    :ivar io_uring_trouble: whether Proxmox VE refuses the live move of a drive that uses io_uring to this type.
     :ivar rounds_to: bytes of which the size of a new raw volume is a multiple. For LVM, this is the default extent.
     :ivar smallest: bytes that a new volume has at least.
-    :ivar pads: a volume may be larger than was asked for, by no fixed rule, unless the storage has ``exactsize``.
-    :ivar filled_by_mirror: a live move allocates every block.
-    :ivar iscsi_url: volumes have no path, only an address.
+    :ivar pads: whether a volume may be larger than was asked for, by no fixed rule, unless the storage has
+        ``exactsize``.
+    :ivar filled_by_mirror: whether a live move allocates every block.
+    :ivar iscsi_url: whether volumes have no path, only an iSCSI address.
     """
 
     built_in: bool = True

@@ -12,7 +12,7 @@ from .storage import SeenVolume, storage_aliases
 from .unused import VolumeUsers, VolumeVerdict
 
 _DISK = re.compile(r"(?:vm|base|subvol|basevol)-(\d+)-(?:disk-\d+|cloudinit|state-[\w-]+)(?:\.\w+)?")
-"""The names that Proxmox VE chooses. Other tools, such as those of Kubernetes, keep unattached volumes on purpose."""
+"""The names that Proxmox VE gives to disks. Other tools, as those of Kubernetes, keep unattached volumes on purpose."""
 
 
 def judge_disks(users: VolumeUsers, volumes: Iterable[SeenVolume]) -> Iterator[VolumeVerdict]:

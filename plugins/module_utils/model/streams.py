@@ -12,7 +12,10 @@ from typing import Any
 from .codec import from_api_row
 
 LIST_STREAMS = ("sh", "-c", "ps -e -ww -o pid,ppid,etimes,args | grep -E '^ *PID |[ /]zfs |import '")
-"""Other command lines may have passwords. The heading shows that ``ps`` has worked."""
+"""The command that lists the processes of ZFS streams.
+
+It leaves out other command lines, which may have passwords. The heading shows that ``ps`` has worked.
+"""
 
 _DISK = r"(?:vm|base|subvol|basevol)-\d+-[^\s@/'\"]+"
 _PROCESS = re.compile(r"^ *(\d+) +(\d+) +(\d+) +(.*)$", re.M)
@@ -26,9 +29,9 @@ _SEND = re.compile(rf"(?:\S*/)?(?:zfs send|ssh .*? pvesm import) (?:.*?[ :/])?({
 class StreamReceiver:
     """A ``zfs recv -F`` process, with the ``pvesm import`` that rolls back if the stream fails.
 
-    :ivar disk: such as ``vm-100-disk-0``.
-    :ivar dataset: empty while only ``pvesm import`` runs.
-    :ivar pids: the parent first.
+    :ivar disk: the name of the disk that is received, such as ``vm-100-disk-0``.
+    :ivar dataset: the dataset that is received; empty while only ``pvesm import`` runs.
+    :ivar pids: the IDs of the processes, the parent first.
     """
 
     disk: str
@@ -68,7 +71,7 @@ def has_sender(receiver: StreamReceiver, text: str) -> bool:
 
     A sender starts before its receiver. A younger one is a new attempt, which fails because the disk is busy.
 
-    :param text: the node's :data:`LIST_STREAMS`, read after that of the receiver.
+    :param text: the output of :data:`LIST_STREAMS` on the node, read after that of the receiver's node.
     """
     for _pid, _parent, age, line in _PROCESS.findall(text):
         match = _SEND.fullmatch(line.strip())
@@ -98,7 +101,7 @@ def kill_receiver_command(disk: str, *, any_number: bool = False) -> str:
 
     The parent goes first, or it would roll the disk back.
 
-    :param any_number: for all disks of that guest.
+    :param any_number: whether the command is for all disks of that guest, whatever their number.
     """
     name = re.escape(disk).replace("\\-", "-")
     if any_number:

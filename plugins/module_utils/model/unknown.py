@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from .names import NodeName, Path, Sentence
 
 REPORTED = "Proxmox VE reported an error"
-"""Begins the reason if a request got an answer, and that was neither data nor a matter of privileges."""
+"""The words that begin the reason if a request was answered with an error other than missing privileges."""
 _DENIED = re.compile(r"Permission|\b[A-Z]\w+\.[A-Z]\w+ on /")
 _SILENT = re.compile(r"does not answer|did not answer|could not reach|No API host answers|gets no answer|is offline")
 
@@ -39,9 +39,10 @@ class Unknown:
     """Something that could not be read.
 
     :ivar part: the part of the snapshot, as in ``subset``.
-    :ivar why: one sentence.
-    :ivar privileges: any one of them on ``path`` would have been enough; empty when it is not a matter of privileges.
-    :ivar node: only what is about this node is unknown; ``vmid`` likewise for a guest.
+    :ivar why: the reason, as one sentence.
+    :ivar privileges: the privileges of which any one on ``path`` would have been enough; empty if the cause is another.
+    :ivar node: the node to which the gap is limited, if any.
+    :ivar vmid: the guest to which the gap is limited, if any.
     """
 
     part: str

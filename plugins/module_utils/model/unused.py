@@ -36,11 +36,11 @@ class VolumeUse(enum.Enum):
     IN_USE = "in-use"
     REPLICA = "replica"
     ONLY_COPY = "only-copy"
-    """A guest on another node needs it, and that node is not known to have it."""
+    """A guest on another node needs the volume, and that node is not known to have it."""
     MAYBE_SAME = "maybe-same"
-    """It may be what a guest uses on another node, or under a path."""
+    """The volume may be one that a guest uses on another node, or under a path."""
     UNKNOWN = "unknown"
-    """A guest that may use it could not be read, or is being changed."""
+    """A guest that may use the volume could not be read, or is being changed."""
     ABSENT = "absent"
 
 
@@ -54,7 +54,7 @@ class VolumeVerdict:
 
     @property
     def delete_command(self) -> str:
-        """The command that deletes it on its node. It is empty unless the volume is proven to be unused."""
+        """The command that deletes the volume on its node. It is empty unless the volume is proven to be unused."""
         if self.use is not VolumeUse.UNUSED:
             return ""
         return f"pvesm free {shlex.quote(self.volume.volid)}"
@@ -64,8 +64,9 @@ class VolumeVerdict:
 class VolumeUsers:
     """Decides whether volumes are in use, from a snapshot with guests, jobs and storages.
 
-    :ivar listings: what the nodes have. Without them, the snapshot is believed about the disks that guests lack.
-    :ivar mountpoints: of ZFS datasets by node and name, where a shell has shown them.
+    :ivar listings: the names of the volumes that the nodes have, by node and storage ID. Without them, the snapshot is
+        believed about the disks that guests lack.
+    :ivar mountpoints: the mount points of ZFS datasets, by node and name, where a shell has shown them.
     """
 
     state: ClusterState

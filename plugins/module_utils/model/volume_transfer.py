@@ -22,13 +22,14 @@ _APART = frozenset({DiskKind.TPMSTATE, DiskKind.CLOUDINIT, DiskKind.VMSTATE, Dis
 class VolumeTransfer:
     """How one volume gets to the target of a move.
 
-    :ivar to: the ID of its storage on the target.
-    :ivar storage: its definition; None when that is not known.
-    :ivar copied: it lies on storage of the source alone.
-    :ivar replicated: a replication job sends it to the target, as the first step of the move too; its storage stays.
-    :ivar replica: the target holds a replica from an earlier run, so that only the difference is sent.
-    :ivar used: bytes that it takes on its storage, None if unknown.
-    :ivar snapshots: it has some, which take more.
+    :ivar to: the ID of the volume's storage on the target.
+    :ivar storage: the definition of the volume's storage on the source; None if it is not known.
+    :ivar copied: whether the volume is on local storage of the source, and so has to be copied.
+    :ivar replicated: whether a replication job sends the volume to the target, also as the first step of the move. The
+        volume then keeps its storage ID.
+    :ivar replica: whether the target holds a replica from an earlier run, so that only the difference is sent.
+    :ivar used: the bytes that the volume takes on its storage; None if unknown.
+    :ivar snapshots: whether the volume has snapshots, which take more space.
     """
 
     disk: Disk
@@ -57,7 +58,7 @@ class VolumeTransfer:
 class Route:
     """The source and the target of a move, for estimating the space that its volumes need.
 
-    :ivar live: its disks are mirrored while it runs.
+    :ivar live: whether the guest's disks are mirrored while it runs.
     """
 
     state: ClusterState

@@ -28,8 +28,8 @@ class QDevice:
 class Votes:
     """The configured votes. In all methods, ``absent`` are all nodes that do not vote, offline ones included.
 
-    :ivar known: False if the votes or the QDevice could not be read. What is missing counts as one vote for each node,
-        and no QDevice.
+    :ivar known: whether the votes and the QDevice could be read. What is missing counts as one vote for each node, and
+        no QDevice.
     """
 
     nodes: Mapping[NodeName, int] = field(default_factory=dict)
@@ -71,7 +71,7 @@ def parse_votes(
 ) -> Votes:
     """Parse ``GET /cluster/config/nodes`` and ``…/qdevice``; None stands for a missing answer.
 
-    :param names: the nodes, for a missing answer and for a node without a cluster.
+    :param names: the names of the nodes, which are used if the answer is missing, or the node is in no cluster.
     """
     nodes = {str(row.get("node") or row["name"]): int(row.get("quorum_votes", 1)) for row in rows or ()}
     nodes = nodes or dict.fromkeys(names, 1)

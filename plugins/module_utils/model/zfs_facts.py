@@ -18,7 +18,7 @@ from .streams import StreamReceiver, reported_receivers
 class ForeignSnapshot:
     """A snapshot that Proxmox VE did not make. ``vmid`` None: not of a guest's volume.
 
-    :ivar creation: Unix time; None if it is unknown.
+    :ivar creation: the Unix time at which the snapshot was taken; None if it is unknown.
     """
 
     dataset: str
@@ -34,11 +34,11 @@ class ZfsFacts:
     """One node's pools (name to health), foreign snapshots and the tools that create or delete some.
 
     :ivar zsync_jobs: source (a guest or a dataset) and name of each job of pve-zsync.
-    :ivar datasets: all names.
-    :ivar errors: of the pools that have some, whatever their health.
+    :ivar datasets: the names of all datasets.
+    :ivar errors: a description of the errors of each pool that has some, whatever its health.
     :ivar taken: per cent of each pool that data and reservations take.
-    :ivar filled: per cent that data takes.
-    :ivar mountpoints: by dataset, of those that have one.
+    :ivar filled: per cent of each pool that data takes.
+    :ivar mountpoints: the mount point of each dataset that has one.
     """
 
     pools: Mapping[str, str]

@@ -20,11 +20,11 @@ from .quantity import format_size
 SECTOR = 4096
 DEFAULT_BLOCK = 16384
 OLD_BLOCK = 8192
-"""The default before OpenZFS 2.2. A volume keeps its block size for life."""
+"""The default block size before OpenZFS 2.2, in bytes. A volume keeps its block size for life."""
 RECORD = 131072
 """The largest block of a container's files. ZFS reports free space as if all blocks had this size."""
 WORST_GROWTH = 2.2
-"""Assumed for an unknown layout: 8k blocks on a raidz2 of 8 disks."""
+"""The factor by which a copy may grow on a pool of unknown layout: that of 8k blocks on a raidz2 of 8 disks."""
 MOST_PER_BYTE = 5
 """No usual copy needs more than this many times its size. With that much free, nothing else has to be read."""
 
@@ -39,7 +39,7 @@ class Vdev:
     ``parity`` 0: a mirror or one disk.
 
     :ivar data: data sectors in a full row.
-    :ivar whole_rows: it is a dRAID, which never writes less than a row.
+    :ivar whole_rows: whether the vdev is a dRAID, which never writes less than a row.
     """
 
     parity: int = 0
@@ -114,7 +114,8 @@ def block_size(option: str | None) -> int:
 class ZfsPlace:
     """A ZFS storage on one node.
 
-    :ivar thin, block: of the volumes that are created there.
+    :ivar thin: whether new volumes get no reservation.
+    :ivar block: the block size of new volumes, in bytes.
     """
 
     layout: Layout = ()
@@ -128,12 +129,13 @@ class VolumeCopy:
 
     Sizes are in bytes.
 
-    :ivar used: on its source; None if that is unknown, or says nothing about the copy.
-    :ivar source: None if not ZFS.
-    :ivar stream: ``zfs send`` copies it, with its block size and reservation. Otherwise the target creates a volume.
-    :ivar block: its block size, if known.
-    :ivar container: it is a filesystem.
-    :ivar snapshots: the copy gets some.
+    :ivar used: the bytes that the volume uses on its source; None if that is unknown, or says nothing about the copy.
+    :ivar source: the ZFS storage that the volume is on; None for other types of storage.
+    :ivar stream: whether ``zfs send`` copies the volume, with its block size and reservation. Otherwise the target
+        creates a volume.
+    :ivar block: the block size of the volume, if known.
+    :ivar container: whether the volume is the filesystem of a container.
+    :ivar snapshots: whether the copy gets snapshots.
     """
 
     size: int
@@ -149,11 +151,11 @@ class VolumeCopy:
 class SpaceNeed:
     """The range of bytes that a copy needs on its target.
 
-    :ivar least: the copy fails with less.
-    :ivar most: enough in any case, if the layout is known.
-    :ivar full: what it takes when the guest has filled it.
-    :ivar worst: enough whatever the layout is.
-    :ivar reasons: why it needs more than its data.
+    :ivar least: the bytes without which the copy fails.
+    :ivar most: the bytes that are enough in any case, if the layout of the pool is known.
+    :ivar full: the bytes that the volume takes when the guest has filled it.
+    :ivar worst: the bytes that are enough whatever the layout is.
+    :ivar reasons: the reasons why the copy needs more than its data.
     """
 
     least: int = 0

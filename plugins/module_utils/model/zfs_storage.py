@@ -27,8 +27,8 @@ _DATASET = re.compile(r"^[A-Za-z][\w.:-]*(?:/[\w.:-]+)*$")
 class Fixed(ValueError):
     """The wanted definition differs in a setting that cannot be changed.
 
-    :ivar key: which one.
-    :ivar found, wanted: its values.
+    :ivar key: the name of that setting.
+    :ivar found, wanted: the present and the wanted value of the setting.
     """
 
     def __init__(self, key: str, found: str, wanted: str) -> None:
@@ -40,8 +40,9 @@ class Fixed(ValueError):
 class ZfsDefinition:
     """The wanted definition of a ZFS storage, in which None leaves a setting as it is.
 
-    :ivar nodes: empty: on every node.
-    :ivar bwlimit: KiB/s by class, merged with those that are there; None removes one.
+    :ivar nodes: the nodes that have the storage; empty for every node.
+    :ivar bwlimit: the bandwidth limits in KiB/s by class, which are merged with the existing ones; None removes a
+        limit.
     """
 
     id: str
@@ -58,7 +59,7 @@ class ZfsDefinition:
 def parse_zfs_definition(options: Mapping[str, Any]) -> ZfsDefinition:
     """Validate a module's options, and return the wanted definition of the storage.
 
-    :raises Invalid: with one sentence.
+    :raises Invalid: the dataset, the block size, the content or a bandwidth limit is not valid.
     """
     pool, blocksize = options.get("pool"), options.get("blocksize")
     if pool is not None and not _DATASET.match(pool):
@@ -148,8 +149,8 @@ class StorageChange:
 def plan_storage_change(row: Mapping[str, Any] | None, want: ZfsDefinition, absent: bool = False) -> StorageChange:
     """Return the change that creates, updates or removes a ZFS storage.
 
-    :param row: from ``GET /storage``, None when there is no such storage.
-    :raises Fixed: what differs cannot change.
+    :param row: the storage's row of ``GET /storage``; None if there is no such storage.
+    :raises Fixed: the existing storage has another type or dataset, which cannot be changed.
     :raises Invalid: the pool of a new storage is missing.
     """
     if row is None:

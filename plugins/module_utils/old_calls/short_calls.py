@@ -25,7 +25,10 @@ FOLLOW: Spec = {"follow": {"type": "dict", **_DEPRECATED}}
 FOR_SECONDS: Spec = {"for_seconds": {"type": "float", **_DEPRECATED}}
 WAIT: Spec = {"wait": {"type": "bool", **_DEPRECATED}}
 _SHORTEST_S = {"node": 0.1, "disks": 0.1, "replication": 0.1, "drain": 5.0}
-"""By the kind of work, as handles name it. ``drain`` empties a storage, and starts its moves in the second poll."""
+"""The shortest timeout of a call in seconds, by the kind of work as handles name it.
+
+``drain`` empties a storage, and starts its moves in the second poll.
+"""
 _JOB_LISTS = ("created", "updated", "removed")
 
 

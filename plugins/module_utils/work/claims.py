@@ -26,17 +26,17 @@ from .stores import state_folder
 
 POLL_S = 0.2
 STUCK_S = 120.0
-"""A task that keeps its turn for so long is taken to be suspended. The others go on without it."""
+"""Seconds after which a task that keeps its turn is taken to be suspended. The others go on without it."""
 
 
 @dataclass(frozen=True, slots=True)
 class Claim:
     """A move that a task has checked and is about to make, as other tasks see it.
 
-    :ivar target: the node; for disks, the one that the guest is on.
-    :ivar storages: the storage on the target by that on the source, and under ``""`` that for all others.
-    :ivar ran: the guest will run afterwards.
-    :ivar stops: and does not serve meanwhile.
+    :ivar target: the node that the guest moves to; for a move of disks, the node that the guest is on.
+    :ivar storages: the target storage for each source storage, and under ``""`` the target for all others.
+    :ivar ran: whether the guest will run after the move.
+    :ivar stops: whether the guest is out of service during the move.
     """
 
     vmid: int
@@ -51,7 +51,8 @@ class Claim:
 class Claims:
     """The turn and the claims of one task.
 
-    :param nodes: of the cluster. Clusters whose nodes have the same names share the turn, which only costs time.
+    :param nodes: the names of the cluster's nodes. Clusters whose nodes have the same names share the turn, which only
+        costs time.
     """
 
     def __init__(self, clock: Clock, nodes: Iterable[str]) -> None:
@@ -118,7 +119,7 @@ class Claims:
         own = {path for path, _descriptor in self._own.values()}
         found = []
         for path in sorted(set(self._folder.glob("claim-*")) - own):
-            # Its task may end at this moment, or be of another release.
+            # The claim's task may end at this moment, or be of another release.
             with ignoring(OSError, TypeError, ValueError), path.open(encoding="utf-8") as file:
                 if _try_lock(file.fileno()):
                     path.unlink()

@@ -20,15 +20,15 @@ from .report import SILENT, Report, Row
 OUTAGE = 300.0
 """Seconds without an answer after which work is no longer followed."""
 TRIES = 3
-"""Polls without an answer after which it is no longer followed, at least: one alone can take minutes to fail."""
+"""The fewest polls without an answer after which work is no longer followed. One poll can take minutes to fail."""
 AGAIN = 2.0
-"""Seconds at least until somebody who did not answer is asked again."""
+"""The fewest seconds before a poll that got no answer is repeated."""
 TOGETHER = 1.0
 """Seconds by which a poll may come early, so that several share the same answers."""
 LONG_WAIT = 45.0
 """Seconds after which a wait says what it waits for, so that no minute passes in silence."""
 REMINDER = 300.0
-"""Seconds after which it says so again."""
+"""Seconds after which a long wait says again what it waits for."""
 
 
 @dataclass(slots=True)
@@ -50,7 +50,7 @@ class WaitNotice:
     def waiting_for(self, what: str) -> None:
         """Print what is being waited for, if the wait is long and a line is due.
 
-        :param what: completes "Waiting for".
+        :param what: the words that follow "Waiting for".
         """
         waited = self.waited
         if waited >= self._due_after and self.clock.announce is not None:
@@ -160,7 +160,7 @@ def wait(
 
     Return its last value.
 
-    :param what: completes "Waiting for", which is printed if it takes long.
+    :param what: the words that follow "Waiting for" in the line that is printed if the wait is long.
     """
     notice = WaitNotice(clock, clock.monotonic())
 
@@ -215,7 +215,7 @@ class WorkGroup(Generic[Key, Item]):
                 self._due[key] = self.clock.monotonic() + item.pause()
                 continue
             yield key, item, error
-            # Only now: when the caller gets no answer while it deals with the end, it learns of it again.
+            # Dropped only now: if the caller gets no answer while it deals with the end, the next poll yields it again.
             for known in (self.items, self._due, self._silent):
                 known.pop(key, None)
 
@@ -227,7 +227,7 @@ class WorkGroup(Generic[Key, Item]):
     def pause(self, otherwise: float) -> float:
         """Return the seconds until something is due.
 
-        :param otherwise: when there is nothing.
+        :param otherwise: the seconds to return if the group is empty.
         """
         now = self.clock.monotonic()
         return max(0.0, min((self._due.get(key, now) for key in self.items), default=now + otherwise) - now)

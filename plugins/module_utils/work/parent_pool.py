@@ -26,11 +26,11 @@ from .stores import PoolStore
 
 LOCK_PREFIX = f"{PARENT_POOL}/lock."
 BUSY_S = 20
-"""A younger lock is waited for: its run is probably in the middle of a write."""
+"""Seconds up to which the age of a lock makes others wait for it: its run is probably in the middle of a write."""
 DEAD_S = 24 * 3600
-"""An older lock is removed, although its run is not known to have ended."""
+"""The age in seconds from which a lock is removed, although its run is not known to have ended."""
 ORPHANED_S = 60
-"""An older revision is also moved by other runs. Its own run has had time to read it back."""
+"""The age in seconds from which other runs move a revision too. Its own run has had time to read it back."""
 TRIES = 4
 
 
@@ -39,7 +39,7 @@ def move_to_parent_pool(store: PoolStore, mine: Revision, comments: Mapping[str,
 
     This run must just have written the revision and read it back.
 
-    :param comments: as they were read then.
+    :param comments: the comments of all pools, as they were when the revision was read back.
     """
     for attempt in range(TRIES):
         others = live_locks(comments, now)

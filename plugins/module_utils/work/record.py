@@ -41,7 +41,7 @@ from .stores import FileStore, PoolStore, state_folder
 
 LEASE_S = 300
 MAX_BYTES = 64_000
-"""Of all records together. They share a file of 1 MiB with all users and permissions."""
+"""The most bytes of all records together. They share a file of 1 MiB with all users and permissions."""
 PLACE_VARIABLE = "PVE_MOBILITY_RECORD"
 RECORD_OPTIONS: dict[str, dict[str, Any]] = {
     "record": {"type": "str", "choices": ["cluster", "file"]},
@@ -54,9 +54,9 @@ _GRANT = f"grant Pool.Allocate and Pool.Audit on /pool/{PARENT_POOL}, for exampl
 class Records:
     """The records of a cluster. Those in pools and those in files are always both read.
 
-    :param place: of new records, ``cluster`` or ``file``.
-    :param folder: for files, instead of the state folder.
-    :ivar is_chosen: the user has named the place.
+    :param place: where new records are kept, ``cluster`` or ``file``.
+    :param folder: the folder for record files, instead of the state folder.
+    :ivar is_chosen: whether the user has named the place.
     """
 
     def __init__(self, session: Session, *, place: str | None = None, folder: Path | None = None) -> None:
@@ -75,7 +75,7 @@ class Records:
     def all(self, fresh: float = 0.0) -> list[WorkRecord]:
         """Return all records of work that the user may see, with one request.
 
-        :param fresh: see :meth:`Session.get`.
+        :param fresh: the greatest age in seconds of a cached answer that may be used; see :meth:`Session.get`.
         """
         return [record for store in self._stores for record in current_records(store.read(fresh))]
 
@@ -173,10 +173,10 @@ class Records:
     ) -> Lease:
         """Take ownership of a record, creating it if there is none, and return the lease.
 
-        :param owner: by default this task.
-        :param discard: replace a record that cannot be read by an empty one.
+        :param owner: the run that is to own the record; by default this task.
+        :param discard: whether to replace a record that cannot be read by an empty one.
         :raises Conflict: another run is at work, or the record is damaged.
-        :raises Unsupported: it is too new.
+        :raises Unsupported: a newer version of the collection has written the record.
         """
         require_controller()
         if owner is None:
@@ -212,7 +212,7 @@ class Records:
     def use_files(self, remedy: str = _SET_PLACE) -> None:
         """Keep new records in local files instead of the cluster.
 
-        :param remedy: completes "To record it in the cluster,".
+        :param remedy: the words that follow "To record it in the cluster," in the warning about such a record.
         """
         self.place, self._remedy = "file", remedy
 
@@ -244,7 +244,7 @@ class Records:
     def attach(self, kind: str, subject: str = "", *, owner: RecordOwner, lease_s: int = LEASE_S) -> Lease:
         """Return the lease that an earlier task of this run has acquired.
 
-        :raises NotOwner: it was lost.
+        :raises NotOwner: this run no longer owns the record.
         """
         store, _head = self.session.retry(lambda: self._locate(kind, subject))
         lease = Lease(self, store, owner, record=WorkRecord(kind, subject), lease_s=lease_s)
@@ -268,7 +268,7 @@ class Lease:
     """A record that this run owns. As a context manager, it is released at the end.
 
     :ivar previous: the record as it was found, None if it is new.
-    :ivar warnings: for the result of the task.
+    :ivar warnings: the warnings about the record, for the result of the task.
     """
 
     records: Records
@@ -299,7 +299,7 @@ class Lease:
 
         Call this before each action. One request.
 
-        :raises NotOwner: the action must not start.
+        :raises NotOwner: this run has lost the record or was cancelled, so the action must not start.
         """
         self._refresh(fresh)
         self.keep_alive()
@@ -309,7 +309,7 @@ class Lease:
 
         Call this while waiting. Until then it sends no request.
 
-        :raises NotOwner: it was lost.
+        :raises NotOwner: this run has lost the record, or was cancelled.
         """
         require_controller()
         now = self.records.session.clock.monotonic()
@@ -321,10 +321,11 @@ class Lease:
     def save(self, *, lease_s: int | None = None, **changes: Any) -> None:
         """Write changed fields of the record; nothing is written if nothing changes.
 
-        Save a debt before the action that incurs it.
+        Save what has to be undone before the action that makes this necessary.
 
-        :param lease_s: hold the record that long from now, for a step during which the lease cannot be renewed.
-        :raises NotOwner: the record was lost.
+        :param lease_s: the seconds from now for which to hold the record, for a step during which the lease cannot be
+            renewed.
+        :raises NotOwner: this run has lost the record, or was cancelled.
         """
         self.records.session.retry(self._refresh)
         record = replace(self.record, **changes)
@@ -332,7 +333,7 @@ class Lease:
             return
         if not self.write(record, self.lease_s if lease_s is None else lease_s):
             self._refresh()
-            # It is still ours, so the winner was an earlier write whose answer was lost.
+            # The record is still ours, so the winner was an earlier write whose answer was lost.
             raise NodeUnreachable(f"The record of the {record.title} could not be written. Run this again.")
 
     def release(self, **changes: Any) -> None:
@@ -399,7 +400,7 @@ class Lease:
     def _refresh(self, fresh: float = 0.0) -> None:
         """Read the record again.
 
-        :raises NotOwner: it is gone, or another run's.
+        :raises NotOwner: the record is gone, unreadable or owned by another run, or this run was cancelled.
         """
         require_controller()
         comments = self.store.read(fresh)

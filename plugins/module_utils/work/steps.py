@@ -48,7 +48,7 @@ class ClusterSteps:
     def ask(self, call: Callable[..., Any], *arguments: Any) -> Steps:
         """Call a function and return its value, repeating it while the cluster cannot answer.
 
-        :raises Lost: for minutes.
+        :raises Lost: the cluster has not answered for ``OUTAGE`` seconds.
         """
         notice = WaitNotice(self.session.clock, self.session.clock.monotonic())
         while True:
@@ -56,7 +56,7 @@ class ClusterSteps:
                 return call(*arguments)
             except TransientError as silence:
                 if self.session.clock.monotonic() > notice.since + OUTAGE:
-                    # Lanes that are polled again after an error would seem to be over.
+                    # Not a TransientError: steps that are polled again after an error would seem to be over.
                     raise Lost(silence.message) from None
                 notice.waiting_for(f"an answer: {silence.message}")
             yield AGAIN
@@ -64,7 +64,7 @@ class ClusterSteps:
     def task(self, call: Callable[..., Any], *arguments: Any) -> Steps:
         """Start a task and wait for its end.
 
-        :raises TaskFailed: with the cause.
+        :raises TaskFailed: the task has failed. The message has the cause.
         """
         upid = yield from self.ask(call, *arguments)
         yield from self.follow(upid)
@@ -72,8 +72,8 @@ class ClusterSteps:
     def follow(self, task: str, heard: Callable[[list[str]], None] | None = None) -> Steps:
         """Wait for the end of a task.
 
-        :param heard: gets new lines of its log.
-        :raises TaskFailed: with the cause.
+        :param heard: a function that gets the new lines of the task's log.
+        :raises TaskFailed: the task has failed. The message has the cause.
         """
         log = tasks.TaskLog(Upid.parse(task))
         notice = WaitNotice(self.session.clock, self.session.clock.monotonic())

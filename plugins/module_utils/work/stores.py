@@ -40,7 +40,8 @@ class PoolStore:
 
     The parent is never deleted, because that would delete the permissions on it.
 
-    :ivar through_eight: see :class:`SafeWay`.
+    :ivar through_eight: whether writes go through a host of Proxmox VE 8, so that no role is changed; see
+        :class:`SafeWay`.
     """
 
     def __init__(self, session: Session) -> None:
@@ -114,7 +115,7 @@ class PoolStore:
                 raise NodeUnreachable(error.message) from None
             except ApiError as error:
                 if writer is not self.session and isinstance(error, TransientError):
-                    # It may be restarting, and the record matters more.
+                    # The host may be restarting, and the record matters more than the release.
                     self.hosts.avoid(writer.host)
                     raise TransientError(error.message) from None
                 if "already exists" in error.reason:
@@ -158,7 +159,7 @@ class FileStore:
                     found[f"{PARENT_POOL}/{path.name}"] = path.read_text("utf-8", "replace")
                 except FileNotFoundError:
                     if not path.is_symlink():
-                        # Another run has just replaced it.
+                        # Another run has just replaced the file.
                         return self.read(fresh)
         return found
 

@@ -21,7 +21,7 @@ from ..model.unknown import REPORTED
 from .stores import state_folder
 
 COLLECTION_VERSION = "1.2.0"
-"""That of galaxy.yml, which a module on another machine cannot read."""
+"""The version in galaxy.yml, which a module on another machine cannot read."""
 KEPT_FILES = 20
 LONGEST_FAILURE = 20_000
 

@@ -23,7 +23,7 @@ from ..model.release import parse_version
 
 MONITOR = "VM.Monitor"
 _ASK_AGAIN_S = 60.0
-"""After this, a host that was old or silent may have been upgraded."""
+"""Seconds after which a host that was old or silent is asked again, because it may have been upgraded."""
 _LOSS_THROUGH_EIGHT = "a write through Proxmox VE 8 removes privileges of 9, such as VM.Replicate, from your own roles"
 _LOSS_THROUGH_NINE = f"a write through Proxmox VE 9 removes {MONITOR} from your own roles, which the nodes of 8 need"
 
@@ -33,7 +33,7 @@ class SafeWay:
     """How user.cfg can be written without changing a role.
 
     :ivar remedy: what has to be done first, and why; empty if nothing.
-    :ivar through_eight: a host of Proxmox VE 8 has to write, although there are newer ones.
+    :ivar through_eight: whether a host of Proxmox VE 8 has to write, although there are newer ones.
     """
 
     remedy: str = ""
@@ -126,7 +126,7 @@ class ApiHosts:
 def runs_pve9(session: Session, node: str = "") -> bool:
     """Return whether a node runs Proxmox VE 9 or newer.
 
-    :param node: by default the API host.
+    :param node: the node to ask; by default the API host.
     """
     return parse_version(session.get(f"/nodes/{node}/version" if node else "/version").get("version")) >= (9, 0)
 

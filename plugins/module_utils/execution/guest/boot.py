@@ -26,9 +26,9 @@ SERVICES = (
         " && { rc-status -r | grep -qx default || runlevel | grep -q ' [2-5]$'; }"
     ),
 )
-"""One succeeds in a container when its services have started: that for systemd, or that for OpenRC and SysV init."""
+"""Commands of which one succeeds in a container whose services have started: for systemd, and for OpenRC or SysV."""
 OTHER_INIT = f"{_NO_SYSTEMD} && [ ! -d /run/openrc ] && ! runlevel"
-"""Succeeds in a container that has none of these, such as one that runs a single program."""
+"""A command that succeeds in a container without systemd, OpenRC and SysV init, such as one with a single program."""
 
 
 def container_command(vmid: int, command: str) -> list[str]:
@@ -40,10 +40,10 @@ def container_command(vmid: int, command: str) -> list[str]:
 class BootResult:
     """What was observed when a guest was started.
 
-    :ivar state: ``booted`` with a proof, ``started`` without.
-    :ivar proof: what was observed.
-    :ivar seconds: until the proof.
-    :ivar read: bytes from its disks; None if unknown.
+    :ivar state: ``booted`` if the guest has passed a proof, ``started`` if it only runs.
+    :ivar proof: words for what was observed, such as ``the guest agent answers``.
+    :ivar seconds: the seconds from the start until the proof.
+    :ivar read: the bytes that the guest has read from its disks; None if unknown.
     """
 
     state: str
@@ -57,12 +57,12 @@ class BootResult:
 class Boot:
     """Starts one guest, and watches whether it boots.
 
-    :ivar path: of the guest in the API.
+    :ivar path: the API path of the guest.
     :ivar proof: a port, or a command that must succeed in it; by default the guest agent has to answer, or the services
         of a container have to be started.
-    :ivar timeout: seconds for that.
-    :ivar outside: ``proof`` is ``HOST:PORT``, where only this guest can answer.
-    :ivar inside: runs a command in a container, and raises an error if it fails; None for a VM.
+    :ivar timeout: the seconds that the guest has to pass the proof.
+    :ivar outside: whether ``proof`` is ``HOST:PORT``, where only this guest can answer.
+    :ivar inside: a function that runs a command in the container, and raises an error if it fails; None for a VM.
     """
 
     cluster: ClusterSteps
@@ -83,8 +83,8 @@ class Boot:
     def watch(self, began: float) -> Steps:
         """Poll the guest until it proves that it has booted or time is up; return a :class:`BootResult`.
 
-        :param began: clock when it was started.
-        :raises TaskFailed: it does not run any more.
+        :param began: the time on the session's clock at which the guest was started.
+        :raises TaskFailed: the guest has stopped running.
         """
         session = self.cluster.session
         provable = bool(self.proof) or self.agent or self.inside is not None
@@ -121,7 +121,7 @@ class Boot:
         return BootResult(state="started", proof=seen, problem=problem, read=reads)
 
     def _has_other_init(self) -> bool:
-        """Whether it is a container that cannot report that its services have started."""
+        """Return whether the guest is a container that cannot report that its services have started."""
         if self.inside is None or self.proof:
             return False
         try:
@@ -161,7 +161,7 @@ class Boot:
                 yield 1.0
                 done: dict[str, Any] = session.get(f"{self.path}/agent/exec-status", {"pid": pid})
                 if int(done["exited"]):
-                    # One that was killed has no exit code.
+                    # A command that was killed has no exit code.
                     return what if done.get("exitcode") == 0 else None
         except PermissionDenied:
             raise

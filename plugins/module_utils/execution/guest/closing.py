@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The one look at the cluster with which a run ends, after success or failure.
+"""The closing look: the one reading of the cluster with which a run ends, after success or failure.
 
 Requests: 1 for the time and 1 for the list of guests. Its status lags by ten seconds, so 1 more for the VMs and 1 for
 the containers of each node that has guests of the run. 1 for each node to which HA has moved VMs live.
@@ -38,11 +38,11 @@ from .restarts import find_restarted_vms
 
 _AGAIN_S = 3.0
 _ATTEMPTS = 2
-"""To read a node. After that it is left out, so that waiting for it does not outdate the rest of the look."""
+"""The most attempts to read a node. Then it is left out, so that waiting for it does not outdate the other answers."""
 _SLOW_S = 20.0
-"""A reading that took longer is repeated, because its beginning is out of date."""
+"""Seconds after which a reading counts as slow. It is then repeated, because its beginning is out of date."""
 _PATIENCE_S = 60.0
-"""For the HA manager to start a guest that it has moved or recovered, and for a reading that is not slow."""
+"""The most seconds to wait for a reading that is not slow, and for HA to start a guest that it moved or recovered."""
 
 
 def take_closing_look(session: Session, starts: Collection[GuestStart], emptied: Collection[str] = ()) -> ClosingLook:
@@ -136,7 +136,7 @@ def run_with_closing_look(session: Session, start: GuestStart, work: Callable[[]
 def add_closing_look_to_error(session: Session, error: MobilityError, start: GuestStart | None = None) -> None:
     """Add to an error where its guest is now, and in which state.
 
-    :param start: None for a refusal, which has not touched the guest.
+    :param start: the guest as the run found it; None for a refusal, which has not touched the guest.
     """
     if start is None and "status" not in error.details:
         return
@@ -175,7 +175,7 @@ def _refresh_from_node(session: Session, guests: Sequence[Guest]) -> list[Guest]
 
     Leave out a guest that has left the node since the list was read.
 
-    :param guests: of one node and type.
+    :param guests: guests of one node and one type.
     """
     first = guests[0]
     if len(guests) == 1:

@@ -1,6 +1,9 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Makes the debts to guests, and reviews them before anything is started or moved for them."""
+"""Makes and reviews debts: the entries of a record for guests that work has to start again or bring back.
+
+They are reviewed before anything is started or moved for them.
+"""
 
 from __future__ import annotations
 
@@ -23,8 +26,8 @@ from .unsure_note import note_unsure
 class Reviewed:
     """A record after the guests that are gone or replaced were taken out of it.
 
-    :ivar notes: a sentence for each guest that it no longer has.
-    :ivar unsure: the part of the record about those of them that may still be the same.
+    :ivar notes: a sentence for each guest that was taken out of the record.
+    :ivar unsure: the part of the record about the removed guests that may still be the same ones.
     """
 
     record: WorkRecord

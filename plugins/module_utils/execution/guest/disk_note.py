@@ -22,11 +22,11 @@ from ...model.record import REMINDER, RecordedGuest, WorkRecord
 from ...work.record import Lease, Records
 
 SHUTDOWNS = ("vzshutdown", "qmshutdown", "hashutdown", "hastop")
-"""Tasks of a shutdown. This collection never stops a guest the hard way."""
+"""The types of the tasks of a shutdown. This collection never stops a guest the hard way."""
 LATELY = 900
-"""Seconds after a stop in which a move shows what the stop was for."""
+"""The most seconds between a shutdown and a disk move, or its note, for which the two count as belonging together."""
 _SKEW_S = 60
-"""The note has the time of the API host, and a task that of its node."""
+"""Seconds by which clocks may differ: the note has the time of the API host, and a task that of its node."""
 
 
 def note_shutdown(session: Session, guest: Guest) -> list[str]:
@@ -78,7 +78,7 @@ def may_be_off_for_disk_move(session: Session, guest: Guest) -> bool:
     records = Records(session)
     note = records.find(REMINDER, NoteKind.DISK_MOVE.subject(guest.vmid))
     if note is None:
-        # It may be in a file of another controller.
+        # The note may be in a file of another controller.
         return bool(records.remedy_to_record_in_cluster())
     return any(_is_off_since(session, guest, noted.node, note.updated) for noted in note.stopped)
 

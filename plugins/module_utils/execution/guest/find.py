@@ -19,8 +19,8 @@ from ..locate import read_resources
 def locate_with_status(session: Session, path: str) -> tuple[str, Mapping[str, Any]]:
     """Return the current API path of a guest and its ``status/current``, also if it has moved.
 
-    :param path: where it was last.
-    :raises NotFound: it no longer exists.
+    :param path: the API path under which the guest was last seen.
+    :raises NotFound: the guest no longer exists.
     """
     try:
         return path, session.get(f"{path}/status/current")

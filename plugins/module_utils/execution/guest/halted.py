@@ -35,8 +35,8 @@ _BY_STATUS: dict[str, tuple[tuple[str, ...], tuple[str, ...]]] = {
 def halted_by(session: Session, guest: Guest, nodes: Iterable[str]) -> str:
     """Return the user whose task has stopped or paused the guest; empty if there is none.
 
-    :param nodes: on which it may have been.
-    :raises ApiError: the tasks of one cannot be read.
+    :param nodes: the nodes on which the guest may have been.
+    :raises ApiError: the tasks of one of the nodes cannot be read.
     """
     if guest.status not in _BY_STATUS:
         return ""

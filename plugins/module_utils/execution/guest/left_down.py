@@ -86,7 +86,7 @@ def _left_down_by_move(session: Session, seen: Resources, guests: Sequence[Guest
 
     What cannot be read counts as no such move.
 
-    :param guests: of one type.
+    :param guests: guests of one type.
     """
     failed = _failed_moves(session, seen, guests)
     found = []

@@ -28,7 +28,7 @@ from .left_down import paused_by_moves, paused_for_unknown_reasons
 
 RESUME_S = 30.0
 NOTE_S = 86400
-"""How long the note of a move counts that has no record of work."""
+"""Seconds for which the note of a move counts, if the move has no record of work."""
 
 
 @dataclass(slots=True)
@@ -54,7 +54,7 @@ def noting_running_vms(session: Session, guests: Iterable[Guest]) -> Iterator[No
     """
     vmids = tuple(sorted(guest.vmid for guest in guests if guest.type == "qemu" and guest.status == "running"))
     lease = None
-    # Without it, the next run names such a VM instead of resuming it.
+    # Without the note, the next run names such a VM instead of resuming it.
     with ignoring(MobilityError):
         if vmids:
             records = Records(session, place="file")
@@ -71,7 +71,7 @@ def resume_left_paused(records: Records, guests: Iterable[Guest], *, check: bool
 
     It sends no request unless one is paused.
 
-    :raises TaskFailed: see resume.
+    :raises TaskFailed: a VM could not be resumed.
     """
     session, repairs = records.session, Repairs()
     paused = [guest for guest in guests if guest.status == "paused" and not guest.lock]
@@ -134,7 +134,7 @@ def _nobody_has_paused(session: Session, guest: Guest, nodes: Collection[str]) -
 def resume_vm(session: Session, guest: Guest) -> str:
     """Resume a paused VM, wait until it runs, and return a sentence for the result.
 
-    :raises TaskFailed: it is still paused.
+    :raises TaskFailed: the VM could not be resumed, or does not run in time.
     """
 
     def runs() -> bool:

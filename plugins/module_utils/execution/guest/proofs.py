@@ -21,10 +21,13 @@ from .boot import Boot
 from .find import locate_with_status
 
 FIRST_LOOK_S = 6.0
-"""Before the work, a guest gets a few attempts, so that one lost packet does not excuse it later."""
+"""Seconds that a guest has to pass its proof before the work.
+
+That allows a few attempts, so that one lost packet does not excuse the guest from its proof later.
+"""
 AT_ONCE = 50
 Inside = Callable[[Guest, str], None]
-"""Runs a command in a container, and raises an error if it fails."""
+"""A function that runs a command in a container, and raises an error if it fails."""
 
 
 def is_address(proof: str) -> bool:
@@ -36,8 +39,8 @@ def is_address(proof: str) -> bool:
 class Proofs:
     """The checks by which guests show that they serve, chosen by tag.
 
-    :ivar timeout: seconds for each guest.
-    :ivar inside: None for work that has no shell on the nodes.
+    :ivar timeout: the seconds that each guest has to pass its proof.
+    :ivar inside: a function that runs a command in a container; None for work that has no shell on the nodes.
     :ivar failing: guests that did not pass before the work, and so have nothing to prove after it.
     """
 
@@ -106,7 +109,7 @@ class Proofs:
     def read(self, session: Session, guests: Iterable[Guest], *, patient: bool = False) -> list[Guest]:
         """Run the proofs of the guests side by side, and return the guests that do not pass.
 
-        :param patient: they may still be booting.
+        :param patient: whether to wait the full ``timeout``, because the guests may still be booting.
         :raises PermissionDenied: this account may not run a proof in a VM.
         """
         proofs = self if patient else replace(self, timeout=min(self.timeout, FIRST_LOOK_S))
@@ -139,7 +142,7 @@ class Proofs:
     def require(self, cluster: ClusterSteps, guest: Guest) -> Steps:
         """Wait for the proof of a running guest, if it has one.
 
-        :raises TaskFailed: it does not serve.
+        :raises TaskFailed: the guest does not pass its proof, or the user may not run the proof.
         """
         if not (proof := self.of(guest)):
             return

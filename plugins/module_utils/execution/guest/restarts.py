@@ -27,7 +27,7 @@ _ENDS_PROCESS = (*STOPS, BACKUP, "qmreboot", "qmsuspend", "qmigrate", "qmrollbac
 def find_restarted_vms(session: Session, node: str, moved_at: Mapping[int, int]) -> set[int]:
     """Return the VMs on a node that were started again, without a request of anybody.
 
-    :param moved_at: for each VM, the Unix time at which its live move to the node began.
+    :param moved_at: the Unix time at which the live move of each VM to the node began, by VMID.
     :raises ApiError: the tasks of the node cannot be read.
     """
     starts = search_tasks(session.get, node, task_type=_START, since=min(moved_at.values()))

@@ -15,16 +15,16 @@ from .find import locate_with_status
 
 POLL = 3.0
 LOST_ANSWER_S = 10.0
-"""Time for a start whose answer was lost."""
+"""Seconds to wait for a guest to run after the answer to its start was lost."""
 QUEUED_S = 240.0
-"""Time for a start that the HA manager has only queued."""
+"""Seconds to wait for a guest to run after the HA manager has only queued its start."""
 
 
 def start_guest(cluster: ClusterSteps, path: str, *, ask: Callable[[], Any] | None = None, ha: bool = False) -> Steps:
     """Start a guest unless it runs, and wait until it does, on any node. Return whether it was asked to start.
 
-    :param ask: sends the request, and returns its task if there is one.
-    :raises MobilityError: it does not run.
+    :param ask: a function that sends the request to start, and returns its task if there is one.
+    :raises MobilityError: the guest does not run afterwards.
     """
     session = cluster.session
 
@@ -43,7 +43,7 @@ def start_guest(cluster: ClusterSteps, path: str, *, ask: Callable[[], Any] | No
     except MaybeSent as error:
         failure, patience = error, max(patience, LOST_ANSWER_S)
     except (ApiError, TaskFailed) as error:
-        # An interrupted run may have asked for it too.
+        # An interrupted run may have asked for the start too.
         failure, patience = error, 0.0
     until = session.clock.monotonic() + patience
     while not (yield from cluster.ask(runs)):

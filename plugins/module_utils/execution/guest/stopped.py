@@ -53,9 +53,9 @@ def start_stopped(
 ) -> list[dict[str, Any]]:
     """Start the guests that the record lists as shut down, wherever they are now, and return their rows.
 
-    :param nodes: only those that were shut down there.
+    :param nodes: the nodes whose shut down guests are to be started; None for all.
     :param but: guests that stay off for now.
-    :raises TaskFailed: some do not run; they stay in the record.
+    :raises TaskFailed: some guests do not run; they stay in the record.
     """
     due = {item.vmid for item in lease.record.stopped if nodes is None or item.node in nodes} - set(but)
     if not due:
@@ -82,7 +82,7 @@ def start_stopped(
 def restart_containers(session: Session, lease: Lease, report: Report) -> None:
     """Start containers that a move of an interrupted run has left off.
 
-    :raises TaskFailed: some do not run.
+    :raises TaskFailed: some containers do not run afterwards.
     """
     vmids = {debt.vmid for debt in lease.record.away}.intersection(lease.record.ran)
     if not vmids:
@@ -92,7 +92,7 @@ def restart_containers(session: Session, lease: Lease, report: Report) -> None:
         if guest.vmid not in vmids or guest.type != "lxc" or guest.managed or guest.lock:
             continue
         now = replace(guest, status=read_status(session, guest_row(guest, "")))
-        # A user who has shut it down meanwhile means it.
+        # A user who has shut the container down meanwhile wants it to stay off.
         if now.status == "stopped" and not halted_by(session, now, [guest.node]):
             guests.append(guest)
     _require_started(guests, start_all(session, guests, lease))
@@ -141,7 +141,7 @@ def _restart(cluster: ClusterSteps, guest: Guest, lease: Lease | None, proofs: P
     def is_stopping() -> bool:
         return bool(newest_tasks(session, guest.node).of_guest(guest.vmid).of_type(*STOPS).running())
 
-    # It may still run, but not for long.
+    # The guest may still run, but not for long.
     until = session.clock.monotonic() + QUEUED_S
     while (yield from cluster.ask(is_stopping)):
         if session.clock.monotonic() > until:

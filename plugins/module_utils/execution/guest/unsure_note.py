@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Notes the debts that work has let go because it is unsure of their guest, so that ``status`` still names them."""
+"""Notes the guests that work has not started or brought back because they may be others, so ``status`` names them."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from ...work.record import Records
 from ..locate import read_resources
 
 VALID_S = 30 * 86400
-"""After that, a guest that nobody has started or brought back is taken to be where it belongs."""
+"""Seconds after which a noted guest that nobody has started or brought back is taken to be where it belongs."""
 
 
 def note_unsure(records: Records, debts: WorkRecord) -> list[str]:

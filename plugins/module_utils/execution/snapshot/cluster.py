@@ -189,7 +189,8 @@ class ClusterReading:
     def failed_networks(self, explained: Iterable[FailedMove]) -> dict[str, list[str]]:
         """Return by node the networks in which a migration has just found no address of it.
 
-        :param explained: a login that fails ends with the same error as the question for an address.
+        :param explained: the failed moves whose cause is known. Those with a failed SSH login are left out, because a
+            login fails with the same error as the question for an address.
         """
         no_login = {(move.source, move.vmid) for move in explained if move.symptom.is_about_ssh}
         others = TaskList(task for task in self._tasks if (task.node, task.vmid) not in no_login)

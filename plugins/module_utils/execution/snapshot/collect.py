@@ -47,13 +47,13 @@ from .usage import UsageReading
 from .volumes import VolumeReading
 
 FREE = frozenset({"nodes", "guests"})
-"""Parts that the first request has already."""
+"""The parts of a snapshot that need no other request than the first, for the list of resources."""
 
 EVERYTHING = frozenset(PARTS) - {"history", "ceph"}
-"""What is needed to judge moves."""
+"""The parts of a snapshot that are needed to judge moves."""
 
 FEW_GUESTS = 200
-"""Up to this number, pending changes of running containers are worth a second request for each."""
+"""The number of guests up to which the pending changes of running containers are worth a second request for each."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,12 +62,13 @@ class SnapshotParts:
 
     ``history`` is how many logs are read of each node, when that part is wanted.
 
-    :ivar nodes: those that are asked about themselves, None for all.
+    :ivar nodes: the nodes whose details are read, None for all.
     :ivar configs: the guests whose configurations are read, None for all that are selected.
-    :ivar space: also read what predicts the space of copies, as for moves. Without configurations, all layouts.
-    :ivar all_processes: read those of all VMs, and not only where their version matters to a move.
-    :ivar all_pending: read the pending changes of running containers, however many there are.
-    :ivar replicas: in a snapshot for moves, also read which disks the replicas have, and why jobs fail.
+    :ivar space: whether to also read what predicts the space of copies, as for moves. Without configurations, the
+        layouts of all pools are read.
+    :ivar all_processes: whether to read the processes of all VMs, and not only where their version matters to a move.
+    :ivar all_pending: whether to read the pending changes of running containers, however many there are.
+    :ivar replicas: whether a snapshot for moves also reads which disks the replicas have, and why jobs fail.
     """
 
     parts: frozenset[str] = EVERYTHING

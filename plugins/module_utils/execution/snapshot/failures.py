@@ -21,7 +21,7 @@ from .reader import Reader
 from .transfers import RECENT_FAILURE
 
 MOST_LOGS = 5
-"""The list of tasks has neither the cause nor the target of a migration."""
+"""The most logs of failed migrations that are read. The list of tasks has neither their cause nor their target."""
 _TARGET = re.compile(r"starting migration of (?:VM|CT) \d+ to node '([^']+)'|HostKeyAlias=([^']+)'")
 
 
@@ -31,7 +31,7 @@ class FailureReading:
     def __init__(self, reader: Reader, tasks: TaskList, now: int) -> None:
         """Keep the migrations that have ended recently.
 
-        :param tasks: those of the whole cluster.
+        :param tasks: the tasks of the whole cluster.
         """
         self._reader = reader
         moves = (task for task in tasks.of_type(*MIGRATIONS) if task.vmid is not None)
@@ -42,7 +42,7 @@ class FailureReading:
     def steps(self, nodes: Collection[str]) -> list[Callable[[], None]]:
         """Return the functions that read the logs of the newest failed migrations.
 
-        :param nodes: the sources that matter, and that answer.
+        :param nodes: the source nodes that matter, and that answer.
         """
         last = {move.id: move for move in reversed(self._ended)}
         failed = [move for move in self._ended if last[move.id] is move and move.bad]

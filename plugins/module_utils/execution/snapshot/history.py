@@ -26,7 +26,7 @@ from .reader import Reader
 class HistoryReading:
     """Reads the logs of the newest successful migrations, at most ``limit`` for each node.
 
-    :ivar logs: lines by UPID.
+    :ivar logs: the lines of each log that was read, by UPID.
     """
 
     def __init__(self, reader: Reader, nodes: Iterable[Node], guests: Iterable[Guest] | None, limit: int) -> None:

@@ -61,8 +61,8 @@ class LayoutReading:
     ) -> list[Callable[[], None]]:
         """Return the functions that read the layouts; none if the disks certainly fit.
 
-        :param configs: of the guests that may be copied, None if unknown.
-        :param statuses: by node.
+        :param configs: the configurations of the guests that may be copied; None if unknown.
+        :param statuses: the statuses of the storages, by node.
         """
         active = [row for rows in statuses.values() for row in rows if row.active and row.storage in self._pools]
         if configs is not None:

@@ -50,7 +50,7 @@ class Care(enum.Enum):
     TRUST_LIST = enum.auto()
     ASK_SHELL = enum.auto()
     ASK_KERNEL = enum.auto()
-    """Through the shell, or else through the system report."""
+    """Ask the node's kernel through the shell, or else through the system report."""
 
 
 def with_network_evidence(
@@ -66,11 +66,11 @@ def with_network_evidence(
 ) -> ClusterState:
     """Return the snapshot with the best evidence about its migration networks and the bridges of its guests.
 
-    :param networks: None for those that are set.
-    :param bridges: that are needed besides those of its guests.
-    :param nodes: those that matter, None for all.
+    :param networks: the networks to check; None for those that datacenter.cfg sets.
+    :param bridges: the bridges that are needed besides those of the snapshot's guests.
+    :param nodes: the nodes that matter, None for all.
     :param shells: the nodes that may be asked by SSH; None for those that the inventory has.
-    :param guests: those of the whole cluster, if the snapshot has only some.
+    :param guests: the guests of the whole cluster, if the snapshot has only some.
     """
     if networks is None:
         networks = state.options.networks if state.options is not None else ()

@@ -23,7 +23,7 @@ from .cluster import ClusterReading
 from .reader import Reader
 
 QEMU = ("pve-qemu-kvm", "qemu-server")
-"""Packages on which the machine versions depend that a node can run."""
+"""The packages that decide which machine versions a node can run."""
 
 _FACTS: tuple[tuple[str, str, Callable[[Any], dict[str, Any]]], ...] = (
     ("node_facts", "status", status_fields),
@@ -115,7 +115,7 @@ class NodeReading:
             self._facts[node] |= parse(answer)
 
     def _read_storages(self, node: str, _probe: bool) -> None:
-        # It may take long on a node that is well.
+        # Never a probe: the list of storages may take long even on a healthy node.
         rows = self.reader.get("storages", f"/nodes/{node}/storage")
         found = (parse_storage_status(node, row) for row in rows or ())
         self.storages[node] = tuple(sorted(found, key=lambda item: item.storage))

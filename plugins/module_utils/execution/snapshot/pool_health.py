@@ -54,7 +54,7 @@ class PoolHealthReading:
     def steps(self, statuses: Mapping[str, Iterable[StorageStatus]]) -> list[Callable[[], None]]:
         """Return the functions that read the health of the pools, one for each node.
 
-        :param statuses: by node. Only nodes with an active ZFS storage are asked.
+        :param statuses: the statuses of the storages, by node. Only nodes with an active ZFS storage are asked.
         """
         return [partial(self._read, node) for node, rows in statuses.items() if any(map(self._is_active_zfs, rows))]
 

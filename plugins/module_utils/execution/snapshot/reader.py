@@ -27,7 +27,7 @@ WORKERS = 8
 PROBE_TIMEOUT = 10.0
 """Seconds that the first request to a node may take."""
 _ABOUT = re.compile(r"/nodes/(?!localhost/)([^/]+)/(?:(?:qemu|lxc)/(\d+)/)?")
-"""The node that a path is about, and the guest."""
+"""Finds the node and the guest that an API path is about."""
 
 
 class Reader:
@@ -129,8 +129,9 @@ class Reader:
     ) -> Any:
         """Read a path of the API and return its data, or None with the reason noted in ``unknown``.
 
-        :param absent: the answer when this release does not have the method; None makes that a reason too.
-        :raises NotFound: for a guest; the caller knows what that means.
+        :param absent: the value to return if this release does not have the method; with None, that is noted in
+            ``unknown`` too.
+        :raises NotFound: the path is about a guest that is not on that node. The caller knows what that means.
         :raises ApiError: no API host answers, or they refuse the credentials.
         """
         about = _ABOUT.match(path)

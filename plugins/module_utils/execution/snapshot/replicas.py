@@ -30,7 +30,7 @@ from ..rights import Rights, read_rights
 from .reader import Reader
 
 FAILED_LOGINS = 2
-"""After this many, no further node is tried: each may cost the timeout of SSH."""
+"""The number of failed logins after which no further node is tried: each may cost the timeout of SSH."""
 _NO_SUCH_DATASET = re.compile(r"does not exist|no such pool")
 
 
@@ -39,7 +39,8 @@ def with_replica_evidence(
 ) -> ClusterState:
     """Return the snapshot with the best evidence about the copies of these jobs that this task can get.
 
-    :param state: has the nodes, the storages, and the configurations of the guests if their disks are to be judged.
+    :param state: a snapshot with the nodes, the storages, and the configurations of the guests if their disks are to be
+        judged.
     :param shells: the nodes to ask by SSH; None for those of the jobs that the inventory has.
     """
     nodes = {name for job in jobs for name in (job.source, job.target)} if shells is None else shells

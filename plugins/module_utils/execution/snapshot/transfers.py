@@ -27,7 +27,7 @@ RECENT = 24 * 3600
 RECENT_FAILURE = 3600
 """Seconds for which a migration that has found no address raises doubt."""
 MOST_LOGS = 10
-"""Of migrations. The list of tasks does not name their targets."""
+"""The most logs of migrations that are read. The list of tasks does not name their targets."""
 
 _ADDRESS_USED = re.compile(r"starting migration of (?:VM|CT) \d+ to node '([^']+)' \(([\da-f.:]+)\)")
 _NETWORK_USED = re.compile(r"using (?:in)?secure transmission over ([\da-f.:]+/\d+),")
@@ -37,7 +37,7 @@ _ADDRESS_REFUSED = re.compile(r"HostKeyAlias=([^']+)'.* -migration_network '?([\
 def failed_networks(tasks: TaskList, now: int) -> dict[str, list[str]]:
     """Return by node the networks in which a migration has just asked for its address in vain.
 
-    :param tasks: those of the whole cluster.
+    :param tasks: the tasks of the whole cluster.
     """
     recent = (task for task in tasks.of_type(*MIGRATIONS) if task.end > now - RECENT_FAILURE)
     matches = (_ADDRESS_REFUSED.search(task.exitstatus or "") for task in recent)

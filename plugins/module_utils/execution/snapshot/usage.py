@@ -39,7 +39,7 @@ class UsageReading:
     ) -> Iterator[Callable[[], None]]:
         """Yield a function that reads the usage of each disk that might not fit on some node.
 
-        :param statuses: storages of each node that answers.
+        :param statuses: the statuses of the storages, for each node that answers.
         """
         storages = [
             item

@@ -114,7 +114,7 @@ class VolumeReading:
     def steps(self, statuses: Mapping[str, Iterable[StorageStatus]]) -> list[Callable[[], None]]:
         """Return a function for each node, storage and kind of content that has to be listed.
 
-        :param statuses: storages of each node that answers.
+        :param statuses: the statuses of the storages, for each node that answers.
         """
         steps: list[Callable[[], None]] = []
         for node, known in statuses.items():
