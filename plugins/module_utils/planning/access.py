@@ -28,7 +28,7 @@ ROLES = {
     "/access": "access",
     RECORDS: "records",
 }
-"""What the role for a path is called, after the prefix; ``guests`` and ``storages`` for those that are named."""
+"""The suffix of the role for each path; ``guests`` and ``storages`` are for objects that are granted by name."""
 SINGLE = {"/vms": "guests", "/pool": "guests", "/storage": "storages"}
 SUFFIXES = frozenset({*ROLES.values(), *SINGLE.values()})
 
@@ -37,7 +37,7 @@ SUFFIXES = frozenset({*ROLES.values(), *SINGLE.values()})
 class AccessScope:
     """The pools, guests and storages on which an account may write; all if none of a kind is named.
 
-    Reading is not narrowed by it.
+    The scope does not limit reading.
     """
 
     pools: tuple[str, ...] = ()
@@ -112,7 +112,7 @@ class Account:
 class AccessStep:
     """One write request that changes the account.
 
-    :ivar secret: its answer holds the secret of a token.
+    :ivar secret: whether the answer to the request holds the secret of a token.
     """
 
     text: str

@@ -43,10 +43,10 @@ from .placement.versions import node_versions, nodes_without_return
 class JudgedPlan:
     """A plan and what the checks say.
 
-    It is ``ok`` exactly when no finding blocks that was not accepted.
+    The plan is ``ok`` exactly when no finding blocks that was not accepted.
 
-    :ivar facts: of each move, by guest.
-    :ivar findings: of the moves, the guests that cannot leave, and the cluster.
+    :ivar facts: the facts of each move, by VMID.
+    :ivar findings: the findings about the moves, the guests that cannot leave, and the cluster.
     """
 
     plan: Plan

@@ -12,7 +12,7 @@ from ..model.grouped import group_by_key
 from .placement.plan import Fate, Plan
 
 ACTIONS = ("stay", "offline", "live", "restart", "shutdown")
-"""From the least to the most disruptive."""
+"""What can happen to a guest, from the least to the most disruptive."""
 Owed = Mapping[str, tuple[int, ...]]
 """IDs of the guests for which the tasks after the drain have yet to run, by their action."""
 _BY_MODE = {"online": "live", "restart": "restart", "offline": "offline"}

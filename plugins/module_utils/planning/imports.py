@@ -31,12 +31,12 @@ _NO_NAME = re.compile(r"[^A-Za-z0-9.-]+")
 class ImportWish:
     """The user's settings for an imported VM.
 
-    None and 0: as it was.
+    A setting that is None or 0 stays as it was in the source.
 
-    :ivar storages: by the disk's key in the source, ``""`` for all others.
+    :ivar storages: the target storage of each disk, by its key in the source; ``""`` for all other disks.
     :ivar networks: what is written into the configuration for a port group or a card, ``""`` for all others.
-    :ivar port_groups: those of the cards, in order.
-    :ivar virtio: the guest has the virtio drivers; None if the user has not said.
+    :ivar port_groups: the port groups of the network cards, in the order of the cards.
+    :ivar virtio: whether the guest has the virtio drivers; None if the user has not said.
     """
 
     storages: Mapping[str, str]
@@ -57,7 +57,7 @@ def parse_networks(value: Any) -> dict[str, str]:
 
     The option is one bridge for all cards, or bridges by port group or card, with ``default`` for all others.
 
-    :raises Invalid: it is something else.
+    :raises Invalid: the option has another form, or a VLAN is out of range.
     """
     if not value:
         return {}
@@ -82,7 +82,7 @@ def plan_new_vm(vm: ForeignVm, wish: ImportWish, places: Mapping[str, StoragePla
     """Return the VM to create.
 
     :param places: the storages, as the node sees them.
-    :raises Invalid: a disk has none.
+    :raises Invalid: a disk has no target storage, or the name is not a valid VM name.
     """
     settings = {**vm.settings, "agent": "1", "cpu": wish.cpu}
     settings |= {key: str(value) for key, value in (("cores", wish.cores), ("memory", wish.memory)) if value}
@@ -243,9 +243,9 @@ def _card_model(card: ForeignCard, virtio: bool, windows: bool) -> str:
 def likely_boot_problem(config: Mapping[str, Any], read: int, proof: str = "") -> str:
     """Return the likely reason why a VM has not proved that it boots.
 
-    :param config: as the API returns it.
-    :param read: bytes from its disks.
-    :param proof: what was asked for.
+    :param config: the VM's configuration, as the API returns it.
+    :param read: the bytes that the VM has read from its disks.
+    :param proof: the proof that was asked for; empty for an answer of the guest agent.
     """
     if read < FIRMWARE_READS:
         other = "bios" if config.get("bios") == "ovmf" else "uefi"

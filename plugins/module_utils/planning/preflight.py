@@ -25,7 +25,7 @@ from .upgrade.planner import plan_repair
 
 @dataclass(frozen=True, slots=True)
 class TargetProposal:
-    """Where a guest would go. ``target`` None: nowhere as it is now."""
+    """Where a guest would go. ``target`` is None if it can go nowhere as things are now."""
 
     guest: Guest
     target: str | None
@@ -36,10 +36,11 @@ class TargetProposal:
 class PreflightVerdict:
     """The findings and proposed targets of one preflight check.
 
-    :ivar title: says what was checked.
-    :ivar plan: of a drain.
-    :ivar node_failures: of a cluster: what would happen to the guests of each online node.
-    :ivar repair: of a cluster: the moves that make its placement rules hold, if some do not.
+    :ivar title: a heading that says what was checked.
+    :ivar plan: the plan, if a drain was checked.
+    :ivar node_failures: what would happen to the guests of each online node if it failed; only for a check of the
+        cluster.
+    :ivar repair: the moves that make broken placement rules hold; only for a check of the cluster.
     """
 
     title: str
@@ -85,7 +86,7 @@ def check_move(
 ) -> PreflightVerdict:
     """Judge the move of a guest, given by number or name.
 
-    :raises Invalid: the guest or node is not there.
+    :raises Invalid: the guest or the node does not exist.
     """
     guest, target = find_guest(state, wanted), find_node(state, to)
     title = f"Moving {guest.label} from {guest.node} to {target.name}"

@@ -51,8 +51,10 @@ def run(
 ) -> dict[str, Any]:
     """Empty a node, or carry out a step of a plan. Return the module's result.
 
-    :param lease: of larger work, whose record gets the guests that leave or are shut down. It sets its own cordon.
-    :raises MobilityError: kind ``blocked`` before anything is moved, ``task_failed`` with all that was done.
+    :param lease: the lease of larger work, such as an upgrade, whose record gets the guests that leave or are shut
+        down. That work sets its own cordon.
+    :raises MobilityError: the drain was refused before anything moved (kind ``blocked``), or has failed (kind
+        ``task_failed``, with all that was done).
     """
     request = resolve_guests(session, request)
     with DrainRecord(session, request, lease) as work:
@@ -67,9 +69,10 @@ def run(
 class DrainRun:
     """One run that moves guests off a node, or back to it.
 
-    :param path: of its journal.
-    :param last_writes: of the caller, after moves that have succeeded. Returns the guests that the caller has started.
-    :ivar look: the closing one, once the run has ended.
+    :param path: the path of the run's journal.
+    :param last_writes: the function that makes the caller's last changes after the moves have succeeded. It returns the
+        VMIDs of the guests that it has started.
+    :ivar look: the closing look at the guests, once the run has ended.
     """
 
     def __init__(
@@ -164,7 +167,7 @@ class DrainRun:
     def _safeguards_to_record(self) -> tuple[str, ...]:
         """Return the safeguards that a later run needs until the moves have succeeded.
 
-        Larger work notes its own.
+        Larger work, such as an upgrade, records its own safeguards.
         """
         record = self.work.record
         if self.work.borrowed:
@@ -352,7 +355,7 @@ class DrainRun:
     def _repair(self, *, check: bool, but: Collection[int] = ()) -> Repairs:
         """Resume and start guests that earlier moves have left down.
 
-        :param but: those whose move has just failed.
+        :param but: the VMIDs to leave out, because their move has just failed.
         """
         work = self.work
         self.view.forget()
@@ -395,7 +398,7 @@ class DrainRun:
             excluded=self.request.policy.exclude,
             owed_start=self._vmids_owed_start(),
             skips_pinned=self.request.policy.pinned is Pinned.SKIP,
-            # The only larger work that empties nodes is an upgrade, which always turns it on.
+            # The only larger work that empties nodes is an upgrade, which always turns maintenance mode on.
             maintenance_follows=self.request.maintenance or self.work.borrowed,
             accepts_failed_guests=self.request.accepts_failed_guests,
         )

@@ -33,7 +33,7 @@ class EarlierMoves:
     def rows(self, tasks: Collection[str], guests: Callable[[], Collection[Guest]]) -> list[Row]:
         """Return a row for each move that is in progress or has just succeeded.
 
-        :param tasks: their UPIDs.
+        :param tasks: the UPIDs of the moves to show.
         """
         new = {int(Upid.parse(task).id) for task in tasks} - self._followers.keys()
         new_guests = [guest for guest in guests() if guest.vmid in new] if new else []
@@ -53,8 +53,8 @@ class EarlierMoves:
 def await_earlier_moves(work: DrainRecord, have_ended: Callable[[], bool], timeout: float) -> None:
     """Wait until ``have_ended`` returns True, and keep the lease alive meanwhile.
 
-    :param timeout: of the whole run, 0 for none.
-    :raises TimedOut: they go on for longer.
+    :param timeout: the time limit of the whole run in seconds; 0 for none.
+    :raises TimedOut: the moves do not end within ``timeout``.
     """
 
     def look() -> bool:

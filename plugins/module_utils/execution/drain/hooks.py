@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Remembers the guests for which the user's tasks after a drain are owed.
 
-They have a record of their own, because the tasks run before that of the drain exists and after it is removed.
+These guests have a record of their own, because the tasks run before the drain's record exists and after it is
+removed.
 """
 
 from __future__ import annotations
@@ -36,7 +37,7 @@ class _Note:
 class OwedHooks:
     """The guests of one node for which ``after_drain`` has yet to run.
 
-    :param check: check mode.
+    :param check: whether this is check mode, in which nothing is saved.
     """
 
     def __init__(self, session: Session, request: DrainRequest, *, check: bool = False) -> None:
@@ -56,7 +57,7 @@ class OwedHooks:
     def due(self) -> dict[str, Any]:
         """Return a result with the guests for which ``after_drain`` can run now.
 
-        Those of a run that is still at work are left to it.
+        The guests of a run that is still at work are left to that run.
         """
         work = self._find(KIND, self.node)
         if not self.owed or (work is not None and self.records.is_running(work)):
@@ -66,7 +67,7 @@ class OwedHooks:
     def settle(self, vmids: Collection[int], *, abandon: bool) -> dict[str, Any]:
         """Record that the tasks have run for these guests, and name the others.
 
-        :param abandon: forget those too.
+        :param abandon: whether to forget the other guests too.
         """
         rest = owed_without(self.owed, vmids)
         changed = self._write({} if abandon else rest)

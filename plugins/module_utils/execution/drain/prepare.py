@@ -51,7 +51,7 @@ EARLIER_MOVES = 5
 class PreparedDrain:
     """A checked plan with its step and the snapshot that it rests on.
 
-    ``has_work``: a guest is to be moved or shut down.
+    ``has_work`` says whether any guest is to be moved or shut down.
     """
 
     snapshot: ClusterState
@@ -65,7 +65,7 @@ class PreparedDrain:
 def resolve_guests(session: Session, request: DrainRequest) -> DrainRequest:
     """Return the request with ``exclude`` and the placement rules resolved to guests.
 
-    :raises Invalid: one is unknown, or an excluded one would not stay.
+    :raises Invalid: a named guest is unknown, or maintenance mode would move an excluded guest.
     """
     seen = read_resources(session)
     excluded = select_guests(list(request.exclude), seen.guests, "exclude")
@@ -82,7 +82,7 @@ def prepare_drain(work: DrainRecord, request: DrainRequest, report: Report) -> P
     """Plan the drain or check the given plan, print it, and return it with its warnings.
 
     :raises Blocked: the plan cannot be carried out.
-    :raises PermissionDenied: the user lacks a privilege for it.
+    :raises PermissionDenied: the user lacks a privilege that the plan needs.
     """
     session, plan = work.session, request.plan
     rights = read_rights(session)
@@ -223,7 +223,7 @@ def _require_privileges(
 ) -> None:
     """Require the privileges to move and to stop the guests of the plan.
 
-    :raises PermissionDenied: a guest would be moved, or stopped, that the user has no right to.
+    :raises PermissionDenied: the user lacks the right to move or stop one of the guests.
     """
     uses = ["drain"]
     targets = sorted(set(request.policy.judge.storage_map.values()))

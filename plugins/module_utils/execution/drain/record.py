@@ -59,8 +59,8 @@ def open_moves(record: WorkRecord) -> OpenMoves:
 class DrainRecord(ExitStack):
     """The record and the journal of one drain, as a context manager that releases the lease.
 
-    :param lease: of an upgrade, which then holds the debts.
-    :param discard: accept what cannot be read.
+    :param lease: the lease of an upgrade, whose record then holds what has to be undone.
+    :param discard: whether to go on if the record or the journal cannot be read.
     :ivar journal: the state in this controller's journal.
     :ivar found: the record at the start, if there was one.
     :raises Conflict: another run is at work.
@@ -136,7 +136,7 @@ class DrainRecord(ExitStack):
     def resumable(self, path: Path) -> RunState | None:
         """Return the state in a journal if it can be resumed, otherwise None.
 
-        It cannot if it is finished, or its plan or one of its guests was replaced.
+        A journal cannot be resumed if it is finished, or if its plan or one of its guests was replaced.
         """
         if self._notes or not (wanted := open_moves(self.record).journal):
             return None
@@ -257,7 +257,7 @@ def _journal_id(state: RunState) -> str:
 def require_same_cluster(session: Session, plan: Plan | None, what: str) -> None:
     """Refuse a plan that was made for another cluster.
 
-    :raises Conflict: it is for another cluster, which may have the same name.
+    :raises Conflict: the plan is for another cluster, which may have the same name.
     """
     if plan is not None and not is_for_cluster(session, plan):
         raise Conflict(

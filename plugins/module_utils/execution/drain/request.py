@@ -26,14 +26,14 @@ class DrainRequest:
 
     ``move`` is the request from which that of each single move is made.
 
-    :ivar step: of the plan, None for the one that works on ``node``.
+    :ivar step: the number of the plan's step to carry out; None for the step that works on ``node``.
     :ivar order: vmids that are moved first.
-    :ivar timeout: seconds, 0 for none.
-    :ivar exclude: guests as the user typed them.
-    :ivar nodes: that a step without a node of its own empties together.
+    :ivar timeout: the time limit in seconds; 0 for none.
+    :ivar exclude: the guests to leave out, as the user typed them.
+    :ivar nodes: the nodes that a step without a node of its own empties together.
     :ivar record: where to keep the record.
-    :ivar accepts_failed_guests: a guest that fails after its move is only a warning.
-    :ivar tried_qemu: what earlier drains of the same upgrade have shown.
+    :ivar accepts_failed_guests: whether a guest that fails after its move is only a warning.
+    :ivar tried_qemu: what earlier drains of the same upgrade have shown about live moves to QEMU versions.
     """
 
     node: str
@@ -98,7 +98,7 @@ def _as_text(value: Any) -> str:
 def from_options(options: Mapping[str, Any]) -> DrainRequest:
     """Validate the options of ``drain``, and return them as a request.
 
-    :raises Invalid: a value that cannot be right.
+    :raises Invalid: an option has an invalid value.
     """
     node = str(options.get("node") or "").strip()
     if not node and options.get("step") is None:
@@ -129,6 +129,6 @@ def from_options(options: Mapping[str, Any]) -> DrainRequest:
 def read_plan(value: Any) -> Plan | None:
     """Return a plan that is given as data, as JSON, or as the path of a file that holds it.
 
-    :raises Invalid: it is not a plan.
+    :raises Invalid: the value is not a plan.
     """
     return read_document(value, "plan", parse_plan) if value else None

@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Settles the debts of a drain: start its guests again, bring them back, or give the drain up."""
+"""Undoes a drain: starts its guests again, brings them back, or gives the drain up."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ from .request import DrainRequest
 from .result import explain_refusal
 
 RECENT_S = 7 * 86400
-"""A node whose guests have left within this time may have been drained by a run without a record in the cluster."""
+"""Seconds within which guests that have left a node may point to a drain without a record in the cluster."""
 
 
 def restore(session: Session, request: DrainRequest, report: Report = SILENT, *, check: bool = False) -> dict[str, Any]:
@@ -258,6 +258,7 @@ def _move_back(
 
 
 def _plan_return(work: DrainRecord, request: DrainRequest) -> Plan:
+    """Plan the return of the guests that the record lists as away, except the excluded ones."""
     owed = {item.vmid for item in work.record.away} - request.policy.exclude
     nodes = {item.node for item in work.record.away}
     state = next(planning_snapshots(work, lambda guest: guest.vmid in owed or guest.node in nodes))
@@ -315,7 +316,7 @@ def _no_record_message(work: DrainRecord, what: str) -> str:
 def _nothing_recorded_warning(work: DrainRecord) -> str:
     """Return the warning for a return without a record.
 
-    :raises NotFound: guests have left, and nobody knows why.
+    :raises NotFound: guests have left the node, but no record says which of them have to return.
     """
     node, seen = work.subject, read_resources(work.session)
     if work.records.were_overwritten() and _departed_guests(work, seen):
@@ -353,7 +354,7 @@ def _unreadable_message(work: DrainRecord, seen: Resources, what: str, started: 
 def _departed_guests(work: DrainRecord, seen: Resources, since: int = 0) -> list[str]:
     """Return the labels of the guests that are elsewhere after a move from the node, by anyone.
 
-    :param since: Unix time.
+    :param since: the Unix time from which moves count.
     """
 
     @cache

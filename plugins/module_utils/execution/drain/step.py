@@ -31,9 +31,9 @@ from .stop import POLL, Shutdowns
 from .time_left import TimeLeft
 
 ROUNDS = 4
-"""How often guests that have come to a node meanwhile are planned for."""
+"""The limit for the rounds of planning, which take in guests that have come to the node meanwhile."""
 CORDON_LAG_S = 5.0
-"""Another run may start a move that long after it last saw no cordon."""
+"""Seconds for which another run may still start a move to a node after it last saw the node without a cordon."""
 
 
 class DrainStep:
@@ -124,7 +124,7 @@ class DrainStep:
     def run(self, started: float) -> None:
         """Poll the step until it is over, or raise an error when time is up.
 
-        :param started: clock at the start of the task.
+        :param started: the monotonic time at which the Ansible task started.
         """
         timeout = self.request.timeout
         # Running moves do not need this run, so it can wait for a while until the cluster answers again.

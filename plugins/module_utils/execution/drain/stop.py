@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Shutting down guests that cannot leave a node.
 
-All at a time: each takes as long as its operating system does. The record keeps what has to be started again.
+All are shut down at once: each takes as long as its operating system does. The record keeps what to start again.
 """
 
 from __future__ import annotations
@@ -29,14 +29,14 @@ from ..move.in_progress import locked_error
 
 POLL = 3.0
 SLACK = 60.0
-"""Seconds beyond a guest's own time; the HA manager acts every 10 s."""
+"""Seconds to wait beyond a guest's shutdown timeout; the HA manager acts every 10 s."""
 
 
 @dataclass(slots=True)
 class Shutdowns:
     """Shuts down the guests that cannot leave a node, and waits until they are off.
 
-    :ivar waiting: vmid → clock by which it must have stopped.
+    :ivar waiting: the monotonic time by which each guest must have stopped, by VMID.
     """
 
     session: Session
@@ -108,6 +108,7 @@ class Shutdowns:
         return [budget.excess(guest.vmid for guest in guests) for budget in budgets]
 
     def _shut_down(self, guest: Guest) -> None:
+        """Ask for a guest to be shut down, and note its deadline or why the request has failed."""
         self.lease.check()
         self.state.note("stopping", row=guest_row(guest, "stopping"))
         try:

@@ -16,10 +16,10 @@ from ..move.follow import MoveFollower
 class TimeLeft:
     """Estimates the remaining time of a step.
 
-    Its dictionaries are by the number of a move.
+    The keys of its dictionaries are move IDs.
 
-    :ivar began: the clock when its task was first seen.
-    :ivar took: its seconds from then on.
+    :ivar began: the monotonic time at which the task of each running move was first seen.
+    :ivar took: the seconds that each finished move took, from the first sight of its task.
     """
 
     state: RunState
@@ -57,6 +57,6 @@ class TimeLeft:
 
     @staticmethod
     def _pace(real: Mapping[int, float], planned: Mapping[int, float]) -> float:
-        """Return the real seconds for each planned one."""
+        """Return the ratio of real to planned seconds; 1 if nothing is known yet."""
         total = sum(planned[number] for number in real)
         return sum(real.values()) / total if total else 1.0

@@ -25,7 +25,7 @@ from ..move.in_progress import SHUTDOWN, read_target
 from .view import ClusterView
 
 HA_QUEUE_S = 15
-"""Until then, a request to the HA manager may not show in its status."""
+"""Seconds for which a request to the HA manager may not show in the manager's status."""
 PATIENCE_S = 3600.0
 
 
@@ -33,7 +33,7 @@ PATIENCE_S = 3600.0
 class Arrivals:
     """Watches for guests that are on their way to some nodes.
 
-    :ivar quiet_at: clock from which the list of guests shows all that have arrived.
+    :ivar quiet_at: the monotonic time from which the list of guests shows all guests that have arrived.
     """
 
     view: ClusterView
@@ -54,7 +54,7 @@ class Arrivals:
     def settled(self) -> bool:
         """Return whether nothing is on its way any more.
 
-        :raises TimedOut: that does not end.
+        :raises TimedOut: guests are still on their way after ``PATIENCE_S`` seconds.
         """
         clock = self.view.session.clock
         if not (expected := self.expected()):

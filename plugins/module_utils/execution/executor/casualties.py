@@ -27,14 +27,14 @@ from .state import RunState
 from .view import ClusterView
 
 RESTARTS_EVERY_S = 30.0
-"""How often the targets are asked whether HA has restarted a VM."""
+"""Seconds between checks of the targets for VMs that HA has restarted."""
 
 
 @dataclass(slots=True)
 class Casualties:
     """Tracks the guests that have failed because of a run's moves.
 
-    :ivar accepts_deaths: live moves go on to the other targets, however many VMs die.
+    :ivar accepts_deaths: whether live moves go on to the other targets, however many VMs die.
     """
 
     state: RunState
@@ -45,7 +45,7 @@ class Casualties:
 
     @property
     def closed(self) -> dict[str, str]:
-        """Return the nodes that get no more guests, each with the sentence about the first one that has failed."""
+        """Return the nodes that get no more guests, each with the sentence about the first guest that failed there."""
         entries = reversed(self.state.entries.values())
         return {entry.target: entry.harm for entry in entries if entry.harm}
 
@@ -68,9 +68,9 @@ class Casualties:
     def look(self, *, now: bool = False) -> list[DrainMove]:
         """Note the guests that have failed after their arrival, and return their moves.
 
-        Only a guest that the list of guests shows as down costs a request, and a node to which HA has brought VMs.
+        Requests are only sent for a guest that is listed as down, and for a node to which HA has brought VMs.
 
-        :param now: ask for restarts even if that was done a moment ago.
+        :param now: whether to ask for restarts even if that was done a moment ago.
         """
         time = self.view.session.clock.monotonic()
         arrived = [entry for entry in self.state.arrived if entry.start.ran and not entry.harm]

@@ -25,13 +25,13 @@ from .state import RunState
 from .view import ClusterView
 
 QUIET_S = 30.0
-"""For how long the list of tasks will do while nothing shows a move of others. A VM's lock does so at once."""
+"""Seconds for which the list of tasks is reused while nothing shows a move of others. A VM's lock shows one at once."""
 
 
 class OverBudget(Exception):
     """A move would exceed a disruption budget now.
 
-    :ivar by_own_moves: a move of the same run uses the budget, so the turn of this one will come.
+    :ivar by_own_moves: whether a move of the same run uses the budget, so that the turn of this move will come.
     """
 
     def __init__(self, why: str, *, by_own_moves: bool) -> None:
@@ -43,8 +43,8 @@ class OverBudget(Exception):
 class MoveGate:
     """Admits the moves of one run.
 
-    :ivar exact: a guest moves with the requested options or not at all. Otherwise those that do not suit it are
-        left out.
+    :ivar exact: whether a guest moves with the requested options or not at all. Otherwise the options that do not suit
+        it are left out.
     """
 
     state: RunState
@@ -63,9 +63,9 @@ class MoveGate:
         """Check a move in this run's turn, claim it, and return the decision.
 
         :param going: the moves of this run that are in progress.
-        :raises MustWait: for moves of others.
+        :raises MustWait: moves of others have to end first.
         :raises OverBudget: too many guests of a group would be down.
-        :raises MobilityError: it is refused.
+        :raises MobilityError: the move is refused.
         """
         with self._turn(guest) as others:
             wait_for_partners(guest, self.view.policy.judge.placement, others)
@@ -110,7 +110,7 @@ class MoveGate:
         try:
             return decide_move(self.view.session, request, around)
         except Conflict as conflict:
-            # It is on its way to another node than those: that will do as well.
+            # The guest is on its way to a node that is not among the targets. That node will do as well.
             target = conflict.details.get("target")
             if target is None or target == guest.node:
                 raise

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Follows the moves that the HA manager makes by itself when a node enters or leaves maintenance mode.
 
-It tries a move that fails again and again, without a word, and a container is off all that time. Each attempt has an
+The manager silently retries a move that fails, and a container is off all that time. Each attempt has an
 ID of its own in the status of the manager.
 """
 
@@ -42,11 +42,11 @@ from ..move.verdict import explain_missing_task
 class HaMove:
     """All attempts of the HA manager to move one guest.
 
-    :ivar service: as it was at the start of the last attempt.
-    :ivar visible: the account may see the guest. Otherwise only the tasks are known.
-    :ivar causes: of the attempts that have failed.
-    :ivar last_task_at: Unix time at which the task of the last of them began.
-    :ivar row: for the result, once the guest has arrived or died.
+    :ivar service: the HA service as it was at the start of the last attempt.
+    :ivar visible: whether the account may see the guest. Otherwise only the tasks are known.
+    :ivar causes: the number of failed attempts, by cause.
+    :ivar last_task_at: the Unix time at which the task of the last failed attempt began.
+    :ivar row: the move's fields for the result, once the guest has arrived or died.
     """
 
     guest: Guest
@@ -81,7 +81,7 @@ class HaMove:
         return about | {"source": self.service.node, "target": self.service.target}
 
     def as_row(self) -> dict[str, Any]:
-        """Return its row in ``moves`` of the result."""
+        """Return the row of this move in ``moves`` of the result."""
         if self.row:
             return self.common_row_fields() | self.row | {"attempts": self.causes.total() + 1}
         row = self.common_row_fields() | {"state": "running", "attempts": self.causes.total()}
@@ -94,7 +94,7 @@ class HaMove:
 class HaMoves:
     """Follows the moves that HA makes for one switch of maintenance mode.
 
-    :ivar accepts_deaths: live moves go on, however many VMs die.
+    :ivar accepts_deaths: whether live moves go on, however many VMs die.
     """
 
     session: Session
@@ -132,8 +132,8 @@ class HaMoves:
     def look(self, moving: Collection[Service], services: Iterable[Service]) -> None:
         """Poll the HA manager's moves once: note ended attempts, follow new ones, and show progress.
 
-        :param moving: services on their way from or to the node.
-        :param services: all that the manager has.
+        :param moving: the HA services that are on their way from or to the node.
+        :param services: all services of the HA manager.
         """
         for sid, follower, error in self._group.poll():
             self._record_end(self.moves[sid], follower, error)
@@ -162,6 +162,7 @@ class HaMoves:
         self.moves[service.sid] = move
 
     def _new_move(self, service: Service) -> HaMove:
+        """Return the record of a move for a service, with a stand-in for a guest that the account cannot see."""
         kind, _colon, vmid = service.sid.partition(":")
         guest = read_resources(self.session).guest(int(vmid))
         unseen = Guest(int(vmid), "lxc" if kind == "ct" else "qemu", service.node)

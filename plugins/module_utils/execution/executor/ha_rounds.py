@@ -14,11 +14,11 @@ from ...model.ha import MOVING, HaStatus
 
 ROUND = 10.0
 SOONEST = 6.0
-"""Seconds in which no move begins, where the rounds are not known."""
+"""The least seconds from a request to the start of its move; also the estimate if the rounds are not known."""
 QUEUED = 1.0
 """Seconds until a request has reached the master."""
 EARLY = 1.0
-"""Seconds by which what was foreseen may be wrong: times are whole seconds, of clocks that differ a little."""
+"""Seconds by which a prediction may be wrong: timestamps are whole seconds, from clocks that differ a little."""
 
 
 @dataclass(slots=True)
@@ -39,7 +39,7 @@ class HaRounds:
         self.master = _to_local_clock(status.timestamp, cluster_time, now)
         busy = {service.node for service in status.services.values() if service.state in MOVING}
         for node, written in status.written.items():
-            # While moves are carried out it writes at the end of its round instead.
+            # While a resource manager carries out moves, it writes at the end of its round, not at the start.
             at = _to_local_clock(written, cluster_time, now) if node not in busy else None
             if at is not None:
                 self.nodes[node] = at

@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Disables HA rules for a while, as a debt in the record, and enables them again."""
+"""Disables HA rules for a while, notes them in the record of work, and enables them again."""
 
 from __future__ import annotations
 
@@ -56,9 +56,9 @@ def rules_to_reenable(session: Session, record: WorkRecord) -> list[HaRule]:
 def enable_rules(session: Session, record: WorkRecord, own: Callable[[], Lease] | None, report: Report) -> bool:
     """Enable each rule that the work has disabled once its guests are apart; return whether any was.
 
-    Before that, the HA manager would move them itself, without any check.
+    While they share a node, an enabled rule would make the HA manager move them itself, without any check.
 
-    :param own: returns the lease of the record; None in check mode.
+    :param own: the function that returns the lease of the record; None in check mode.
     """
     if not record.disabled_rules:
         return False
@@ -108,7 +108,7 @@ def _why_disabled(rule: HaRule, together: list[Guest], giving_up: bool) -> str:
 def switch_rule(session: Session, rule: HaRule, *, disabled: bool) -> None:
     """Disable or enable an HA rule, and verify the change.
 
-    :raises TaskFailed: the rule is as it was.
+    :raises TaskFailed: the change has not taken effect.
     """
     change = {"disable": True} if disabled else {"delete": "disable"}
     with ignoring(MaybeSent):

@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The journal of a drain: a line of JSON before and after each action, written to disk before it counts.
 
-It holds the plan and the timings, so that the same controller resumes the same plan. Debts are in the record of work.
+It holds the plan and the timings, so that the same controller resumes the same plan. What has to be undone is in
+the record of work.
 """
 
 from __future__ import annotations
@@ -27,8 +28,8 @@ ADVICE = "Set journal to another file, or give that drain up with state=abandone
 class Journal:
     """A file of events, one line of JSON each.
 
-    :ivar events: what it says, oldest first.
-    :ivar whole: bytes of it that are whole lines.
+    :ivar events: the events in the file, oldest first.
+    :ivar whole: the number of bytes in the file that belong to complete lines.
     """
 
     path: Path
@@ -39,13 +40,13 @@ class Journal:
     def open(cls, path: Path) -> Journal:
         """Read a journal from its file; it is empty if the file does not exist.
 
-        :raises Invalid: it cannot be read, or is no journal.
+        :raises Invalid: the file cannot be read, or is not a journal.
         """
         return cls(path, *_read_events(path))
 
     @property
     def unfinished(self) -> bool:
-        """Return whether it has a beginning and no end. Guests are started again after the end."""
+        """Return whether the journal has a beginning and no end. Events for guests started afterwards do not count."""
         events = [row.get("event") for row in self.events if row.get("event") != "started"]
         return bool(events) and events[-1] != "end"
 
@@ -65,7 +66,7 @@ class Journal:
                 file.seek(max(0, self.whole - 1))
                 if file.read().rfind(b"\n") != (0 if self.whole else -1):
                     raise NotOwner(f"Another run has taken over the journal {self.path}. This run starts nothing more.")
-                # What a crash has left of a line is none of it.
+                # Drop the incomplete line that a crash may have left.
                 file.truncate(self.whole)
                 line = json.dumps(row, ensure_ascii=False, separators=(",", ":")) + "\n"
                 self.whole += file.write(line.encode())
@@ -75,7 +76,7 @@ class Journal:
 
 
 class UnsavedJournal(Journal):
-    """For work that is resumed by looking at the cluster alone."""
+    """A journal in memory only, for work that is resumed by looking at the cluster alone."""
 
     def __init__(self) -> None:
         super().__init__(Path(), [])

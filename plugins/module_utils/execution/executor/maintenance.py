@@ -40,22 +40,24 @@ POLL = 1.0
 UNHEARD = 60.0
 """Seconds until the manager, which works every 10 s, must have taken the request."""
 TAKING_BACK = 180.0
-"""Seconds for which the end of the attempts is awaited after a switch was taken back."""
+"""Seconds to wait for the HA manager to stop its attempts after maintenance mode was switched back."""
 ASK_AGAIN = 20.0
-"""Seconds, two rounds of the manager, after which it has lost a request to switch back."""
+"""Seconds (two rounds of the HA manager) after which a request to switch back counts as lost, and is sent again."""
 CALM = 60.0
-"""Seconds without any move after which services that have not come back are not going to."""
+"""Seconds without any move after which services that have not come back are no longer expected."""
 
 
 @dataclass(frozen=True, slots=True)
 class MaintenanceRequest:
     """What to switch, and how long to wait.
 
-    :ivar timeout: seconds, 0 for none.
-    :ivar restart_follows: also wait until the HA manager has read the mode, which a node that shuts down overwrites.
-    :ivar asked_before: an earlier call of the same work has asked for the switch, so this one may take it back.
-    :ivar accepts_deaths: live moves go on, however many VMs die.
-    :ivar accepts_failed_guests: a guest that fails after its move is only a warning.
+    :ivar timeout: the time limit in seconds; 0 for none.
+    :ivar restart_follows: whether to wait also until the HA manager has read the mode, which a node overwrites when it
+        shuts down.
+    :ivar asked_before: whether an earlier call of the same work has asked for the switch, so that this call may take it
+        back.
+    :ivar accepts_deaths: whether live moves go on, however many VMs die.
+    :ivar accepts_failed_guests: whether a guest that fails after its move is only a warning.
     """
 
     node: str
@@ -77,7 +79,8 @@ def run(
 ) -> dict[str, Any]:
     """Switch the HA maintenance mode of a node, wait for it, and return the module's result.
 
-    :raises MobilityError: it cannot be switched, or not in time; ``services`` in the details says what is in the way.
+    :raises MobilityError: the mode cannot be switched, or not in time; ``services`` in the details says what is in the
+        way.
     """
     began = session.clock.monotonic()
     until = began + request.timeout if request.timeout else None
@@ -108,7 +111,7 @@ def _give_up(session: Session, request: MaintenanceRequest, shell: Shell | None,
 
     Nothing else ends the attempts of the HA manager.
 
-    :param own: this work has made the switch.
+    :param own: whether this work has made the switch.
     """
     node, back = request.node, replace(request, active=not request.active)
     keeps_off = any(move.hopeless and move.guest.type == "lxc" for move in moves.moves.values())
@@ -154,8 +157,8 @@ def _add_move_outcomes(
 ) -> dict[str, Any]:
     """Add the moves to the result, as the closing look shows their guests.
 
-    :param failure: why the switch was given up.
-    :raises TaskFailed: then, or if a guest has not survived.
+    :param failure: why the switch was given up; empty if it was not.
+    :raises TaskFailed: the switch was given up, or a guest has not survived its move.
     """
     ends, warnings = close_run(session, [move.start for move in moves.moves.values() if move.visible])
     rows = [move.as_row() for move in moves.moves.values()]
@@ -180,10 +183,10 @@ def _add_move_outcomes(
 def _read_initial_state(session: Session, request: MaintenanceRequest, until: float | None) -> Maintenance:
     """Return the node's maintenance state, waiting until the HA manager knows the node.
 
-    It does not know it just after a start.
+    The manager does not know a node just after a start.
 
     :raises NotFound: the cluster has no such node.
-    :raises TimedOut: the manager still does not know it.
+    :raises TimedOut: the manager still does not know the node at ``until``.
     """
 
     def look() -> Maintenance | None:
@@ -236,7 +239,7 @@ def _switch(session: Session, request: MaintenanceRequest, shell: Shell | None, 
         command = f"ha-manager crm-command node-maintenance {mode} {request.node}"
         fall_back_to_shell(refusal, session, shell, "" if check else command)
     except MaybeSent:
-        # The status shows whether it has arrived.
+        # The status of the HA manager shows whether the request has arrived.
         if not request.wait:
             raise
 
@@ -246,7 +249,7 @@ def _select_supporting_host(session: Session) -> None:
 
     The host carries out the request, whichever node is meant.
 
-    :raises NotImplementedByRelease: all are too old.
+    :raises NotImplementedByRelease: all API hosts are too old.
     """
     for _host in session.connection.hosts:
         if parse_version(session.get("/version")["version"]) >= MAINTENANCE_API:

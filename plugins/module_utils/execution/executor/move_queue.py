@@ -3,8 +3,8 @@
 """Chooses the next move to start, if the limits allow one.
 
 What the user wants first comes first, then the order of the plan, with exceptions that keep the links busy. The HA
-manager starts what it is asked for only at one of its rounds: so it is asked shortly before one, for places that will
-be free by then.
+manager starts moves only at one of its rounds: so it is asked shortly before one, for slots that will then
+be free.
 
 Requests: 2 in half a minute while moves wait that the HA manager is to be asked for.
 """
@@ -35,21 +35,22 @@ from .view import ClusterView
 HA_WORKERS = 4
 """Moves of a node that the HA manager carries out at once, where no option says how many."""
 LOOK = 30.0
-"""Seconds after which it is read again when the HA manager does its rounds."""
+"""Seconds after which the times of the HA manager's rounds are read again."""
 SHORTLY = 4.0
-"""Seconds before a round in which the HA manager is asked, while other moves could take the places."""
+"""How many seconds before a round the HA manager is asked at the earliest, while other moves could take the slots."""
 
 BUSY = 12.0
 """Seconds of copying, by the rate of the plan, that moves in progress should still have ahead of them."""
 
 QUEUE = 6
-"""Moves that the HA manager is asked for, in rounds of all its workers: those far ahead could not be judged freshly.
+"""How many moves are requested from the HA manager in advance, for each of its workers.
 
-With fewer its workers would look after guests that stay instead, one by one, before they begin the next move.
+Moves further ahead could not be judged on fresh facts. With fewer, the workers would look after guests that stay,
+one by one, before they begin the next move.
 """
 
 Chosen = tuple[DrainMove, tuple[str, ...]]
-"""A move, and the targets that have a place for it, best first."""
+"""A move, and the targets that have a free slot for it, best first."""
 
 
 class MoveRoute(NamedTuple):
@@ -64,12 +65,12 @@ class MoveRoute(NamedTuple):
 class MoveSlots:
     """Limits for simultaneous moves: from a node, to a node, and in the cluster.
 
-    The HA manager begins a move 6 to 15 s after it was asked, and ``workers`` of a node at once, whatever waits behind
-    them. So moves that it is asked for hold no more places than it has workers, and others queue up behind them: the
-    wait is paid once, and never do more go at once than the limits say.
+    The HA manager begins a move 6 to 15 s after the request, and runs at most ``workers`` moves of a node at once.
+    So HA moves hold no more slots than it has workers, and further ones queue up behind them: the delay is paid once,
+    and the limits are still kept.
 
-    :ivar moves: requested and running ones.
-    :ivar queue: rounds of all workers for which the HA manager is asked in advance.
+    :ivar moves: the moves that are requested or running.
+    :ivar queue: how many moves are requested from the HA manager in advance, for each of its workers.
     """
 
     limits: ParallelLimits
@@ -101,8 +102,8 @@ class MoveSlots:
 class MoveQueue:
     """Chooses which waiting move starts next.
 
-    :ivar begins: by number of the move, when the HA manager is expected to begin what it was asked for.
-    :ivar read_at: clock when its rounds were read.
+    :ivar begins: the monotonic time at which the HA manager is expected to start each requested move, by move ID.
+    :ivar read_at: the monotonic time at which the times of the HA rounds were last read.
     """
 
     session: Session
@@ -127,11 +128,11 @@ class MoveQueue:
             return
         time = self.view.cluster_time(moving.source)
         if time is None:
-            # What is known of its rounds so far has to do.
+            # Keep what is known of the HA rounds so far.
             return
         at = now - (time - Upid.parse(moving.task).start)
         if at - foreseen < 2 * EARLY:
-            # It had not to wait for another one, so a round was when it began.
+            # The move did not have to wait for another one, so its start marks a round.
             self.rounds.began(moving.source, at)
 
     def targets(self, entry: DrainMove) -> tuple[str, ...]:
@@ -149,8 +150,8 @@ class MoveQueue:
     def next(self, going: Mapping[int, MoveFollower], tried: Collection[int], now: float) -> Chosen | None:
         """Return the move to start now, None if none can start.
 
-        :param going: running moves, by number.
-        :param tried: numbers that are not to be chosen again.
+        :param going: the running moves, by move ID.
+        :param tried: the IDs of the moves that are not to be chosen again.
         """
         waiting = [
             entry
@@ -185,6 +186,7 @@ class MoveQueue:
         return sorted(self.state.waiting, key=place)
 
     def _predecessors_ended(self, entry: DrainMove) -> bool:
+        """Return whether all moves that this one has to wait for have ended."""
         others = (self.state.entries.get(number) for number in entry.move.after)
         return not any(other is not None and other.open for other in others)
 
@@ -200,7 +202,7 @@ class MoveQueue:
         """Yield each move that may be requested now, with the slots that it would use when it starts.
 
         Moves that only the HA manager has to notice copy nothing any more. Those that are over when the HA manager
-        begins make place for what it is asked for; until it begins, others may use the place.
+        begins free their slots for the moves requested from it; until it begins, other moves may use those slots.
         """
         going = {number: item for number, item in all_going.items() if not item.landed}
         pending = {
@@ -230,7 +232,7 @@ class MoveQueue:
             return {}
         self._read_rounds(now)
         others = [entry.move for entry in waiting if not entry.move.ha]
-        # They come first, so they will have taken places by then.
+        # Moves to replicas come first, so they will have taken slots by then.
         first = [MoveRoute(move.source, move.target, ha=False) for move in others if move.replica]
         found = {}
         for source in sources:
@@ -242,6 +244,7 @@ class MoveQueue:
         return found
 
     def _slots_used_by(self, going: Iterable[MoveFollower], more: Iterable[MoveRoute] = ()) -> MoveSlots:
+        """Return the slots with these moves in them, and with a short HA queue until live moves are known to work."""
         options = self.view.cached_state().options
         workers = options.max_workers if options is not None else HA_WORKERS
         moves = (MoveRoute(item.moving.source, item.moving.target, item.moving.ha) for item in going)
@@ -276,7 +279,7 @@ class MoveQueue:
             status = read.ha_manager(self.session, fresh=SHORTLY)
         except ApiError as error:
             log_ignored(error)
-            # It is asked at any time then.
+            # Without the times of its rounds, the HA manager is asked at any time.
             return
         time = self.view.cluster_time(status.master or self.state.node)
         if time is not None:

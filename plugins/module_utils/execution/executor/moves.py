@@ -52,26 +52,28 @@ REST = 10.0
 PATIENCE = 900.0
 """Seconds for which something may be in the way, such as a lock without a known task."""
 TASK_PATIENCE = 3600.0
-"""The same for a task that is running, such as a backup."""
+"""Seconds for which a running task, such as a backup, may be in the way."""
 LOG_EVERY = 20.0
-"""Seconds after which the log of a move is read again; how the task stands is known for all of them at once."""
+"""Seconds after which the log of a move is read again. The status of the tasks is read for all moves at once."""
 FIRST_LOG = 8.0
-"""Seconds after which it is read for the first time. Before that, it has no progress."""
+"""Seconds after which the log of a move is read for the first time. Before that, it shows no progress."""
 HA_START = 120.0
 """Seconds within which the HA manager starts a container again whose move has failed."""
 COMES_ALONG = 180.0
-"""Seconds after its leader within which the HA manager takes a guest along."""
+"""Seconds within which the HA manager takes a guest along, after the move of the guest that it follows has ended."""
 
 
 @dataclass(slots=True)
 class StepMoves:
     """The moves of one step of a plan; see :class:`Work`.
 
-    :ivar lease: None for work that leaves no debts.
-    :ivar exact: as in a single ``migrate``, a guest goes to a requested target with the requested options, or fails at
-        once. Otherwise any other node will do, options that do not suit a guest are left out, and locks are waited for.
-    :ivar maintenance_follows: the caller turns HA maintenance mode on next, and that waits for the HA manager.
-    :ivar tried_qemu: what earlier steps of the same work have shown.
+    :ivar lease: the lease of the record of work; None for work that leaves nothing to undo.
+    :ivar exact: whether a guest goes to a requested target with the requested options or fails at once, as in a single
+        ``migrate``. Otherwise any other node will do, options that do not suit a guest are left out, and locks are
+        waited for.
+    :ivar maintenance_follows: whether the caller turns HA maintenance mode on next. That waits for the HA manager, so
+        the moves need not.
+    :ivar tried_qemu: what earlier steps of the same work have shown about live moves to QEMU versions.
     """
 
     session: Session
@@ -159,7 +161,7 @@ class StepMoves:
     def poll(self) -> None:
         """Poll the moves that are due, and start others where slots are free.
 
-        :raises Conflict: somebody else is at work.
+        :raises Conflict: another run or user moves guests off the same nodes, or has taken this work over.
         """
         self._watch_other_runs()
         for number, follower, error in self.group.poll():
@@ -207,7 +209,7 @@ class StepMoves:
     def _handle_end(self, entry: DrainMove, follower: MoveFollower, error: MobilityError | None) -> None:
         """Record a move that has ended as arrived, postponed or failed."""
         if isinstance(error, TransientError):
-            # Nobody has answered for minutes. Once somebody does, the move is found again, or what it came to.
+            # No API host has answered for minutes. Once one does, the move or its outcome is found again.
             self._postpone(entry, "nobody answers")
         elif error is not None:
             # A backup takes each guest once, so a second failure has another cause.
@@ -363,7 +365,7 @@ class StepMoves:
             if leader is not None and leader.open:
                 continue
             if now - self._led_since.setdefault(entry.move.id, now) > COMES_ALONG:
-                # It was not taken along after all: it is asked for as any other.
+                # The guest was not taken along after all, so its move is requested like any other.
                 entry.stage = WAITING
 
     # ------------------------------------------------------------ beginning
@@ -453,7 +455,7 @@ class StepMoves:
             return self._handle_left_off(entry, moving)
         if decision.facts is not None:
             if any(job.running for job in decision.facts.replication):
-                # Both would take the same lock.
+                # The move and the replication would take the same lock.
                 return self._postpone(entry, f"the replication of {moving.label} is running", TASK_PATIENCE)
             shown = () if self.exact else entry.move.warnings
             new = (item for item in decision.findings if item.id not in {*shown, *self.request.accept})

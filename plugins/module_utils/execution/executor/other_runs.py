@@ -29,7 +29,7 @@ from ...model.ignoring import log_ignored
 
 LOOK_EVERY = 10.0
 RECENT = 60
-"""Seconds since which a move of somebody else has ended, who may be about to begin the next one."""
+"""Seconds after the end of somebody else's move in which they may be about to begin the next one."""
 QUIET = 15.0
 """Someone who moves guests one by one usually starts the next move within this many seconds."""
 
@@ -38,9 +38,11 @@ QUIET = 15.0
 class OtherRuns:
     """Detects other runs and users that move guests off the nodes in ``sources``.
 
-    :ivar holding: UPIDs of moves of others that were there first; nothing begins before they have ended.
-    :ivar second: others were there first: whatever they begin from now on, they live.
-    :ivar quiet_at: clock until which it is seen whether they do.
+    :ivar holding: the UPIDs of the moves of others that were there first; this run starts no move before they have
+        ended.
+    :ivar second: whether others were there first. Any move that they start from now on shows that they are still at
+        work.
+    :ivar quiet_at: the monotonic time until which this run waits to see whether others start another move.
     """
 
     session: Session
@@ -61,9 +63,11 @@ class OtherRuns:
     ) -> None:
         """Read the tasks of the sources, and note which moves of others have to be waited for.
 
-        :param own: UPIDs of this work; ``first`` of them.
-        :param ours: guests that it is moving, or asking to move.
-        :param guests: return all that there are. The HA manager's own tasks are nobody's doing, the requests to it are.
+        :param own: the UPIDs of this work's tasks.
+        :param first: the UPID of this work's first task; empty if there is none yet.
+        :param ours: the VMIDs of the guests that this work is moving, or has asked to move.
+        :param guests: the function that returns all guests. For those under HA, only the requests to the HA manager
+            count as moves by users, not the manager's own tasks.
         :raises Conflict: another run is at work, and it came first.
         """
         now = self.session.clock.monotonic()
@@ -73,13 +77,13 @@ class OtherRuns:
         self.looked_at = now
         seen = guests()
         managed = {guest.vmid: guest.hastate for guest in seen if guest.hastate is not None}
-        # Their moves hang for ever; the plan says so.
+        # The moves of stranded guests hang for ever; the plan says so.
         ours |= {guest.vmid for guest in seen if guest.condition is Condition.STRANDED}
         moves = self._read_move_tasks(managed.keys())
         if moves is None:
             return
         others = [task for task in moves if task.upid not in own and task.vmid not in ours]
-        # A request has ended at once; what was asked for goes on.
+        # The task of an HA request ends at once, while the requested move goes on.
         requests = [task for task in others if task.type == HA_MOVE_REQUEST]
         asked = {task.upid for task in requests if managed.get(int(task.id)) in HA_MOVING}
         running = asked | {task.upid for task in others if task.running}

@@ -20,7 +20,7 @@ from .state import RunState
 from .view import ClusterView
 
 AHEAD = 16
-"""Copies that are brought up to date while other guests move: runs start at full minutes only."""
+"""How many replicas are updated at once while other guests move. Replication runs start at full minutes only."""
 SYNC_TIME = 1800.0
 
 
@@ -28,7 +28,7 @@ SYNC_TIME = 1800.0
 class ReplicaUpdates:
     """Updates the replicas of waiting guests ahead of their moves.
 
-    :ivar before_write: raises an error if this run may no longer change anything.
+    :ivar before_write: the function that raises an error if this run may no longer change anything.
     """
 
     session: Session

@@ -56,10 +56,11 @@ def migrate_all(
 ) -> Result:
     """Migrate several guests, and return the module's result with an entry for each.
 
-    It is returned also if some guests were not moved.
+    The result is returned also if some guests were not moved.
 
-    :param typed: IDs or names.
-    :param lenient: see :func:`resolve_placement`.
+    :param typed: the guests as the user typed them: VMIDs or names.
+    :param lenient: whether a placement rule may select no guest, or name a node that is gone; see
+        :func:`build_placement`.
     """
     seen = read_resources(session)
     policy = replace(resolve_placement(policy, seen.guests, seen.nodes, lenient=lenient), to=request.targets)
@@ -160,7 +161,7 @@ class _BatchMove:
     def _refuse_beforehand(self, guest: Guest) -> None:
         """Refuse a guest before planning if its move can never be allowed.
 
-        :raises Blocked: by a finding about the cluster, or by a budget that no order of moves can keep.
+        :raises Blocked: a finding about the cluster blocks the move, or no order of moves can keep a budget.
         """
         if shows_no_move(guest) and guest.node not in self.state.offline:
             what = f"{guest.label} cannot move"
@@ -215,7 +216,7 @@ class _BatchMove:
 
 
 def _with_closing_look(row: Result, end: GuestEnd) -> Result:
-    """Return the result of a guest as the closing look shows it. Its move only explains why."""
+    """Return the result of a guest as the closing look shows it. The outcome of its move only adds the cause."""
     row = end.added_to(row)
     if row.get("failed"):
         return row | {
@@ -235,7 +236,7 @@ def _with_closing_look(row: Result, end: GuestEnd) -> Result:
 def _guest_result(entry: DrainMove, unfinished: MobilityError) -> Result:
     """Return what a single ``migrate`` would have returned.
 
-    :param unfinished: why a move has not started.
+    :param unfinished: the reason to give if the move has not started.
     """
     move = entry.move
     base = entry.decided or outcome.initial_result(MoveDecision(entry.guest, move.target, move.mode.value))

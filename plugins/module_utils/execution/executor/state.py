@@ -22,13 +22,13 @@ _START = {How.ALONG: ALONG, How.MAINTENANCE: MAINTENANCE, How.FAILBACK: MAINTENA
 class RunState:
     """The plan of a run and the stage of each of its moves, as its journal gives them.
 
-    :ivar nodes: that are emptied; none when guests are brought home.
-    :ivar id: links it to the record of work; empty in journals of releases without a record.
-    :ivar stopped: vmid → row of guests that were shut down.
-    :ivar not_stopped: only of this run: why guests could not be shut down.
-    :ivar judged: those that are to be shut down still cannot move.
-    :ivar earlier: as ``away``, by runs that did not empty the node.
-    :ivar own_tasks: UPIDs of the moves, the first one first.
+    :ivar nodes: the nodes that the run empties; none when guests are brought home.
+    :ivar id: the ID that links the journal to the record of work; empty in journals of releases without a record.
+    :ivar stopped: the row of each guest that was shut down, by VMID.
+    :ivar not_stopped: why each guest could not be shut down, by VMID; only for this run.
+    :ivar judged: whether a new round of planning has confirmed that the guests to be shut down still cannot move.
+    :ivar earlier: the guests that were moved by earlier runs that did not empty the node, in the form of :attr:`away`.
+    :ivar own_tasks: the UPIDs of the run's moves, oldest first.
     """
 
     journal: Journal

@@ -14,15 +14,15 @@ from .state import RunState
 from .view import ClusterView
 
 SURVIVAL_S = 15.0
-"""For how long the VM has to run on its target. The list of guests shows a death within ten seconds."""
+"""Seconds for which the first VM has to run on its target. The list of guests shows a death within ten seconds."""
 
 
 @dataclass(frozen=True, slots=True)
 class TriedQemu:
     """What earlier steps of the same work have shown about live moves to QEMU versions.
 
-    :ivar versions: to which a VM has moved live.
-    :ivar old_processes: the VMs run an older QEMU than their node has installed.
+    :ivar versions: the versions of QEMU to which a VM has moved live.
+    :ivar old_processes: whether the VMs run an older QEMU than their node has installed.
     """
 
     versions: Collection[str] = ()

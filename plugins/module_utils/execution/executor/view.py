@@ -28,16 +28,16 @@ FRESH = 5.0
 SNAPSHOT = 300.0
 """Seconds for which storages, devices, rules and configurations are good enough to judge by."""
 SHARE = 10
-"""How many times as long as it took to make a snapshot is used at least, so that a drain does more than make them."""
+"""The least ratio of a snapshot's lifetime to the time that it took to make, so that snapshots do not fill a drain."""
 
 
 @dataclass(slots=True)
 class ClusterView:
     """A cache of the cluster's resources and state for the moves of one run.
 
-    :ivar nodes: whose guests are moved; snapshots made on the way read the configurations of these only.
+    :ivar nodes: the nodes whose guests are moved; later snapshots read the configurations of their guests only.
     :ivar planned_at: Unix time of the plan. Nodes that others have emptied since then take no guests.
-    :ivar planned_nodes: that the plan itself empties. Its later steps fill them again.
+    :ivar planned_nodes: the nodes that the plan itself empties. Its later steps fill them again.
     """
 
     session: Session

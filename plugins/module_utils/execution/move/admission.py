@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Admits a move of a guest or of disks: checks it in this task's turn, with the moves of others counted, and claims it.
 
-If those moves may be what stands in its way, it waits and checks again.
+If the moves of others may be what blocks the move, the task waits and checks again.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ Decision = TypeVar("Decision")
 
 
 class MustWait(Exception):
-    """A move cannot start before others have ended. It has left no trace."""
+    """A move cannot start before others have ended. Nothing has been done for it yet."""
 
     def __init__(self, moves: Collection[MoveInFlight], why: str) -> None:
         super().__init__(why)
@@ -83,7 +83,7 @@ def admit(
 def waiting_if_others_block(others: MovesInFlight, nodes: Collection[str]) -> Iterator[None]:
     """Turn a refusal into :class:`MustWait` if the end of other moves may lift it.
 
-    :param nodes: the targets.
+    :param nodes: the target nodes of the move.
     """
     try:
         yield
@@ -100,10 +100,10 @@ def wait_if_space_is_unsure(
 ) -> None:
     """Raise :class:`MustWait` while others write to a pool on which the data may not fit.
 
-    A full pool would stop them all.
+    A full pool would stop all of these moves.
 
-    :param shared: whether the storage is.
-    :raises MustWait: for these moves.
+    :param shared: whether the storage is shared.
+    :raises MustWait: other moves write to a storage whose free space is unsure.
     """
     for finding in findings:
         if finding.id in (space.SPACE_UNSURE.id, disks.SPACE_UNSURE.id):
@@ -129,7 +129,7 @@ def _moves_causing_finding(finding: str, others: MovesInFlight, nodes: Collectio
 def wait_for_partners(guest: Guest, placement: Placement, others: MovesInFlight) -> None:
     """Raise :class:`MustWait` while a guest moves that has to share a node with this one.
 
-    It is unknown which node that will be.
+    Until that move ends, the node that they have to share is unknown.
     """
     partners = [move for move in others.of(placement.partners(guest.vmid)) if not move.of_disks]
     if partners:
@@ -137,7 +137,7 @@ def wait_for_partners(guest: Guest, placement: Placement, others: MovesInFlight)
 
 
 def claim_of(moving: MoveHandle) -> Claim:
-    """Return the claim of a guest's move. A VM with a proof counts as down until it has given that."""
+    """Return the claim of a guest's move. A VM with a proof counts as down until it has passed the proof."""
     return Claim(
         moving.vmid,
         moving.name,

@@ -110,8 +110,8 @@ def attach(
 ) -> dict[str, Any]:
     """Follow the moves of the given guests and the given tasks, and return the module's result.
 
-    :param guests: numbers, names, or handles.
-    :param seconds: to wait at most.
+    :param guests: the guests, as VMIDs, names or ``follow`` handles.
+    :param seconds: the longest time to wait; None for no limit.
     """
     moves = _find_followers(session, guests)
     for move in moves:
@@ -156,7 +156,7 @@ def _find_followers(session: Session, wanted: Iterable[Any]) -> list[MoveFollowe
 
 
 def _expand_selectors(session: Session, wanted: list[Any]) -> list[Any]:
-    """Return one item for each guest, also of a range or a selector."""
+    """Return one item for each guest, with ranges and selectors expanded."""
     if any(isinstance(item, Mapping) for item in wanted):
         return wanted
     if (singles := single_guests(wanted)) is not None:

@@ -37,8 +37,8 @@ def find_exceeded_budget(
 ) -> BudgetExcess | None:
     """Return the budget that the move of a guest would exceed; None if it keeps them all.
 
-    :param down: guests that do not serve because of a move, or have yet to prove that they do.
-    :param entries: the moves of the same work.
+    :param down: the VMIDs of guests that do not serve because of a move, or have yet to prove that they do.
+    :param entries: the moves of the drain or batch that this move belongs to.
     """
     if not policy.max_down or not shows_no_move(guest):
         return None

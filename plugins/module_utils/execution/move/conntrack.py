@@ -20,7 +20,7 @@ FRESH_S = 60.0
 def should_move_conntrack(session: Session, request: MoveRequest, facts: MoveFacts) -> bool:
     """Return whether a live migration should take the state of connections along.
 
-    By default it does if both nodes support it, and if there may be anything to take.
+    By default it does if both nodes support that, unless the firewall is known to be off.
     """
     if request.with_conntrack_state is not None:
         return request.with_conntrack_state
@@ -34,7 +34,7 @@ def should_move_conntrack(session: Session, request: MoveRequest, facts: MoveFac
 def require_support(session: Session, request: MoveRequest, guest: Guest, before: Precondition) -> None:
     """Refuse to take the state of connections along from a node that is too old for it.
 
-    :raises Unsupported: the request asks for that.
+    :raises Unsupported: ``with_conntrack_state`` is set, and the guest's node does not support it.
     """
     if request.with_conntrack_state and not before.conntrack:
         release = session.get(f"/nodes/{guest.node}/version").get("release")
@@ -45,7 +45,7 @@ def require_support(session: Session, request: MoveRequest, guest: Guest, before
 
 
 def options_that_ha_passes_on(session: Session, request: MoveRequest, guest: Guest) -> list[str]:
-    """Return this option's name if it is set, and if the HA manager passes it on, as it does since 9.3."""
+    """Return ``["with_conntrack_state"]`` if that is set and the HA manager passes it on, as it does since 9.3."""
     if not request.with_conntrack_state or guest.type != "qemu":
         return []
     for path in ("/version", f"/nodes/{guest.node}/version"):

@@ -28,7 +28,7 @@ __all__ = ["POLL", "MoveFollower"]
 class MoveFollower(MoveObserver):
     """Follows one move to its real end, and to the proof that the guest serves; see :class:`Work`.
 
-    :ivar inside: as in :class:`Proofs`.
+    :ivar inside: the function that runs a command inside a container; see :class:`Proofs`.
     """
 
     inside: Inside | None = None
@@ -44,7 +44,7 @@ class MoveFollower(MoveObserver):
     def poll(self) -> None:
         """Check the move once: cancel it if needed, and run the guest's proof after it has arrived.
 
-        :raises MobilityError: the move has failed, with where the guest is now.
+        :raises MobilityError: the move has failed. The error says where the guest is now.
         """
         if self._proving is not None:
             return self._proving.poll()

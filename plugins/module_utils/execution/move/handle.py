@@ -19,27 +19,31 @@ from ...model.move import Mode
 class MoveHandle:
     """The state of one move in progress, from which any process can follow it.
 
-    :ivar memory: bytes of it that the guest uses; 0 when that is not known.
+    :ivar memory: the bytes of memory that the guest uses; 0 when that is not known.
     :ivar task: UPID of the task that moves the guest; for HA guests None until the HA manager has started it.
     :ivar request_task: UPID of ``hamigrate``, which only queues the request.
-    :ivar since: Unix time on the node when it was asked for, seconds.
-    :ivar asked_at: the clock of the machine that asked, for time limits.
-    :ivar was_running: it had a process, which is to be found again on the target.
-    :ivar was_paused: and was paused.
-    :ivar seen_moving: the HA manager was seen to act on it.
-    :ivar calm_since: clock when an HA move was last seen to come to rest without having succeeded.
-    :ivar recovering_since: clock when the HA manager was first seen to recover the guest from its dead source.
-    :ivar storage_map: source storage → target storage, key ``""`` for the default; tells where disks may be left.
-    :ivar master_since: first round of the HA master that was seen, Unix seconds.
-    :ivar master_stamp: the last one.
-    :ivar master_seen: clock at that time.
-    :ivar still_since: clock since when ``carried`` bytes have been copied, and no more.
-    :ivar conntrack: the state of the firewall's connection tracking is to move too.
-    :ivar ha_direct: the request goes to the HA manager, not to the node of the guest.
-    :ivar max_pause_ms: it is cancelled when the allowed pause is raised above this; 0 for never.
-    :ivar cancelled_at_ms: the allowed pause at which that was done.
-    :ivar abandoned_since: clock since when the target has the guest, and the source cannot finish the move.
-    :ivar proof: that the guest has to give on the target, within ``proof_s`` seconds; see :class:`Proofs`.
+    :ivar since: the Unix time on the node when the move was requested, in seconds.
+    :ivar asked_at: the monotonic time of the request on the machine that sent it, for time limits.
+    :ivar was_running: whether the guest had a process before the move, and so has to have one on the target.
+    :ivar was_paused: whether the guest was paused before the move.
+    :ivar seen_moving: whether the HA manager was seen to act on the request.
+    :ivar calm_since: the monotonic time at which the move was first seen at rest without having succeeded.
+    :ivar recovering_since: the monotonic time at which the HA manager was first seen to recover the guest from its dead
+        source.
+    :ivar storage_map: the target storage for each source storage; the key ``""`` has the default. It tells where disks
+        may be left.
+    :ivar master_since: the Unix time of the first round of the HA master that was seen.
+    :ivar master_stamp: the Unix time of the latest round of the HA master that was seen.
+    :ivar master_seen: the monotonic time at which ``master_stamp`` was first seen.
+    :ivar still_since: the monotonic time since which the count of copied bytes has stayed at ``carried``.
+    :ivar conntrack: whether the state of the firewall's connection tracking is to move too.
+    :ivar ha_direct: whether the request goes to the HA manager, not to the node of the guest.
+    :ivar max_pause_ms: the limit for the allowed pause: the move is cancelled when Proxmox VE raises the pause above
+        it; 0 for no limit.
+    :ivar cancelled_at_ms: the allowed pause at which the move was cancelled; 0 if it was not.
+    :ivar abandoned_since: the monotonic time since which the target has the guest, and the source cannot finish the
+        move.
+    :ivar proof: the proof that the guest has to pass on the target, within ``proof_s`` seconds; see :class:`Proofs`.
     """
 
     vmid: int
@@ -120,7 +124,7 @@ class MoveHandle:
     def from_dict(cls, values: Mapping[str, Any]) -> MoveHandle:
         """Rebuild a move from the ``follow`` value that ``migrate`` returned.
 
-        :raises Invalid: when it is not what ``migrate`` returned as ``follow``.
+        :raises Invalid: the value is not one that ``migrate`` returned as ``follow``.
         """
         known = {item.name for item in fields(cls)}
         try:

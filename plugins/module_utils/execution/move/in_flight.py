@@ -34,16 +34,16 @@ from ...work.claims import Claim
 from .in_progress import parse_copied_volume, read_target, was_running_before_move
 
 JUST_NOW_S = 40
-"""So long after a task, the list of guests may not show its effect yet, and HA may not have started the guest."""
+"""Seconds after a task in which the list of guests may not show its effect, and HA may not have started the guest."""
 HA_READS_S = 2
-"""A round of the HA manager that ends so soon after a request may not have read it."""
+"""Seconds after a request within which a round of the HA manager may end without having read the request."""
 
 
 @dataclass(slots=True)
 class InFlightReader:
     """Reads the moves that others have in progress, and caches what does not change about them.
 
-    :ivar ended: the tasks of others that were seen to have moved something.
+    :ivar ended: the UPIDs of the move tasks of others that were seen to have ended.
     """
 
     session: Session
@@ -54,7 +54,7 @@ class InFlightReader:
     def read(self, seen: Resources, claims: Iterable[Claim], own: Collection[int], fresh: float = 0.0) -> MovesInFlight:
         """Return the moves in progress of all guests except those in ``own``.
 
-        :param fresh: seconds for which the list of tasks will do.
+        :param fresh: the greatest age, in seconds, of a cached list of tasks that may be used.
         """
         guests = {guest.vmid: guest for guest in seen.guests if guest.condition is not Condition.STRANDED}
         offline = {node.name for node in seen.nodes if node.status == "offline"}
@@ -111,7 +111,7 @@ class InFlightReader:
         if known is not None and known.target:
             return known
         log, target = TaskLog(upid), UNKNOWN_PLACE
-        # What cannot be read counts at its worst.
+        # If the log cannot be read, the target counts as unknown, which is the worst case.
         with ignoring(ApiError):
             target = read_target(self.session, log)
         if upid.type in DISK_MOVES:

@@ -34,13 +34,13 @@ from .handle import MoveHandle
 
 _COPYING = re.compile(r"^copying volume '([^']+)' from current storage '[^']+' to target storage '([^']+)'")
 SHUTDOWN = 200.0
-"""Seconds for which a container's log may say nothing but that it is being shut down: 180 s by default, and some."""
+"""Seconds for which a container's log may show only its shutdown: the default limit of 180 s, plus a margin."""
 
 
 def find_move(session: Session, guest: Guest) -> tuple[Guest, MoveHandle | None]:
     """Return the guest as it is now, and its move if one is in progress, whoever started it.
 
-    :raises Locked: by a migration that nobody carries out.
+    :raises Locked: the guest has a migration lock, but no running migration task is visible.
     :raises Blocked: the HA manager is stuck on the guest.
     """
     if guest.hastate in RECOVERING and (found := stuck_manager_finding(read.ha_manager(session), guest)) is not None:
@@ -86,7 +86,7 @@ def move_tasks_on_other_nodes(session: Session, guest: Guest) -> Iterator[Upid]:
 def may_be_moving(session: Session, guest: Guest) -> bool:
     """Return whether the guest has a running migration task, or its tasks cannot be read.
 
-    The source that a move to another cluster keeps is locked for ever, so only a task tells it from a move.
+    After a move to another cluster, a source guest that is kept stays locked for ever. So only a task shows a move.
     """
     try:
         history = guest_history(session, guest.vmid, guest.node)
@@ -110,7 +110,7 @@ def locked_error(session: Session, guest: Guest, lock: str) -> Locked:
 def overtaken_by_backup(session: Session, moving: MoveHandle, error: MobilityError) -> bool:
     """Return whether a backup may have locked the guest between the request for its move and the start.
 
-    The HA manager takes up to 20 s for that. It then starts no task for a VM, and that of a container fails.
+    The HA manager takes up to 20 s to start a move. It starts no task for a locked VM, and a container's task fails.
     """
     refused = moving.task is None or "is locked (" in error.message
     if not refused or error.details.get("node") != moving.source:
@@ -126,7 +126,7 @@ def overtaken_by_backup(session: Session, moving: MoveHandle, error: MobilityErr
 def find_move_in_tasks(
     session: Session, guest: Guest, node: str | None = None
 ) -> tuple[frozenset[str], MoveHandle | None]:
-    """Return the UPIDs of the guest's newest tasks on a node, and the move that one is making.
+    """Return the UPIDs of the guest's newest tasks on a node, and the move that one of them is making, if any.
 
     A container that is shut down in order to move holds no lock yet, and any lock is shown late.
     """
@@ -162,7 +162,7 @@ def adopted_move(
 ) -> MoveHandle:
     """Return a move that others have started.
 
-    :param lines: its log so far.
+    :param lines: the log of the move so far.
     """
     ran = was_running_before_move(session, guest, lines)
     moving = MoveHandle.of(guest, target, mode=default_move_mode(guest, ran), was_running=ran, ha=ha)
@@ -185,7 +185,7 @@ def was_running_before_move(session: Session, guest: Guest, lines: Iterable[str]
         return True
     if not (row.get("ha") or {}).get("managed"):
         return False
-    # While it moves, its HA state says no more than that; what it is to be again is in its configuration.
+    # During a move, the HA state shows only the move. The wanted state is in the HA configuration.
     return session.get(f"/cluster/ha/resources/{guest.sid}").get("state", "started") in ("started", "enabled")
 
 

@@ -30,9 +30,9 @@ _MADE = re.compile(r"^volume '[^']+' is '([^']+)' on the target")
 class MoveLeftovers:
     """The volumes that a failed move has left behind.
 
-    :ivar volumes: ``volid on node``.
-    :ivar node: where it was looked.
-    :ivar unseen: why that was not possible.
+    :ivar volumes: the volumes, each as ``volid on node``.
+    :ivar node: the node that was searched.
+    :ivar unseen: why the search was not possible or not complete; empty if it was.
     """
 
     volumes: tuple[str, ...]
@@ -47,7 +47,7 @@ def find_move_leftovers(
 
     :param lines: the log of the move; it names the local disks.
     :param guest_is_on: the node that has the guest.
-    :param whole_log: it was read after the end of the task.
+    :param whole_log: whether the log was read after the end of the task.
     """
     node = moving.source if guest_is_on == moving.target else moving.target
     storages = {match[2] for line in lines if (match := _LOCAL.match(tasks.strip_timestamp(line)))}
@@ -74,8 +74,9 @@ def _find_unused_volumes(
 
     If the node cannot list them, the log is believed. It names a replica like a volume that the move has created.
 
-    :param copied: what the log has sent to the node. Proxmox VE does not remove these.
-    :param mirrored: what the log has allocated for a mirror. It removes these, unless the node is dead.
+    :param copied: the volumes that the log shows as sent to the node. Proxmox VE does not remove these.
+    :param mirrored: the volumes that the log shows as allocated for a mirror. Proxmox VE removes these, unless the node
+        is dead.
     """
     definitions = read.storages(session)
     statuses: list[StorageStatus] = []
@@ -124,7 +125,7 @@ def _read_statuses(session: Session, node: str) -> list[StorageStatus]:
 
 
 def _list_volumes(session: Session, vmid: int, node: str, storages: set[str], definitions: list[Storage]) -> set[str]:
-    """Return the volumes of the guest on those storages that are not shared. On shared ones, it has its own."""
+    """Return the guest's volumes on those of the storages that are not shared. A shared one holds the disks in use."""
     local = {storage.id for storage in definitions if not storage.shared and storage.on(node)}
     found: set[str] = set()
     looked: set[str] = set()

@@ -42,7 +42,7 @@ from .sync import await_replication_idle, job_to_sync, not_synced_finding, sync_
 LONGEST_SYNC_S = 86400.0
 """Seconds to wait for replication when there is no time limit."""
 LOCK_IS_TAKEN = "can't lock file '/var/lock/pve-manager/pve-migrate-"
-"""Why a move fails that was asked for at the same time as another one, or as replication."""
+"""The error of a move that was requested at the same time as another move or a replication run."""
 
 
 def run(
@@ -57,11 +57,11 @@ def run(
 ) -> dict[str, Any]:
     """Migrate one guest, and return the module's result.
 
-    :param check: send no write.
-    :param wait: follow to the end; otherwise ``follow`` in the result is the handle.
-    :param around: what is known of other moves of the same work.
-    :param policy: for a move that has no such work.
-    :raises MobilityError: with where the guest is now.
+    :param check: whether to run in check mode, which sends no write.
+    :param wait: whether to follow the move to its end. If not, ``follow`` in the result is the handle.
+    :param around: what the caller knows of the cluster and of its other moves.
+    :param policy: the placement rules and disruption budgets that the move has to keep.
+    :raises MobilityError: the move was refused or has failed. The error says where the guest is now.
     """
     if around is not None:
         decision = decide_move(session, request, around)
@@ -100,7 +100,7 @@ def _decide_and_claim(
 ) -> MoveDecision:
     """Judge a move that belongs to no larger work, and claim it.
 
-    :raises MustWait: moves of others are in its way.
+    :raises MustWait: moves of others are in the way of this one.
     """
     guest = find_guest(seen, request.guest)
     wait_for_partners(guest, policy.judge.placement, others)
@@ -183,7 +183,7 @@ def _start_and_follow(
 def follow_to_end(follower: MoveFollower, timeout: float, on_timeout: str, report: Report) -> dict[str, Any]:
     """Follow a move until it ends, and return the values that it adds to the result.
 
-    :raises MobilityError: it has failed, or its end was not seen.
+    :raises MobilityError: the move has failed, or its end was not seen.
     """
     deadline = follower.moving.asked_at + timeout if timeout else None
     try:

@@ -31,10 +31,10 @@ from .verdict import GOING, GuestOnNode, MoveState, MoveVerdict, Observation, ju
 POLL = 2.0
 """Seconds between polls, and so within which the end of a task is known."""
 HANGS = "Guest is waiting for an incoming migration"
-"""Said in the log of a migration that will never end: its VM does not run (see :class:`Condition`)."""
+"""The text in the log of a migration that will never end, because its VM does not run (see :class:`Condition`)."""
 GOES_LIVE = "starting online/live migration"
 STILL = 30.0
-"""Seconds without a new byte after which it is looked whether the target is still there."""
+"""Seconds without a new byte after which the observer checks whether the target is offline."""
 RECENT = 30
 """Seconds for which an ended task may still belong to an HA move that the HA manager has not closed yet."""
 
@@ -43,18 +43,20 @@ RECENT = 30
 class MoveObserver:
     """Polls one move, and keeps what has been seen of it.
 
-    :ivar progress: how far it is.
+    :ivar progress: the progress of the move, as its log shows it.
     :ivar lines: the task's log so far.
-    :ivar landed: its task has ended, whether or not the HA manager has noticed: nothing is copied any more.
+    :ivar landed: whether the move's task has ended, so that nothing is copied any more. The HA manager may not have
+        noticed yet.
     :ivar log_every: seconds after which the log of a running task is read again.
-    :ivar read_at: when it was read last.
-    :ivar cancels: whether it may cancel a task that hangs, so that it lets go of the guest.
-    :ivar awaits_ha: the move is only over when the HA manager has noticed its end.
+    :ivar read_at: the monotonic time at which the log was last read.
+    :ivar cancels: whether this observer may act: cancel a task that hangs, so that it lets go of the guest, or resume a
+        VM.
+    :ivar awaits_ha: whether the move is only over when the HA manager has noticed its end.
     :ivar waiting_for: what the move waits for while nothing is copied.
     :ivar notes: warnings for the result.
     :ivar refusal: the log of a request that the HA manager's command refused.
     :ivar remedy: what the operator has to do because the move has failed.
-    :ivar outage_s: of a container that HA has moved, from its shutdown to its start; 0 if unknown.
+    :ivar outage_s: the seconds from the shutdown to the start of a container that HA has moved; 0 if unknown.
     :ivar called_off: why the task was cancelled before its switch.
     """
 
@@ -94,6 +96,7 @@ class MoveObserver:
 
     @property
     def downtime_ms(self) -> float | None:
+        """Return the downtime of the guest: from HA's tasks, from the log of a restart, or else of the live move."""
         return int(self.outage_s * 1000) or tasks.restart_downtime_ms(self.lines) or self.progress.downtime_ms
 
     def observe(self) -> MoveVerdict:
@@ -156,7 +159,7 @@ class MoveObserver:
         self.landed = seen.task is not None and not seen.task.running
         service = seen.ha.services.get(moving.sid) if seen.ha is not None else None
         if self.landed and service is not None and service.state not in MOVING and service.node != moving.target:
-            # This may be older than the move: a short one fits between the reading of it and that of the tasks.
+            # The HA status may be older than the move: a short one fits between reading it and reading the tasks.
             seen.ha = read.ha_manager(self.session)
         if seen.ha is None:
             over = self.landed
@@ -267,7 +270,7 @@ class MoveObserver:
     def _find_migration_task(self, cluster_time: int) -> None:
         """Find the migration task that the HA manager has started, and store it in the move.
 
-        :param cluster_time: Unix time in the cluster, about.
+        :param cluster_time: the approximate Unix time in the cluster.
         """
         moving = self.moving
         newest = newest_tasks(self.session, moving.source).of_guest(moving.vmid)

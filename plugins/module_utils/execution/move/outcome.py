@@ -257,7 +257,7 @@ def _cancel_and_wait(follower: MoveObserver) -> str:
 def handle_timeout(follower: MoveObserver, timeout: float, cancel: bool) -> None:
     """Raise the error for a move that has run out of time, after cancelling it if wanted.
 
-    :raises TimedOut: unless the move ended well while it was being cancelled.
+    :raises TimedOut: always, unless the move ended well while it was being cancelled.
     """
     moving = follower.moving
     refused = _cancel_and_wait(follower) if cancel and moving.task is not None else ""
@@ -285,7 +285,7 @@ def handle_timeout(follower: MoveObserver, timeout: float, cancel: bool) -> None
 def _locate_guest(follower: MoveObserver, over: bool = True) -> tuple[str, dict[str, Any]]:
     """Return where the guest is, as a sentence and as data.
 
-    :param over: the move has ended, so that what it holds and has copied is left for good.
+    :param over: whether the move has ended, so that its lock and its copies of disks count as left behind.
     """
     moving = follower.moving
     now = read_guest_now(follower.session, moving.vmid)

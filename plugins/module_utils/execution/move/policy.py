@@ -27,10 +27,10 @@ _Policy = TypeVar("_Policy", bound=Policy)
 class PolicyOption:
     """The type, default and handling of one option of the policy.
 
-    :ivar type: as Ansible names it.
-    :ivar unit: reads what people type, such as ``88s``, as a number.
-    :ivar kept: work that is resumed keeps the value with which it started.
-    :ivar safeguard: work that was started with it is only resumed with it; see ``safeguards.py``.
+    :ivar type: the type of the option, as Ansible names it.
+    :ivar unit: the function that turns what people type, such as ``88s``, into a number.
+    :ivar kept: whether resumed work keeps the value with which it started.
+    :ivar safeguard: whether work that was started with the option can only be resumed with it; see ``safeguards.py``.
     """
 
     type: str
@@ -62,19 +62,23 @@ POLICY = {
     "boot_timeout": PolicyOption("str", "5m", unit=parse_seconds),
     "placement": PolicyOption("raw", safeguard=True),
 }
-"""Every module and playbook that moves guests takes these. ``doc_fragments/policy.py`` describes them."""
+"""The options of every module and playbook that moves guests. ``doc_fragments/policy.py`` describes them."""
 UNITS = {name: option.unit for name, option in POLICY.items() if option.unit}
 KEPT = tuple(name for name, option in POLICY.items() if option.kept)
 PLACEMENT = {"placement": POLICY["placement"].spec}
 WHOLE = {name: option.spec for name, option in POLICY.items()} | {"policy": {"type": "dict"}}
-"""As Ansible checks them, with the option by which roles and playbooks hand them on; see ``surface.with_policy``."""
+"""The argument spec of all these options, and of ``policy``, in which roles and playbooks hand them on.
+
+See ``surface.with_policy``.
+"""
 
 
 def parse_move_policy(options: Mapping[str, Any], *, parallel_in_all: bool = False) -> Policy:
     """Return the policy in the options of a module. :func:`resolve_placement` has to complete it.
 
-    :param parallel_in_all: the guests may be on any node, so ``parallel`` is the default of the other limits too.
-    :raises Invalid: a value that cannot be right.
+    :param parallel_in_all: whether ``parallel`` is the default of the other limits too, because the guests may be on
+        any node.
+    :raises Invalid: an option has an invalid value.
     """
     check_minimum(options, parallel=0, parallel_target=0, parallel_cluster=0, bwlimit=0, restart_timeout=1, max_pause=0)
     given = {name: value for name, value in options.items() if value is not None}
@@ -117,7 +121,8 @@ def read_proofs(
 ) -> tuple[MoveRequest, Policy, list[str]]:
     """Read the proofs of the guests that will move, and of those that share a budget, before any work.
 
-    Return request and policy with those that fail, and a warning about them. Check mode runs nothing in a guest.
+    Return the request and the policy with the failing guests noted, and a warning about those guests.
+    Check mode runs nothing in a guest.
     """
     proofs = request.proofs
     concerned = set(moving).union(*(budget.members for budget in budgets_of(guests, policy.max_down)))

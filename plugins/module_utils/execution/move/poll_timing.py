@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Chooses when to poll a short move.
 
-Its slot stays empty until its end is seen, and that adds up over many guests.
+The slot of a move stays unused until its end is seen, and that adds up over many guests.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from .observe import POLL
 CLOSELY = 0.5
 """Seconds between polls while something is about to happen."""
 SHORT = 30.0
-"""Seconds up to which a move is worth the requests."""
+"""The longest duration, in seconds, of a move that is worth the extra polls."""
 SPREAD = 1.3
 """The factor by which moves may differ that count as alike."""
 
@@ -37,7 +37,7 @@ class ExpectedEnd:
 def expected_end(durations: Sequence[float]) -> ExpectedEnd | None:
     """Estimate when the next move will end; None unless the last moves were short and alike.
 
-    :param durations: of finished moves, the newest last.
+    :param durations: the seconds that finished moves took, the newest last.
     """
     recent = durations[-3:]
     if len(recent) < 2 or max(recent) > min(SHORT, SPREAD * min(recent)):

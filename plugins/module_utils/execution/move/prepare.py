@@ -4,7 +4,7 @@
 
 Requests: 1 for the resources (a no-op needs no more, or 2 while the HA manager is busy with the guest), then the
 guest's newest tasks, the precondition, the HA manager's status for HA guests, and the guest's replication jobs: at most
-5. To judge a single move, what a snapshot takes for its guests and nodes; who moves many brings a snapshot along.
+5. Judging a single move adds a snapshot of its guests and nodes; a caller that moves many brings its own snapshot.
 """
 
 from __future__ import annotations
@@ -66,9 +66,10 @@ log = logging.getLogger(__name__)
 class MoveDecision:
     """The decision about one guest: do nothing, adopt a running move, or start a new one.
 
-    :ivar moving: what to follow; None when nothing is to be done.
-    :ivar facts: of a move that has yet to be started.
-    :ivar known: UPIDs of the guest's newest tasks, to tell by which task a write has started.
+    :ivar moving: the move to follow; None when nothing is to be done.
+    :ivar facts: the facts that the checks have judged; None unless the move has yet to be started.
+    :ivar known: the UPIDs of the guest's newest tasks before the move, by which the task of the move is told from older
+        ones.
     """
 
     guest: Guest
@@ -91,9 +92,9 @@ class MoveContext:
 
     :ivar state: a snapshot to judge by; None to read what concerns the move.
     :ivar seen: the resources, read a moment ago.
-    :ivar arriving: by vmid, the node to which the same work is just bringing a guest.
-    :ivar following: the same for guests that it will move later.
-    :ivar others: the moves that it has not started itself.
+    :ivar arriving: the target of each guest that the caller is moving now, by VMID.
+    :ivar following: the target of each guest that the caller will move later, by VMID.
+    :ivar others: the moves in progress that the caller has not started itself.
     """
 
     state: ClusterState | None
@@ -107,7 +108,7 @@ class MoveContext:
 def decide_move(session: Session, request: MoveRequest, around: MoveContext | None = None) -> MoveDecision:
     """Decide whether to start a move, adopt a running one or do nothing. Send no write.
 
-    :raises MobilityError: when the move cannot or must not happen, with what is known of the guest.
+    :raises MobilityError: the move cannot or must not happen. The error has what is known of the guest.
     """
     around = around or MoveContext(None, read_resources(session))
     guest = find_guest(around.seen, request.guest)
@@ -142,7 +143,7 @@ def snapshot_for_moves(
 ) -> ClusterState:
     """Read the cluster state that checks of some moves need, asking only about their guests and nodes.
 
-    The least memory of others on a target decides only where they could not all have what they are allowed.
+    The guests on a target are only read if its memory cannot hold all at their maximum: then their minimum decides.
     """
     moving = [item for item in seen.guests if item.vmid in vmids]
     chosen = list(moving)
@@ -222,7 +223,7 @@ def _decide(session: Session, request: MoveRequest, around: MoveContext, guest: 
 def _adopt(session: Session, request: MoveRequest, guest: Guest, moving: MoveHandle) -> MoveDecision:
     """Return the decision to follow a move that is already in progress.
 
-    :raises Conflict: it goes to another node, or nobody knows where to.
+    :raises Conflict: the running move goes to another node, or its target is unknown.
     """
     await_target(session, moving)
     # A container, and a VM that HA relocates, are off for a part of the move. The list of guests shows that too late.

@@ -20,15 +20,15 @@ from ..guest.proofs import Proofs
 
 @dataclass(frozen=True, slots=True)
 class Restriction:
-    """Says that an option does not work for every guest.
+    """A move of one guest refuses an option that does not work for that guest. A move of many leaves the option out.
 
     A move of one guest refuses an option that does not work for it. A move of many leaves it out for that guest.
 
-    :ivar option: as users write it.
+    :ivar option: the name of the option, as users write it.
     :ivar request_field: the field of :class:`MoveRequest`, if it has another name.
     :ivar only_for: ``qemu`` or ``lxc``, if only one type of guest has the option.
-    :ivar ignored_by_ha: the HA manager does not pass it on to the move.
-    :ivar essential: a move of many refuses it too, because it is not safe to do without it.
+    :ivar ignored_by_ha: whether the HA manager fails to pass the option on to the move.
+    :ivar essential: whether a move of many guests refuses the option too, because leaving it out is not safe.
     """
 
     option: str
@@ -64,9 +64,10 @@ class MoveRequest:
     """The options of ``migrate``, with the units of the module's documentation.
 
     :ivar storage_map: the target storage for each source storage; the key ``""`` has the default.
-    :ivar conntrack_if_supported: what ``with_conntrack_state: true`` means for many guests.
-    :ivar timeout: seconds, or 0 for none.
-    :ivar max_pause: seconds, or 0 for none.
+    :ivar conntrack_if_supported: whether to take the state of connections along where both nodes support that. This is
+        what ``with_conntrack_state: true`` means for many guests.
+    :ivar timeout: the time limit of the move in seconds; 0 for none.
+    :ivar max_pause: the longest allowed pause of a live move in seconds; 0 for no limit.
     """
 
     guest: str
@@ -116,7 +117,7 @@ class MoveRequest:
     def require_fitting_type(self, guest: Guest) -> None:
         """Refuse an option that only the other type of guest has.
 
-        :raises Unsupported: there is one.
+        :raises Unsupported: the request has such an option.
         """
         for restriction in self.restricted_options:
             if restriction.fits_type(guest):
@@ -129,7 +130,7 @@ class MoveRequest:
         """Refuse options that the HA manager would ignore without a word.
 
         :param passed_on: options that the HA manager of this cluster is new enough to pass on.
-        :raises Unsupported: there are some.
+        :raises Unsupported: the request has such options.
         """
         given = [restriction.option for restriction in self.restricted_options if restriction.ignored_by_ha]
         ignored = [option for option in given if option not in passed_on]
@@ -148,8 +149,8 @@ _DEFAULTS = MoveRequest(guest="", targets=())
 def from_options(options: Mapping[str, Any], connection: Connection) -> MoveRequest:
     """Validate the options of ``migrate``, and return them as a request.
 
-    :raises Invalid: a value that cannot be right.
-    :raises Unsupported: an option that this login may not use.
+    :raises Invalid: an option has an invalid value.
+    :raises Unsupported: this login may not use one of the options.
     """
     targets = unique_names(options["target"])
     if not targets:

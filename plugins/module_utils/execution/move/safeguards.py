@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """What protects guests during work, and has to be given to each run: proofs, rules, and the user's own tasks.
 
-Others can read and edit the record, so it only has their names. A run that lacks one is refused.
+Others can read and edit the record of work, so it only has the names of these safeguards. A run that lacks one
+is refused.
 """
 
 from __future__ import annotations
@@ -28,8 +29,8 @@ _BY_TAG = "proof_by_tag"
 class Safeguards:
     """The names of the safeguards that one run was given, or told to drop.
 
-    :ivar given: such as ``after``, ``proof`` and ``proof_by_tag:dns``.
-    :ivar dropped: those that the user wants to continue without.
+    :ivar given: the safeguards that the run was given, such as ``after``, ``proof`` and ``proof_by_tag:dns``.
+    :ivar dropped: the safeguards that the user wants to continue without.
     """
 
     given: tuple[str, ...] = ()
@@ -58,8 +59,8 @@ class Safeguards:
     def require(self, noted: Collection[str], work: str) -> None:
         """Refuse to resume work if this run lacks a safeguard that the work was started with.
 
-        :param work: such as ``drain of pve1``.
-        :raises Blocked: one is neither given nor dropped.
+        :param work: the name of the work for the message, such as ``drain of pve1``.
+        :raises Blocked: a noted safeguard is neither given nor dropped.
         """
         missing = [name for name in filter_known_safeguards(noted) if name not in self.given and not self.drops(name)]
         if missing:

@@ -32,9 +32,9 @@ LOOK_EVERY = 2.0
 def start_move(session: Session, request: MoveRequest, moving: MoveHandle, known: frozenset[str]) -> None:
     """Send the request that starts the move, and store its task in ``moving``.
 
-    :param known: UPIDs of the guest's newest tasks before, to tell a new one by after an unanswered request; where
-        ``moving.since`` is set, only tasks from then on count.
-    :raises MobilityError: it was refused, or it is unknown whether it was accepted.
+    :param known: the UPIDs of the guest's newest tasks before the request, by which a new task is recognised if the
+        request gets no answer. If ``moving.since`` is set, only tasks from then on count.
+    :raises MobilityError: the request was refused, or it is unknown whether it was accepted.
     """
     require_controller()
     if CORDONED.id not in request.accept:
@@ -96,12 +96,12 @@ def find_started_task(
 ) -> Upid:
     """Find the task that an unanswered request has started on the node of the guest.
 
-    It asks through any host that answers.
+    The tasks are read through any API host that answers.
 
-    :param types: that it can have.
-    :param known: UPIDs that were there before.
-    :param since: Unix time before which none counts.
-    :raises Lost: it cannot be found, so it is not known whether the move was started.
+    :param types: the types that the task can have.
+    :param known: the UPIDs of the tasks that existed before the request.
+    :param since: the Unix time before which no task counts.
+    :raises Lost: no such task is found, so it is not known whether the move was started.
     """
 
     def find_new_task() -> Upid | None:

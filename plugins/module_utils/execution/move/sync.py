@@ -31,7 +31,7 @@ from ..replication.writes import run_soon
 from .request import MoveRequest
 
 POLL = 5.0
-"""Runs start at full minutes; polling faster brings nothing."""
+"""Seconds between polls. Replication runs start at full minutes, so polling faster brings nothing."""
 
 
 def job_to_sync(
@@ -40,7 +40,7 @@ def job_to_sync(
     """Return the job to run first, None if there is none or its copy is recent enough.
 
     :param now: Unix time in the cluster, 0 when it is not known: then every copy counts as old.
-    :raises NotFound: ``sync_first: true`` without a job to the target.
+    :raises NotFound: ``sync_first`` is true, and the guest has no enabled job to the target.
     """
     if request.sync_first is False:
         return None
@@ -58,10 +58,10 @@ def job_to_sync(
 def sync_replica(session: Session, job: ReplicationJob, deadline: float) -> None:
     """Run a replication job once and wait for its end.
 
-    :param deadline: of the clock.
+    :param deadline: the monotonic time at which to stop waiting.
     :raises TaskFailed: the run failed.
-    :raises TimedOut: it did not end in time.
-    :raises Lost: its target went offline; such a run may take a quarter of an hour to fail.
+    :raises TimedOut: the run did not end in time.
+    :raises Lost: the job's target went offline; such a run may take a quarter of an hour to fail.
     """
     request_sync(session, job)
 
@@ -98,7 +98,7 @@ def request_sync(session: Session, job: ReplicationJob) -> None:
 def has_synced(session: Session, job: ReplicationJob) -> bool:
     """Return whether the run that :func:`request_sync` asked for has ended.
 
-    :param job: as it was before.
+    :param job: the job as it was before the request.
     :raises TaskFailed: the run failed.
     """
     seen = parse_replication_job(session.get(f"/nodes/{job.source}/replication/{job.id}/status"))
@@ -130,10 +130,10 @@ def not_synced_finding(facts: MoveFacts, job: ReplicationJob, refusal: Permissio
 def await_replication_idle(session: Session, facts: MoveFacts, deadline: float) -> None:
     """Wait while a replication job of the guest is running.
 
-    A move would fail after ten seconds on the lock that both take (§10).
+    A move would fail after ten seconds on the lock that it shares with replication (docs/proxmox-ve.md §10).
 
-    :param deadline: of the clock.
-    :raises TimedOut: it did not end in time.
+    :param deadline: the monotonic time at which to stop waiting.
+    :raises TimedOut: the run did not end in time.
     """
     busy = ", ".join(job.id for job in facts.replication if job.running)
 

@@ -22,16 +22,16 @@ from .handle import MoveHandle
 HA_SILENCE = 90
 """Seconds of work of the HA manager, which acts every 10 s, after which a request counts as ignored.
 
-They are counted by its own clock: on a busy cluster it can be late.
+They are counted by the manager's own timestamps: on a busy cluster it can be late.
 """
 HA_MASTER_CHANGE = 180.0
-"""Seconds without any work of its master: another node takes over after up to two minutes."""
+"""Seconds without a round of the HA master after which a request fails. A new master needs up to two minutes."""
 ROUND = 12.0
 """Seconds after a request in which results of the resource managers may still be those of an earlier one."""
 SETTLE = 20.0
 """Seconds that a guest may take to show its final state after its task has ended well."""
 HA_SETTLE = 60.0
-"""The same under HA: two rounds of the manager and a start."""
+"""Seconds that a guest under HA may take to show its final state: two rounds of the manager and a start."""
 HA_RECOVERY = 600.0
 """Seconds that the HA manager may take to start the guest of a dead node elsewhere; it needs two to five minutes."""
 
@@ -40,9 +40,9 @@ HA_RECOVERY = 600.0
 class GuestOnNode:
     """The status of the guest as one node reports it.
 
-    :ivar status: as :func:`guest_status` gives it.
-    :ivar by_user: the guest had arrived, and a user has stopped or paused it since.
-    :ivar restarted: its QEMU has died since the live move began, and HA has started another one.
+    :ivar status: the status of the guest, as :func:`guest_status` gives it.
+    :ivar by_user: whether a user has stopped or paused the guest since it arrived.
+    :ivar restarted: whether the VM's QEMU has died since the live move began, and HA has started another one.
     """
 
     node: str
@@ -61,9 +61,9 @@ class Observation:
     :ivar task: status of the task that moves the guest.
     :ivar target: the guest as its target shows it.
     :ivar ha: the HA manager's status, for HA guests.
-    :ivar hangs: the migration will never end.
-    :ivar abandoned: the guest on its target, if the source died after it had handed it over.
-    :ivar live: the task has started to send the memory of the VM.
+    :ivar hangs: whether the log shows that the migration will never end.
+    :ivar abandoned: the guest on its target, if the source died after handing the guest over.
+    :ivar live: whether the task has ended, and had started to send the memory of the VM.
     """
 
     now: float
@@ -87,11 +87,11 @@ class MoveVerdict:
 
     ``why`` is the cause of a failure, or a problem of a move that succeeded.
 
-    :ivar hangs: its task still runs, and will not end by itself.
-    :ivar taken_to: the node to which the HA manager has moved it on.
+    :ivar hangs: whether the move's task still runs, and will not end by itself.
+    :ivar taken_to: the node to which the HA manager has moved the guest after it arrived.
     :ivar remedy: sentences on what has to be repaired by hand.
-    :ivar died: the VM has not survived the switch.
-    :ivar final: no other target is to be tried.
+    :ivar died: whether the VM has died at the switchover.
+    :ivar final: whether the failure is final, so that no other target is to be tried.
     """
 
     state: MoveState

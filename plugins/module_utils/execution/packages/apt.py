@@ -26,7 +26,7 @@ LIST_PACKAGES = ("dpkg-query", "-Wf", r"${db:Status-Abbrev}|${Package}|${Version
 CHECK_SOURCES = "Run apt-get -s full-upgrade there, and correct its package sources or held packages."
 _TRIAL_PREFERENCES = "/run/pve-mobility-trial.pref"
 _VITAL = ("proxmox-ve", "pve-manager", "ceph-mon", "ceph-osd", "corosync-qdevice", "ifupdown2", "zfs-initramfs")
-"""A node that has one of these may lose its storage, its votes, its network or its root file system with it."""
+"""The packages that must not be removed: a node may lose its storage, votes, network or root file system with one."""
 _CHUNK = 50_000
 _NAMES_PER_COMMAND = 1000
 _UNITS = {"B": 1, "kB": 10**3, "MB": 10**6, "GB": 10**9}
@@ -47,7 +47,7 @@ class InstalledPackages:
     """The packages that dpkg lists on a node.
 
     :ivar unfinished: packages that are half unpacked or not configured.
-    :ivar half_unpacked: only those that are half unpacked.
+    :ivar half_unpacked: the part of ``unfinished`` that is half unpacked.
     """
 
     versions: Mapping[str, str]
@@ -98,9 +98,9 @@ class InstalledPackages:
 class PendingUpgrade:
     """What apt would do.
 
-    :ivar version: of Proxmox VE afterwards.
+    :ivar version: the version of Proxmox VE after the upgrade.
     :ivar kept_back: updates that do not resolve.
-    :ivar preferences: with which apt does that; see ``selection.py``.
+    :ivar preferences: the apt preferences under which apt makes these changes; see ``selection.py``.
     :ivar limited: packages whose newest version these preferences hide.
     :ivar added: packages that apt is told to install, because nothing depends on them.
     """
@@ -119,7 +119,7 @@ class PendingUpgrade:
 class Apt:
     """Run apt and dpkg on one node, without installing anything.
 
-    :ivar options: for apt-get, to work with other package sources than the node's.
+    :ivar options: extra options for apt-get, to work with other package sources than the node's.
     """
 
     host: Host
@@ -158,7 +158,7 @@ class Apt:
         return dict(group_by_key(dict.fromkeys(rows)))
 
     def held_back(self, installed: InstalledPackages, pending: PendingUpgrade) -> list[dict[str, str]]:
-        """Return name and newest version of each installed package that does not get it, and why."""
+        """Return name and newest version of each installed package that does not get that version, and why."""
         reasons = dict.fromkeys(pending.kept_back, "dependencies")
         reasons |= dict.fromkeys(pending.limited, "limit")
         reasons |= dict.fromkeys(installed.held, "hold")
@@ -197,14 +197,14 @@ class Apt:
     def download(self, added: Iterable[str] = ()) -> None:
         """Download the packages of the upgrade into apt's cache.
 
-        :raises Blocked: that fails.
+        :raises Blocked: the download fails.
         """
         self._fetch("download its packages", "--download-only", "--assume-yes", "--fix-broken", "full-upgrade", *added)
 
     def pending(self, installed: InstalledPackages, added: tuple[str, ...] = ()) -> PendingUpgrade:
         """Simulate the upgrade, and return what it would change.
 
-        :raises Blocked: it does not resolve, or would remove a vital package.
+        :raises Blocked: the upgrade does not resolve, or would remove a vital package.
         """
         simulated, sizes = self.host.run(
             self._command("-s", "--fix-broken", "full-upgrade", *added),
@@ -268,7 +268,7 @@ class Apt:
 def write_preferences(host: Host, path: str, preferences: str) -> tuple[str, str]:
     """Write an apt preferences file on the host, and return the option that makes apt read it.
 
-    It takes the place of the node's own, so it includes that.
+    apt then ignores the node's own preferences file, so the new file includes its text.
     """
     node_preferences = host.run(("cat", "/etc/apt/preferences"))[0]
     text = preferences if node_preferences.rc else preferences + node_preferences.text

@@ -12,7 +12,7 @@ from ...model.quantity import join_with_and
 from ..node.host import Host
 
 SYSTEMD_BOOT = "systemd-boot"
-"""Debian 12 has ``bootctl`` in it. Debian 13 has only the hooks that compete with ``proxmox-boot-tool``."""
+"""This package has ``bootctl`` in Debian 12. In 13 it has only the hooks that compete with ``proxmox-boot-tool``."""
 _BOOTCTL = "systemd-boot-tools"
 
 _GRUB_BIOS = frozenset({"grub-pc", "grub-pc-bin"})
@@ -25,7 +25,7 @@ _ALL = _GRUB_BIOS | _GRUB_UEFI | _SIGNED | _SYSTEMD
 def require_boot_loader(host: Host, node: str, before: Collection[str], after: Collection[str]) -> None:
     """Check that an upgrade removes no package of the boot loader that the node uses.
 
-    :raises Blocked: it would.
+    :raises Blocked: the upgrade would remove such a package.
     """
     removed = _ALL.intersection(before).difference(after)
     if not removed:
@@ -53,7 +53,8 @@ def require_boot_loader(host: Host, node: str, before: Collection[str], after: C
 def _uefi_boot_packages(configured: str, current: str, secure_boot: str) -> set[str]:
     """Return the boot loader packages that a node with UEFI needs.
 
-    :param configured: what ``proxmox-boot-tool`` has on its partitions. It calls systemd-boot ``uefi``.
+    :param configured: the boot loaders that ``proxmox-boot-tool`` reports for its partitions. It calls systemd-boot
+        ``uefi``.
     """
     needed: set[str] = set()
     if re.search(r"\b(uefi|systemd-boot) \(", configured) or re.search(r"Product: systemd-boot", current):

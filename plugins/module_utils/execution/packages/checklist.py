@@ -14,23 +14,23 @@ from .boot_loader import SYSTEMD_BOOT
 
 ACCEPT = "pve8to9:"
 REMOVE_SYSTEMD_BOOT = "apt-get install systemd-boot-efi systemd-boot-tools && apt-get remove systemd-boot"
-"""The first two would otherwise go with the next autoremove."""
+"""The command that removes systemd-boot. It first installs two packages that the next autoremove would take away."""
 _BOOT_LOADER = ("uefi", "BOOTX64.efi")
 """Words of the warnings that the boot loader will not be updated: the node may not boot afterwards."""
 _FIXED_AFTERWARDS = "VM.Monitor"
 _UNFINISHED = "unfinished"
 _ABSENT_KERNEL = re.compile(r"unable to determine installed (pve|proxmox)-kernel-\S+ version")
-"""Versions before May 2026 count it as a failure that the node lacks a series of kernels which they ask about."""
+"""A false failure: before May 2026, ``pve8to9`` fails if the node lacks a series of kernels that it asks about."""
 _NOT_RESTARTED = re.compile(r"missing reboot|unexpected running and installed kernel")
 
 
 @dataclass(slots=True)
 class ChecklistVerdict:
-    """What one run has reported.
+    """What one run of ``pve8to9`` has reported.
 
     :ivar blocking: failures that are not accepted.
     :ivar notes: all other lines that deserve attention.
-    :ivar unfinished: why it has not come to its end; empty if it has.
+    :ivar unfinished: why ``pve8to9`` has not run to its end; empty if it has.
     """
 
     blocking: list[str] = field(default_factory=list)
@@ -66,7 +66,7 @@ def is_accepted(line: str, accept: Iterable[str]) -> bool:
 def checklist(apt: Apt, accept: Iterable[str] = ()) -> list[str]:
     """Run ``pve8to9`` on a node of 8. Return its warnings, notices and accepted failures.
 
-    :raises Blocked: it reports a failure, or that the boot loader will not be updated, or it does not run.
+    :raises Blocked: ``pve8to9`` reports a failure, or that the boot loader will not be updated, or does not run.
     """
     verdict = _run_pve8to9(apt, list(accept))
     if verdict.blocking:
@@ -87,9 +87,9 @@ def checklist(apt: Apt, accept: Iterable[str] = ()) -> list[str]:
 def checklist_before_restart(apt: Apt, accept: Iterable[str] = ()) -> list[str]:
     """Run ``pve8to9`` on a node that has just got the packages of 9, and return its notes.
 
-    Some of its checks only apply then.
+    Some checks of ``pve8to9`` only apply then.
 
-    :raises Blocked: as :func:`checklist`.
+    :raises Blocked: ``pve8to9`` reports a failure, or that the boot loader will not be updated, or does not run.
     """
     # Roles can only be adapted after the last node. Another node of the round may be restarting already.
     accept = [*accept, ACCEPT + _FIXED_AFTERWARDS, f"{ACCEPT}nodes are offline"]

@@ -14,13 +14,13 @@ from ..node.host import Output
 STATUS = ("dkms", "status")
 
 _INSTALLED = re.compile(r"^([\w.+-]+)(?:/|, )[^,\s]+, ([^,\s]+), [^:\s]+: installed", re.M)
-"""Before version 3, a comma follows the name. A module that is only ``built`` cannot be loaded."""
+"""Matches an installed module; one that is only ``built`` cannot be loaded. Before DKMS 3, a comma follows the name."""
 
 
 def modules_for(kernel: str, status: Output, node: str) -> list[str]:
     """Return the DKMS modules that are installed for a kernel, by the output of :data:`STATUS`.
 
-    :raises MobilityError: that command has failed.
+    :raises MobilityError: ``dkms status`` has failed.
     """
     if status.rc == NOT_FOUND:
         return []

@@ -43,15 +43,15 @@ class Relation:
 
 
 Relations = dict[str, list[Relation]]
-"""Of one version of a package, by the name of the other package."""
+"""The relations of one version of a package, by the name of the other package."""
 
 
 @dataclass(slots=True)
 class Candidates:
     """The versions that are still possible.
 
-    :ivar versions: by package; none is older than the installed one.
-    :ivar relations: by package and version.
+    :ivar versions: the possible versions of each package; none is older than the installed one.
+    :ivar relations: the relations to other packages, by package and version.
     :ivar certain: the packages that the node will have. The others only come if something depends on them.
     """
 

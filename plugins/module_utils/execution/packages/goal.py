@@ -27,7 +27,7 @@ from .selection import Selection
 
 _RELEASE = "proxmox-ve"
 _CHOOSE_THE_KERNEL = ("proxmox-default-kernel", "proxmox-default-headers", "pve-headers")
-"""They depend on one series of the kernel, and their own versions do not tell on which."""
+"""The packages that depend on one series of the kernel. Their own versions do not tell on which."""
 
 
 def choose_ceilings(

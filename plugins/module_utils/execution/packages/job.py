@@ -31,14 +31,14 @@ FOLDER = "/var/log/pve-mobility"
 POLL = 10.0
 PROGRESS_EVERY = 60.0
 _FULL_BYTES = 32 * 2**20
-"""Less free space counts as none: dpkg and apt remove their temporary files when they fail."""
+"""The free bytes below which a disk counts as full: dpkg and apt remove their temporary files when they fail."""
 _PID_FILE = "/run/pve-mobility-install.pid"
 _PREFERENCES = "/run/pve-mobility-install.pref"
 _DAEMON = ("start-stop-daemon", "--pidfile", _PID_FILE)
 _KEEP = ("--force-confdef", "--force-confold")
 _ATTEMPT = "=== pve.mobility: installing"
 _BOOT_WARNINGS = ("/dev/disk/by-uuid/.*skipping$", "^Removable bootloader found", "^System booted in EFI-mode")
-"""The kernel hook of proxmox-boot-tool prints these, and succeeds."""
+"""Patterns of the warnings that the kernel hook of proxmox-boot-tool prints without failing."""
 _SCRIPT = (
     # ucf keeps changed files by default. With UCF_FORCE_CONFFOLD it would not update the others either.
     "export DEBIAN_FRONTEND=noninteractive APT_LISTCHANGES_FRONTEND=none NEEDRESTART_SUSPEND=1"
@@ -55,7 +55,7 @@ _SCRIPT = (
 class InstallJob:
     """Start and follow the installation of packages as a background process on a node.
 
-    :ivar over: as of the last poll.
+    :ivar over: whether no installation was running at the last poll.
     :ivar status: exit status of an attempt that nobody has collected yet.
     """
 
@@ -115,7 +115,7 @@ class InstallJob:
     def finish(self, until: float) -> None:
         """Wait for the installation, and collect its result.
 
-        :raises MobilityError: it failed, or its end was not seen.
+        :raises MobilityError: the installation has failed, or its end was not seen.
         """
         node = self._apt.node
         attach = f"Its log is {self.log} there. Run this again to attach to it."

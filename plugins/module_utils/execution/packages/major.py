@@ -60,7 +60,7 @@ def _interface_notes(session: Session, node: str, installed: InstalledPackages) 
     if not names:
         return
     advice = "Pin the names first"
-    # Before that, the tool is missing, or guests with a VLAN tag do not start on a port with a pinned name.
+    # In earlier packages the tool is missing, or guests with a VLAN tag do not start on a port with a pinned name.
     if PINNING_TOOL.is_missing_from(installed.versions) or PORTS_BY_KIND.is_missing_from(installed.versions):
         advice = "Install the updates of 8.4 with an upgrade without major, then pin the names"
     yield (
@@ -120,7 +120,7 @@ def apt_with_sources_of_nine(apt: Apt) -> Iterator[Apt]:
 def switch(apt: Apt, sources: Mapping[str, str]) -> None:
     """Change the sources to those of Proxmox VE 9, and keep the old files as ``*.bak``, which apt ignores.
 
-    :raises Blocked: they do not lead to Proxmox VE 9. The old ones are restored.
+    :raises Blocked: the new sources do not lead to Proxmox VE 9. The old ones are restored.
     """
     old = {path: text for path, text in sources.items() if OLD in text and convert_sources(path, text) != text}
     _replace_files(apt, {path: convert_sources(path, text) for path, text in old.items()}, backup=True)

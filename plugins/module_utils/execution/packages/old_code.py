@@ -15,9 +15,12 @@ from ..node.host import Host, Output
 from ..node.processes import LIST_GUESTS
 
 LIST_OLD_VMS = (LIST_GUESTS, ("find", "/proc", "-maxdepth", "2", "-name", "exe", "-lname", "*/qemu-system-*(deleted)"))
-"""Unlike the version that a VM reports, its deleted program also shows a new revision of the package."""
+"""The commands that find VMs with an old QEMU.
+
+Unlike the version that a VM reports, its deleted program also shows a new revision of the package.
+"""
 LIST_MICROCODE = ("find", "/lib/firmware/intel-ucode", "/lib/firmware/amd-ucode", "-type", "f", "-printf", r"%C@\n")
-"""When each file of microcode came to the node. Its time of modification is that of its package's build."""
+"""The command that lists when each microcode file came to the node. Its time of modification is that of the build."""
 
 _NOT_FOUND = 127
 
@@ -27,7 +30,7 @@ class RunningCode:
     """The kernel and VMs that a node runs, and which of its updates are not in effect.
 
     :ivar boot_listing: output of ``proxmox-boot-tool kernel list``.
-    :ivar vms: all that run.
+    :ivar vms: the VMIDs of all running VMs.
     :ivar problem: why needrestart is installed but has not answered.
     """
 

@@ -40,7 +40,7 @@ _CEPH_PACKAGES = ("ceph-base", "ceph-osd", "ceph-mon", "ceph-mgr", "ceph-mds", "
 class PackageRequest:
     """The options of the module ``node_packages``.
 
-    :ivar timeout: in seconds.
+    :ivar timeout: the time limit of the installation, in seconds.
     """
 
     node: str
@@ -93,7 +93,7 @@ class NodePackages:
     """Carry out one call of ``node_packages`` on a node.
 
     :ivar notes: warnings, as sentences.
-    :ivar held_back: as of the last trial.
+    :ivar held_back: the packages that do not get their newest version, as of the last simulated upgrade.
     """
 
     def __init__(self, session: Session, host: Host, request: PackageRequest, report: Report) -> None:
@@ -222,7 +222,7 @@ class NodePackages:
     def _pending(self, apt: Apt, installed: InstalledPackages, *, lists_are_fresh: bool = True) -> PendingUpgrade:
         """Simulate the upgrade to the wanted versions.
 
-        :raises Blocked: the node cannot get them.
+        :raises Blocked: the node cannot get the wanted versions.
         """
         wanted = self.request.versions
         if not (wanted or self._goal):
@@ -364,7 +364,7 @@ class NodePackages:
     ) -> dict[str, Any]:
         """Return the module's result: versions, changed packages, and whether the node has to restart.
 
-        :param foreseen: the changes are yet to be made.
+        :param foreseen: whether the changes are yet to be made.
         """
         request = self.request
         code = read_running_code(self.apt.host, request.node)

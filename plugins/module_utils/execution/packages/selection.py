@@ -40,8 +40,8 @@ def read_versions(apt: Apt, installed: InstalledPackages) -> dict[str, str]:
 class Selection:
     """The versions that one node is to get.
 
-    :ivar present: the versions of the hypervisor that it has.
-    :ivar offered: the versions in its repositories, by package.
+    :ivar present: the versions of the hypervisor that the node has.
+    :ivar offered: the versions in the node's repositories, by package.
     :ivar notes: warnings, as sentences.
     """
 
@@ -75,7 +75,7 @@ class Selection:
     def require_offered(self, *, lists_are_fresh: bool = True) -> None:
         """Check that the repositories have the wanted versions.
 
-        :raises Blocked: they lack one.
+        :raises Blocked: the repositories lack a wanted version.
         """
         missing = {name: version for name, version in self._updates().items() if version not in self.versions_of(name)}
         # Nodes keep packages of earlier releases, such as their kernels, which no source has any more.
@@ -145,7 +145,7 @@ class Selection:
     def verify(self, pending: PendingUpgrade) -> None:
         """Check that the simulated upgrade installs the wanted versions.
 
-        :raises Blocked: it does not.
+        :raises Blocked: apt would not install one of the wanted versions.
         """
         result = hypervisor_versions({change.name: change.new for change in pending.changes if change.new})
         missed = {}

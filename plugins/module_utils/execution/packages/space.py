@@ -16,7 +16,7 @@ from .apt import Apt, PendingUpgrade
 RESERVE_BYTES = 256 * 2**20
 """dpkg keeps the old files of a package until the new ones are unpacked."""
 KERNEL_BYTES = 100 * 10**6
-"""A kernel with its initramfs, if the running one cannot be measured."""
+"""The assumed size of a kernel with its initramfs, if the running one cannot be measured."""
 DF = ("df", "-B1", "--output=avail,target")
 
 

@@ -26,7 +26,7 @@ from .run import UpgradeRun, UpgradeTask
 def refuse_late_failures(task: UpgradeTask, plan: Plan, state: ClusterState) -> None:
     """Refuse the upgrade now if an existing problem would fail a check after an installation.
 
-    :raises Blocked: there is such a problem.
+    :raises Blocked: a guest that is to be shut down could not start again, or a check of the cluster fails.
     """
     if problems := list(_guests_unable_to_restart(plan, state)):
         raise Blocked(f"{format_short_clauses(problems, 5)}. Bring the storage back, or stop the guest yourself.")

@@ -35,7 +35,7 @@ def _plan_batches(run: UpgradeRun, purpose: str) -> list[Batch]:
 def move_all(run: UpgradeRun, purpose: str, began: int = 0) -> None:
     """Plan and carry out the moves for one purpose, unless the user has tasks to run around them.
 
-    :param began: when this run started.
+    :param began: the Unix time at which this run started.
     """
     if drain_hooks.has_drain_hooks(run):
         return

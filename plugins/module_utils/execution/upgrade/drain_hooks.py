@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The user's own tasks around the moves of a node's guests. Once the first have started, the second are owed."""
+"""Runs the user's tasks around the moves of a node's guests: once ``before_drain`` starts, ``after_drain`` is owed."""
 
 from __future__ import annotations
 

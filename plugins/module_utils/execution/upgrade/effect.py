@@ -67,7 +67,7 @@ def old_services(names: Sequence[str]) -> str:
 def note_outstanding(run: UpgradeRun, name: str, result: Mapping[str, Any]) -> None:
     """Note which parts of its update are not in effect on a node that does not restart.
 
-    :param result: of ``node_packages``.
+    :param result: the node's result of ``node_packages``.
     """
     node = run.progress.nodes[name]
     node.outstanding = ""

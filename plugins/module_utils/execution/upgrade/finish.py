@@ -28,13 +28,13 @@ from .start import Operator
 from .unfinished import ABANDON, acquire, find_unfinished
 
 _BOOT_S = 300
-"""How long giving up waits for a node that restarts."""
+"""Seconds that giving up waits for a node that restarts."""
 
 
 def complete(run: UpgradeRun, began: int) -> None:
     """Do the final moves and cleanup, and mark the upgrade as complete, if all nodes are done.
 
-    :param began: when this run started.
+    :param began: the Unix time at which this run started.
     """
     progress = run.progress
     if not progress.all_done:
@@ -168,7 +168,7 @@ def abandon(task: UpgradeTask) -> dict[str, Any]:
     for name, rows in due.items():
         vmids = [row["vmid"] for row in rows]
         drain_hooks.forget(run, name, vmids)
-        # If they fail, no record is left to name the guests.
+        # If those tasks fail, no record is left to name the guests.
         left.append(f"Your tasks for after_drain run next for {name}, with the guests {', '.join(map(str, vmids))}.")
     left += drain_hooks.describe_pending_hooks(task, run.progress)
     left += describe_old_code(run)
@@ -206,7 +206,7 @@ def _release_or_advise(run: UpgradeRun, name: str) -> list[str]:
     else:
         run.task.report.say(f"{name} is in service again.")
         return []
-    # Neither brings a guest to the node.
+    # Neither of these undo steps brings a guest to the node.
     if probe_node(run.task, name).booted_at:
         for undo in (service.restore_onboot, service.clear_noout):
             with ignoring(MobilityError):

@@ -16,9 +16,9 @@ from .request import GUESTS_CHECK
 from .run import UpgradeRun
 
 LAG_S = 12
-"""Nodes report the status of their guests every 10 s."""
+"""Seconds to wait for a fresh status of guests, which nodes report every 10 s."""
 START_S = 180.0
-"""For guests that the HA manager is starting or moving."""
+"""Seconds to wait for guests that the HA manager is starting or moving."""
 
 
 def remember_running(run: UpgradeRun, nodes: Collection[str]) -> None:

@@ -21,14 +21,15 @@ from ..guest.debts import review
 from .run import UpgradeRun, UpgradeTask
 
 VALID_S = 7 * 86400
-"""After that, guests belong where they are."""
+"""Seconds for which the saved homes are valid. After that, guests belong where they are."""
 
 
 @dataclass(frozen=True, slots=True)
 class GuestsAway:
     """The guests that a finished upgrade has left on other nodes.
 
-    :ivar homes: IDs by the node that they were on before, and by the node on which they were left.
+    :ivar homes: the VMIDs of the guests, by the node that they were on before, and then by the node on which they were
+        left.
     """
 
     homes: Mapping[str, Mapping[str, tuple[int, ...]]] = field(default_factory=dict)
@@ -65,7 +66,7 @@ def left_elsewhere(record: WorkRecord, seen: Resources) -> WorkRecord:
 def save_homes(run: UpgradeRun) -> None:
     """Save the homes of the guests that are still away, replacing the note of the last upgrade.
 
-    Nothing has to be undone for it, so ``status`` does not list it.
+    The note leaves nothing to undo, so ``status`` does not list it.
     """
     task = run.task
     where = {guest.vmid: guest.node for guest in task.resources().guests}
@@ -88,7 +89,7 @@ def save_homes(run: UpgradeRun) -> None:
 
 
 def homes_of_absent_guests(run: UpgradeRun, where: Mapping[int, str]) -> dict[int, str]:
-    """Return the homes of the guests that are not there.
+    """Return the home of each guest that is away from it, by VMID.
 
     :param where: the node of each guest.
     """

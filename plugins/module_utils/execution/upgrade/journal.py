@@ -24,7 +24,7 @@ VERSION = 2
 def read_journal(path: Path) -> dict[str, Any]:
     """Return what the journal holds; empty when there is none.
 
-    :raises Invalid: it cannot be read.
+    :raises Invalid: the file cannot be read, or is not the journal of an upgrade.
     """
     if not os.path.exists(path):
         return {}

@@ -28,7 +28,7 @@ def run_identity() -> dict[str, Any]:
 def refuse_locked(path: Path) -> None:
     """Refuse a journal that another live run on this machine has locked.
 
-    :raises Conflict: there is such a run.
+    :raises Conflict: a live run holds the lock.
     """
     with ignoring(OSError, OverflowError, ValueError, KeyError, TypeError):
         other = json.loads(Path(f"{path}.lock").read_text(encoding="utf-8"))
@@ -44,7 +44,7 @@ def refuse_locked(path: Path) -> None:
 def lock_journal(path: Path) -> None:
     """Lock the journal against other runs on this machine until the playbook ends.
 
-    :raises Conflict: there is another one.
+    :raises Conflict: another live run holds the lock.
     """
     with writable(path), open(f"{path}.lock", "a", encoding="utf-8", opener=private_opener) as file:
         fcntl.flock(file, fcntl.LOCK_EX)

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The empty pool that ``rolling_upgrade_mark`` names. Earlier releases lock the cluster with it.
 
-So does an upgrade whose record is in a file. The token may have no right to pools, so root on a node does this.
+So does an upgrade whose record is in a file. The token may have no right to pools, so root on a node writes the pool.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ def comment_of_lock(task: UpgradeTask) -> str | None:
 def refuse_foreign_lock(task: UpgradeTask, upgrade_id: str = "") -> bool:
     """Refuse a lock pool of another upgrade, and otherwise return whether the pool exists.
 
-    :raises Conflict: it is that of another upgrade, and not to be taken over.
+    :raises Conflict: the pool belongs to another upgrade, and is not to be taken over.
     """
     comment = comment_of_lock(task)
     if comment is None:
@@ -52,7 +52,7 @@ def refuse_foreign_lock(task: UpgradeTask, upgrade_id: str = "") -> bool:
 def lock(run: UpgradeRun) -> None:
     """Lock the cluster by creating the pool, which only one run can do.
 
-    :raises Conflict: another one was faster.
+    :raises Conflict: another run has created the pool first, or the pool cannot be created.
     """
     comment = f"Upgrade {run.progress.id} by {run.task.owner.who} is in progress. It removes this pool at its end."
     output = _run_pool_command(

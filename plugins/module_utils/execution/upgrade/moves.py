@@ -128,6 +128,7 @@ def enable_owed_rules(run: UpgradeRun) -> None:
 
 
 def plan_homing_at_end(run: UpgradeRun) -> list[Batch]:
+    """Plan the return of guests after the last node, unless ``homing`` is ``never``."""
     return _plan_homing(run) if run.progress.choices.homing is not Homing.NEVER else []
 
 
@@ -304,8 +305,8 @@ def _drain(
 ) -> dict[str, Any]:
     """Carry out moves under the record of the upgrade.
 
-    :param row: of the report that gets the moves, instead of their nodes.
-    :param renews: the VMs move in order to run the QEMU that their node has already.
+    :param row: the name of the report's row that gets the moves, instead of the rows of their nodes.
+    :param renews: whether the VMs move in order to run the QEMU that their node has already.
     """
     # In a drain, order is about guests.
     options = run.request.options_for(run.progress.choices) | {"step": 1, "order": None}

@@ -25,9 +25,9 @@ from .run import UpgradeRun
 from .versions import note_installed
 
 HOOK_LEASE_S = 1800
-"""The lease cannot be renewed during the user's own tasks."""
+"""Seconds for which the lease is taken before the user's own tasks, during which it cannot be renewed."""
 PACKAGES_LEASE_S = 900
-"""Nor during a single command, such as a download."""
+"""Seconds for which the lease is taken before a package command, such as a download, which cannot renew it."""
 SSH_POLL_S = 5.0
 _HOOK_STEPS = {
     "before": NodeStep.PREPARE,

@@ -17,7 +17,7 @@ from .request import DKMS_CHECK
 from .run import UpgradeRun
 
 RECOVER_S = 180.0
-"""For links and paths to come up after the API of their node."""
+"""Seconds that links and paths may take to come up after the API of their node has."""
 POLL_S = 10.0
 _SSH_FAILED = 255
 
@@ -25,7 +25,7 @@ _SSH_FAILED = 255
 def remember_health(run: UpgradeRun, name: str) -> None:
     """Note what works on the node, and its DKMS modules, before anything is done to it.
 
-    The host is that node, and the caller saves the record.
+    The task has to be delegated to that node. The caller saves the record.
     """
     node, accept = run.progress.nodes[name], run.request.accept_checks
     if node.health is not None or node.modified:
@@ -45,7 +45,7 @@ def remember_health(run: UpgradeRun, name: str) -> None:
 def require_modules(run: UpgradeRun, name: str) -> None:
     """Check that the kernel that would boot has all DKMS modules of the running one.
 
-    :raises Blocked: it lacks one.
+    :raises Blocked: the kernel that would boot lacks such a module.
     """
     accept = run.request.accept_checks
     if DKMS_CHECK in accept:
@@ -70,9 +70,9 @@ def require_modules(run: UpgradeRun, name: str) -> None:
 def require_health_restored(run: UpgradeRun, name: str) -> None:
     """Wait until all links, ports, paths, pools and keys that worked on the node work again.
 
-    The host is any node.
+    The task may be delegated to any node.
 
-    :raises TaskFailed: it stays worse.
+    :raises TaskFailed: the node has come back worse, and stays so.
     """
     before, clock = run.progress.nodes[name].health, run.session.clock
     if before is None:
@@ -110,7 +110,7 @@ def require_health_restored(run: UpgradeRun, name: str) -> None:
 def _peers(run: UpgradeRun) -> dict[str, str]:
     """Return the names of the online nodes by their ID in corosync.
 
-    One that is offline has no links, whatever its peers have.
+    A node that is offline has no links, whatever its peers have.
     """
     rows = (row for row in run.session.get("/cluster/status") or () if row.get("type") == "node")
     return {str(row["nodeid"]): str(row["name"]) for row in rows if row.get("online")}

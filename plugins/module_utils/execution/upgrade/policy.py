@@ -16,13 +16,13 @@ from ...planning.upgrade.rounds import parse_parallel_nodes
 from ..move.policy import parse_move_policy
 
 NEEDS = frozenset(item.name for item in fields(NodeNeeds))
-"""What the planner takes from a result of ``node_packages``."""
+"""The keys that the planner takes from a result of ``node_packages``."""
 
 
 def upgrade_policy(options: Mapping[str, Any]) -> UpgradePolicy:
     """Return the policy for the options of ``upgrade_plan``.
 
-    :raises Invalid: one of them is wrong.
+    :raises Invalid: an option has an invalid value.
     """
     return replace(
         UpgradePolicy.of(parse_move_policy(options)),
@@ -59,7 +59,7 @@ def require_complete_snapshot(state: ClusterState) -> None:
 
     A plan that knows nothing of some guests would look as good as any other.
 
-    :raises PermissionDenied: names the privileges.
+    :raises PermissionDenied: a part of the cluster could not be read. The error names the missing privileges.
     """
     # Volumes that no guest uses do not matter to a plan, and a lost backup is only a warning.
     minor = ("storages.volumes", "backup.pools")

@@ -30,9 +30,9 @@ from .run import KIND, UpgradeTask
 
 BACKUP_POLL_S = 15.0
 SLOW_LIST_S = 120.0
-"""A storage that does not answer delays each round of pvestatd, which reports the status of guests."""
+"""Seconds to wait for the list of guests. A storage that does not answer delays pvestatd, which fills the list."""
 ALL_BUT_CEPH = tuple(name for name in ready.CHECKS if name != "ceph")
-"""Whether Ceph can do without a node matters only if that node restarts."""
+"""The checks of ``cluster_ready`` without Ceph. Whether Ceph can do without a node matters only if it restarts."""
 
 
 def require_ready(task: UpgradeTask, checks: Sequence[str] = ready.CHECKS, **options: Any) -> dict[str, Any]:
@@ -101,9 +101,9 @@ def retry_replication(task: UpgradeTask, nodes: Collection[str]) -> None:
 def refuse_other_work(task: UpgradeTask, nodes: Collection[str] = ()) -> None:
     """Refuse to continue while other work keeps a node out of service.
 
-    Its user may switch that node off at any time.
+    The user of that work may switch the node off at any time.
 
-    :raises Conflict: there is such work.
+    :raises Conflict: other work has cordoned a node.
     """
     for record in task.session.retry(task.records.all):
         held = [name for name in record.cordoned if name in nodes or "nodes" not in task.request.accept_checks]
@@ -126,7 +126,7 @@ def wait_for_backups(task: UpgradeTask, nodes: Collection[str] | None = None, un
     """Wait until no backup runs on the nodes, by default on any. Return whether one did.
 
     :param until: Unix time at which the window closes, and waiting is of no use.
-    :raises TimedOut: it takes too long.
+    :raises TimedOut: a backup is still running after ``backup_timeout``.
     """
 
     def busy_nodes() -> list[str]:
@@ -164,7 +164,7 @@ def wait_for_moves(task: UpgradeTask, vmids: Collection[int]) -> None:
 
 
 def wait_until_listed(task: UpgradeTask, vmids: Collection[int]) -> None:
-    """Wait until the list of guests shows that they run. A plan leaves out a guest that it still calls stopped."""
+    """Wait until the list of guests shows these as running. A plan leaves out a guest that is listed as stopped."""
 
     def all_listed_as_running() -> bool:
         return all(guest.running for guest in task.resources().guests if guest.vmid in vmids)

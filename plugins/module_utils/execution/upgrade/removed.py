@@ -19,7 +19,7 @@ def drop_removed_nodes(task: UpgradeTask, progress: UpgradeProgress) -> dict[str
 
     A node that is only off is still a member.
 
-    :raises Invalid: guests may only move to such nodes.
+    :raises Invalid: all nodes to which guests may move (``targets``) were removed.
     """
     choices = progress.choices
     named = {*progress.nodes, *progress.renew, *choices.nodes, *choices.to, *choices.order, *choices.last}

@@ -30,7 +30,7 @@ from .policy import upgrade_policy
 GUESTS_CHECK = "guests"
 DKMS_CHECK = "dkms"
 PART_CHECKS = (*health.COMMANDS, KEYS_CHECK, DKMS_CHECK)
-"""They are accepted as a whole, or for one part: ``ports:bond0``."""
+"""The checks that are accepted as a whole, or for one part, such as ``ports:bond0``."""
 NEWEST = "newest"
 _BUILT_IN_TASKS = {"before": "", "install": "install.yml", "restart": "restart.yml", "after": ""}
 _BUILT_IN_TASKS |= {"before_drain": "", "after_drain": ""}
@@ -43,11 +43,11 @@ class UpgradeRequest:
 
     Timeouts are in seconds.
 
-    :ivar options: all of them, for plans and drains.
-    :ivar hooks: which files of tasks are the user's own.
-    :ivar explicit: names of those that are extra variables of this run.
-    :ivar versions: those of the user's file.
-    :ivar newest: the versions that earlier runs have fixed do not count.
+    :ivar options: all variables, for plans and drains.
+    :ivar hooks: the names of the hooks for which the user has given a file of tasks.
+    :ivar explicit: the names of the variables that are extra variables of this run.
+    :ivar versions: the package versions from the user's file.
+    :ivar newest: whether to ignore the versions that earlier runs have fixed (``versions=newest``).
     """
 
     options: Mapping[str, Any]
@@ -102,7 +102,7 @@ def is_own_check(name: str) -> bool:
 def from_variables(variables: Mapping[str, Any], explicit: Collection[str] = ()) -> UpgradeRequest:
     """Validate the role's variables, and return them as a request.
 
-    :param variables: with the content of the file as ``versions``.
+    :param variables: the role's variables, with the content of the file of versions as ``versions``.
     :raises Invalid: a value cannot be right.
     """
     options = {**variables, "target_storage": variables["target_storage"] or None}

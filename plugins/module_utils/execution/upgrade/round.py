@@ -36,7 +36,7 @@ from .serving import remember_serving, require_serving
 
 _RESTART_CHECKS = ("quorum", "nodes", "ceph")
 _ANSWER_S = 60.0
-"""For a node that is expected to be up."""
+"""Seconds to wait for the answer of a node that is expected to be up."""
 
 
 def begin(run: UpgradeRun, began: int) -> dict[str, Any]:
@@ -44,7 +44,7 @@ def begin(run: UpgradeRun, began: int) -> dict[str, Any]:
 
     If the user has tasks before the drain, the nodes are emptied in a later step.
 
-    :param began: when this run started.
+    :param began: the Unix time at which this run started.
     """
     progress, plan = run.progress, None
     if not progress.open:
@@ -225,6 +225,7 @@ def release(run: UpgradeRun) -> None:
 
 
 def _return_to_service(run: UpgradeRun) -> None:
+    """Return the verified nodes to service, and the failed ones on which nothing was installed."""
     progress = run.progress
     _verify_nodes(run)
     if names := progress.nodes_at(NodeStep.RELEASE):
@@ -305,7 +306,7 @@ def _verify_and_mark_done(run: UpgradeRun, names: list[str]) -> None:
 def release_unfinished_node(run: UpgradeRun, name: str) -> None:
     """Return an unfinished node to service.
 
-    :raises MobilityError: it is not known to be healthy.
+    :raises MobilityError: the node is not known to be healthy.
     """
     node = run.progress.nodes[name]
     if not may_be_released(node):

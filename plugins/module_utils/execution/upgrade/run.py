@@ -59,7 +59,7 @@ class UpgradeTask:
     """The context of one Ansible task of a rolling upgrade.
 
     :ivar host: the node that the task is delegated to.
-    :ivar check: check mode.
+    :ivar check: whether this is check mode.
     """
 
     session: Session
@@ -99,7 +99,7 @@ class UpgradeTask:
     def attach(self) -> UpgradeRun:
         """Continue the upgrade that an earlier task of this run has acquired.
 
-        :raises NotOwner: another run has it now.
+        :raises NotOwner: another run owns the upgrade now.
         """
         lease = self.records.attach(KIND, owner=self.owner)
         return UpgradeRun(self, lease, progress_of(lease.record))
@@ -131,7 +131,7 @@ class UpgradeRun:
     def save(self, **changes: Any) -> None:
         """Write the record if it has changed, and the journal.
 
-        :raises NotOwner: nothing more may be done.
+        :raises NotOwner: this run no longer owns the upgrade, and may do nothing more.
         """
         nodes = self.progress.nodes
         flags = [RecordFlag("maintenance", name) for name, node in nodes.items() if node.maintenance]
@@ -173,14 +173,14 @@ class UpgradeRun:
 
         Call this before each action that no :meth:`save` precedes.
 
-        :raises NotOwner: the action must not start.
+        :raises NotOwner: another run has taken over, so the action must not start.
         """
         self.session.retry(self.lease.check)
 
     def advance(self, names: Iterable[str], step: NodeStep, spent_on: str = "") -> None:
         """Move the nodes on to a step, account for their time, and save the record.
 
-        :param spent_on: what the time since their last step counts for.
+        :param spent_on: the entry of ``times`` in the report to which the time since the nodes' last step is added.
         """
         now = self.task.records.now()
         for name in names:

@@ -134,7 +134,7 @@ def _set_maintenance_together(run: UpgradeRun, names: Sequence[str], active: boo
 
 
 def clear_noout(run: UpgradeRun, name: str) -> None:
-    """Clear the flags of a node. That of the whole cluster stays while another node needs it."""
+    """Clear the noout flags of a node. The flag of the whole cluster stays while another node needs it."""
     node = run.progress.nodes[name]
     needed = {flag for other in run.progress.nodes.values() if other is not node for flag in other.noout}
     if flags := [flag for flag in node.noout if flag not in needed]:

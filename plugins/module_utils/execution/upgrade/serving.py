@@ -48,7 +48,7 @@ def failing_now(task: UpgradeTask, guests: Collection[Guest]) -> frozenset[int]:
 def remember_serving(run: UpgradeRun, name: str) -> None:
     """Run the proofs of the guests that have not passed yet, and note those that pass.
 
-    :param name: of the node whose report lists those that fail.
+    :param name: the node whose row in the report lists the guests that fail.
     """
     proofs, progress = proofs_of(run.task), run.progress
     if not has_proofs(run.task):
@@ -70,7 +70,7 @@ def proofs_after(run: UpgradeRun) -> Proofs:
 def require_serving(run: UpgradeRun) -> None:
     """Check that all guests that have passed their proof before still do, on any node.
 
-    :raises TaskFailed: one does not.
+    :raises TaskFailed: such a guest fails its proof now.
     """
     if not run.progress.proven:
         return

@@ -158,7 +158,7 @@ def _new_upgrade(task: UpgradeTask) -> UnfinishedUpgrade:
 def run_pve8to9(task: UpgradeTask, name: str | None, needs: Mapping[str, Any]) -> None:
     """Run ``pve8to9`` on a node whose packages the role does not check.
 
-    :raises Blocked: it reports failures.
+    :raises Blocked: ``pve8to9`` reports failures.
     """
     name = find_node(task.resources(), name or "").name
     if not any(needs.get(name, {}).get(key, True) for key in ("upgrade", "reboot")):
@@ -187,7 +187,7 @@ def _require_ceph_ready(task: UpgradeTask, made: Plan) -> None:
 def plan(task: UpgradeTask, operator: Operator, needs: Mapping[str, Any], began: int) -> dict[str, Any]:
     """Plan for the nodes that are waiting, ask for confirmation, and record the upgrade.
 
-    :param needs: by node, what it reported.
+    :param needs: the result of ``node_packages`` for each node.
     """
     found = _find_with_versions(task)
     owned = found is not None and task.owns(found.record)
@@ -366,7 +366,7 @@ def _record_upgrade(
     if new and lock_pool.refuse_foreign_lock(task):
         lock_pool.unlock(task)
     if new:
-        # They are saved with the first progress, because a job that resumes it only looks into the record.
+        # The homes are saved with the first progress, because a job that resumes only looks into the record.
         away = tuple(RecordedGuest(vmid, node) for vmid, node in sorted(homes.read_saved_homes(task).items()))
         found = replace(found, debts={"away": away})
     run = acquire(task, found)

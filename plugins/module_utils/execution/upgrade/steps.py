@@ -28,7 +28,7 @@ _ON_CLUSTER: dict[str, Callable[[UpgradeRun], None]] = {
     "end_round": rounds.end,
 }
 _ALSO_WITHOUT_WORK = ("find_owed", "plan_moves", "complete")
-"""The role also calls these if the plan had nothing to do."""
+"""The steps that the role also calls if the plan had nothing to do."""
 
 
 def run_step(task: UpgradeTask, operator: start.Operator, options: Mapping[str, Any]) -> dict[str, Any]:

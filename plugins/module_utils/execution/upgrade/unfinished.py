@@ -41,8 +41,8 @@ ABANDON = "To give the upgrade up instead, add state=abandoned."
 class UnfinishedUpgrade:
     """An upgrade as it was found.
 
-    :ivar record: None for an earlier release.
-    :ivar debts: not recorded yet, as fields of a record.
+    :ivar record: the upgrade's record; None if an earlier release has started the upgrade, or if it is new.
+    :ivar debts: the stopped and moved guests that are not recorded yet, as fields of a record.
     :ivar removed: nodes of the record that the cluster no longer has.
     """
 
@@ -56,7 +56,7 @@ def find_unfinished(task: UpgradeTask) -> UnfinishedUpgrade | None:
     """Return the unfinished upgrade with the choices of this run, or None. Writes nothing.
 
     :raises Conflict: another run is at work, or the record is damaged.
-    :raises Invalid: it has other choices.
+    :raises Invalid: this run's options conflict with the choices of the unfinished upgrade.
     """
     request, record = task.request, task.record()
     task.records.require_available(record, take_over=request.take_over or task.owns(record), discard=request.abandon)
@@ -137,7 +137,7 @@ def _drain_journal(task: UpgradeTask, node: str) -> Path:
 def acquire(task: UpgradeTask, found: UnfinishedUpgrade) -> UpgradeRun:
     """Take the lease of an unfinished or new upgrade, and return the run that owns it.
 
-    :raises Conflict: another run has worked on it since it was found.
+    :raises Conflict: another run has worked on the upgrade since it was found.
     """
     lease = task.records.acquire(KIND, owner=task.owner, take_over=task.request.take_over)
     progress, gone = found.progress, found.removed

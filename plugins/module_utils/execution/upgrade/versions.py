@@ -61,7 +61,7 @@ def read_from_finished_nodes(task: UpgradeTask, progress: UpgradeProgress) -> No
 
     A record of format 2 or older has no versions.
 
-    :raises Blocked: they cannot be read.
+    :raises Blocked: the versions of a finished node cannot be read, and the other nodes have to follow them.
     """
     must_follow = not (progress.versions or task.request.newest)
     for name in progress.nodes_at(NodeStep.DONE):
@@ -82,7 +82,7 @@ def planned_software(
 ) -> Software | None:
     """Return what these nodes are going to install.
 
-    :param needs: their results of ``node_packages``.
+    :param needs: the result of ``node_packages`` for each node.
     """
     checks = {}
     for name in nodes:
@@ -97,8 +97,8 @@ def find_version_deviations(
 ) -> dict[str, dict[str, str]]:
     """Warn of nodes whose sources, pins or holds lead to other versions, and return those by node.
 
-    :param nodes: in the order of the plan.
-    :param needs: their results of ``node_packages``.
+    :param nodes: the nodes, in the order of the plan.
+    :param needs: the result of ``node_packages`` for each node.
     """
     expected = dict(progress.versions)
     deviations = {}
@@ -134,7 +134,7 @@ def require_offered(run: UpgradeRun, names: Iterable[str]) -> None:
 
     This is repeated before the guests of a round move, because a node refreshes its lists every night.
 
-    :raises Blocked: a version has gone from them.
+    :raises Blocked: a wanted version has gone from a node's lists.
     """
     for name in names:
         wanted = run.progress.versions_for(name)
@@ -145,7 +145,7 @@ def require_offered(run: UpgradeRun, names: Iterable[str]) -> None:
             selection = Selection.read(apt, apt.installed(), wanted)
         except MobilityError as error:
             log_ignored(error)
-            # Its own connection may work, and the installation checks again.
+            # The node's own connection may work, and the installation checks again.
             continue
         selection.require_offered(lists_are_fresh=False)
 

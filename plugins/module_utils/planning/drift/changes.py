@@ -29,7 +29,7 @@ _SIGNS: tuple[Callable[[Rule, Rule], bool], ...] = (
 
 
 def match_rules(old: Sequence[Rule], new: Sequence[Rule]) -> dict[int, int]:
-    """Return the new position of each rule that has stayed, by its old one."""
+    """Return the new position of each rule that is in both lists, by its old position."""
     positions: dict[int, int] = {}
     unclaimed = dict(enumerate(new))
     for is_same in _SIGNS:

@@ -50,7 +50,7 @@ def comparison_item(area: str, subject: str, *, wanted: str, found: str, same: b
 class FoundCluster:
     """What was read of a cluster for an export or a comparison.
 
-    :ivar definitions: rows of ``GET /storage`` by ID.
+    :ivar definitions: the rows of ``GET /storage``, by storage ID.
     :ivar options: the answer of ``GET /cluster/options``.
     :ivar hidden: why an area cannot be seen in full, by area.
     :ivar doubtful_replicas: the verdicts on wanted replicas that may be broken, by job ID.
@@ -90,7 +90,8 @@ class FoundCluster:
     def why_unmovable(self, vmids: Collection[int], *, disks: bool = False) -> str:
         """Return why maintenance keeps these guests from moving; empty if it does not.
 
-        :param disks: only their disks move. That does not hinder their return, but needs all nodes in service.
+        :param disks: whether only the guests' disks move. That does not hinder their return, but needs all nodes in
+            service.
         """
         for record in self.maintenance:
             is_active = record.lease_until or record.cordoned or record.problem

@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The HA rules that placement rules ask for, against those that the cluster has."""
+"""Compares the HA rules that placement rules ask for with those that the cluster has."""
 
 from __future__ import annotations
 

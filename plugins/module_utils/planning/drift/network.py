@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The options of migrations against those that are wanted, and whether each node is in their networks."""
+"""Compares the options of migrations with the wanted ones, and checks that each node is in their networks."""
 
 from __future__ import annotations
 

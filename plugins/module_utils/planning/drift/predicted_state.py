@@ -20,7 +20,7 @@ from .replicas import Replicas
 def with_storages(state: ClusterState, rows: Mapping[str, Mapping[str, Any]]) -> ClusterState:
     """Return the snapshot as it will be with these storage definitions.
 
-    :param rows: the definition that each ID will have, or that the disks on it will be on.
+    :param rows: for each storage ID, the definition that it will have, or that of the storage to which its disks go.
     """
     changed = {name: replace(parse_storage(row), id=name) for name, row in rows.items()}
     statuses = {(status.storage, status.node): status for status in state.storage_status}
@@ -45,8 +45,8 @@ def with_enabled_jobs(state: ClusterState, ids: Collection[str]) -> ClusterState
 def with_replicas(state: ClusterState, added: Iterable[Replicas], removed: Iterable[Replicas]) -> ClusterState:
     """Return the snapshot as it will be after replication jobs are added and removed.
 
-    :param added: guests that get their jobs.
-    :param removed: those that lose the ones that they should not have.
+    :param added: the guests that get their wanted jobs.
+    :param removed: the guests that lose the jobs that they should not have.
     """
     jobs: dict[tuple[int, str], ReplicationJob] = {}
     for guest in state.guests:
@@ -76,7 +76,7 @@ def with_disabled_rules(state: ClusterState, ids: Collection[str]) -> ClusterSta
 def with_moves(state: ClusterState, targets: Mapping[int, str]) -> ClusterState:
     """Return the snapshot as it will be after guests have moved, with their jobs following them.
 
-    :param targets: the node of each guest that moves.
+    :param targets: the target of each guest that moves, by VMID.
     """
     guests = (replace(guest, node=targets.get(guest.vmid, guest.node)) for guest in state.guests)
     jobs = (job.moved(targets[job.guest]) if job.guest in targets else job for job in state.replication_jobs)

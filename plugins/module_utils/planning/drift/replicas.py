@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The replication jobs of each guest against its rule."""
+"""Compares the replication jobs of each guest with its rule."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from ..replication.replica_set import Settings
 from .found import DRIFTED, MAINTENANCE, NO_NAMES, OK, REPLICAS, UNKNOWN, FoundCluster, Item, comparison_item
 
 Rules = Mapping[int, "PolicyRule | None"]
-"""By VMID; None if its rule depends on names that are unknown."""
+"""The replication rule of each guest, by VMID; None if the rule depends on names that are unknown."""
 _VOLUME = re.compile(r" ([\w.-]+):(?:vm|subvol|base|basevol)-\d+-")
 
 
@@ -29,7 +29,7 @@ _VOLUME = re.compile(r" ([\w.-]+):(?:vm|subvol|base|basevol)-\d+-")
 class Replicas:
     """The wanted and the existing replication jobs of a guest, by target.
 
-    :ivar rule: None if it should have none.
+    :ivar rule: the guest's replication rule; None if the guest should have no jobs.
     :ivar wanted: the settings for each target; empty if the guest is in none of the sets of its rule.
     """
 
@@ -85,7 +85,7 @@ class Replicas:
 def compare_replicas(found: FoundCluster, rules: Rules, exact: bool) -> Iterator[Replicas]:
     """Yield the wanted and the existing jobs of each guest that has a rule.
 
-    :param exact: also those that have jobs without one.
+    :param exact: whether to yield also the guests that have jobs but no rule.
     """
     for guest in found.state.guests:
         rule = rules.get(guest.vmid)
@@ -157,7 +157,7 @@ def _replica_item(cluster: FoundCluster, item: Replicas) -> Item:
 def _lacks_storage(state: ClusterState, job: ReplicationJob) -> bool:
     """Return whether a job fails on a storage that its target does not have.
 
-    Its error names the volumes, which saves reading the configurations of all guests.
+    The job's error names the volumes, which saves reading the configurations of all guests.
     """
     if not job.fail_count:
         return False

@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The ZFS storages against those that are wanted, and the disks that are on others."""
+"""Compares the ZFS storages with the wanted ones, and finds the disks that have to leave a storage."""
 
 from __future__ import annotations
 
@@ -23,8 +23,8 @@ from .found import DRIFTED, MAINTENANCE, NOT_SET, OK, STORAGES, UNKNOWN, FoundCl
 class GuestOnStorage:
     """A guest that has to leave a storage.
 
-    :ivar target: empty if the file names none.
-    :ivar renamed: only the storage ID changes.
+    :ivar target: the storage that the disks go to; empty if the file names none.
+    :ivar renamed: whether only the storage ID changes, so that nothing is copied.
     :ivar keys: the disks for ``move_disk``.
     :ivar rest: what the API cannot move, such as the disks of snapshots.
     """
@@ -43,7 +43,7 @@ def with_storage_defaults(want: ZfsDefinition, row: Mapping[str, Any] | None, ex
 
     The mount point has no default: it is where ZFS has put the dataset.
 
-    :param exact: what the definition leaves out has its default.
+    :param exact: whether options that the definition leaves out must have their default.
     """
     current = values_of(row or {})
     if want.content is None and (exact or accepted_disk_content(parse_list(current.get("content"))) != DISKS):
@@ -61,7 +61,7 @@ def with_storage_defaults(want: ZfsDefinition, row: Mapping[str, Any] | None, ex
 def may_leave(row: Mapping[str, Any], wishes: Sequence[ZfsDefinition], absent: Mapping[str, str]) -> bool:
     """Return whether the file may want a storage gone.
 
-    Leaving it out only counts if it has another ID of the dataset.
+    A storage that the file leaves out only counts if the file has another ID for its dataset.
     """
     name = str(row["storage"])
     if any(want.id == name for want in wishes):
@@ -86,7 +86,7 @@ def storages_to_remove(
 def _other_id(found: FoundCluster, row: Mapping[str, Any], wishes: Sequence[ZfsDefinition]) -> str:
     """Return the wanted storage ID that best replaces this one on the same dataset; empty if none.
 
-    It prefers the one for the most of its nodes, then a new one, then the most alike.
+    It prefers the ID that covers most nodes of the old storage, then a new ID, then the same block size.
     """
     everywhere = [node.name for node in found.state.nodes]
     its_nodes = set(parse_list(row.get("nodes")) or everywhere)
@@ -102,7 +102,7 @@ def _other_id(found: FoundCluster, row: Mapping[str, Any], wishes: Sequence[ZfsD
 def unlisted_storages(found: FoundCluster, wishes: Sequence[ZfsDefinition], going: Mapping[str, str]) -> list[str]:
     """Return the storages about which the file says nothing.
 
-    :param going: see :func:`storages_to_remove`.
+    :param going: the storages that are to go, from :func:`storages_to_remove`.
     """
     return sorted(found.zfs.keys() - {want.id for want in wishes} - going.keys())
 
@@ -123,8 +123,8 @@ def storage_items(
 ) -> Iterator[Item]:
     """Yield a comparison for each wanted ZFS storage, and for each that should not exist.
 
-    :param wishes: see :func:`with_storage_defaults`.
-    :param going: see :func:`storages_to_remove`.
+    :param wishes: the wanted definitions, from :func:`with_storage_defaults`.
+    :param going: the storages that are to go, from :func:`storages_to_remove`.
     """
     for want in wishes:
         row = found.definitions.get(want.id)
@@ -220,7 +220,8 @@ def unread_guests(found: FoundCluster, storage: str) -> list[Guest]:
 def guests_leaving_storage(found: FoundCluster, source: str, target: Mapping[str, Any]) -> list[GuestOnStorage]:
     """Return the guests that use a storage, those with replicas last.
 
-    :param target: its definition; empty if there is none. Within one dataset, nothing is ever copied.
+    :param target: the definition of the target storage; empty if there is none. Within one dataset, nothing is ever
+        copied.
     """
     renamed = target.get("type") == ZFS and target.get("pool") == found.zfs[source].get("pool")
     rows = [

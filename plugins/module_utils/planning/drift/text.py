@@ -22,7 +22,7 @@ TEMPLATE = re.compile(r"\{[{%#]|^#jinja2:")
 def file_text(cluster: str, sections: Sequence[Section], names: Mapping[int, str]) -> str:
     """Return the exported sections as the text of a YAML file.
 
-    :param names: of guests, by VMID.
+    :param names: the names of the guests, by VMID.
     """
     lines = ["---", *_comment_lines(f"The cluster {cluster}. pve.mobility.drift compares it with this file.")]
     for section in sections:
@@ -103,7 +103,7 @@ def _flow_yaml(value: Any) -> str:
 
 
 def is_plain(value: str) -> bool:
-    """Return whether YAML reads it as text without quotes."""
+    """Return whether YAML reads the value as text without quotes."""
     return bool(_PLAIN.fullmatch(value)) and value.lower() not in _KEYWORDS
 
 

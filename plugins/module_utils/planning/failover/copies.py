@@ -17,7 +17,7 @@ from ..placement.moves import MoveBuilder
 from ..placement.options import Options
 
 PARTS = frozenset({"nodes", "guests", "guest_configs", "node_facts", "storages", "network", "mappings", "ha"})
-"""What has to be known of the cluster."""
+"""The parts of a snapshot that are needed to judge a start."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,7 +26,7 @@ class Start:
 
     :ivar replica: the copy from which it would start; None if it needs none.
     :ivar hindrances: what prevents the start, other than missing disks.
-    :ivar unknown: what would have to be known.
+    :ivar unknown: a sentence for each thing that the check needs to know, and does not.
     """
 
     replica: Replica | None = None
@@ -61,7 +61,7 @@ class Starts:
     def __init__(self, state: ClusterState, movers: MoveBuilder | None = None) -> None:
         """Prepare the snapshot, with the pending changes of guests applied.
 
-        :param movers: of the same snapshot, which may have worked out a part already.
+        :param movers: a builder for the same snapshot, whose cached preconditions are reused.
         """
         self._pending = {config.vmid for config in state.guest_configs if config.next_start}
         if self._pending:
@@ -73,7 +73,7 @@ class Starts:
     def on(self, guest: Guest, name: str, replica: Replica | None = None) -> Start:
         """Return whether a guest could start on the named node, and what prevents it.
 
-        :param replica: the copy there.
+        :param replica: the guest's replica on that node.
         """
         config, node = self._state.config(guest.vmid), self._state.node(name)
         if config is None or node is None:

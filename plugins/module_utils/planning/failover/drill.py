@@ -28,10 +28,10 @@ _KEPT = {
     ),
     "lxc": re.compile(r"arch|cmode|console|cores|cpulimit|features|memory|ostype|swap|tty|unprivileged"),
 }
-"""What decides whether a guest boots. Everything else stays away: devices, hooks, protection, start at boot."""
+"""The settings that decide whether a guest boots. The drill drops the rest: devices, hooks, protection, onboot."""
 LAST = 10**9
 AROUND_BOOT_S = 60
-"""About how long it takes to start a temporary guest and to remove it, and for its job to become due."""
+"""About how many seconds it takes to start a temporary guest and to remove it, and for its job to become due."""
 _QUOTAS = (1, 1.1, 2.25)
 """Quotas to try, as multiples of the size of a disk.
 
@@ -43,15 +43,15 @@ ZFS refuses a quota below the data. The data of a full disk exceeds its size a l
 class DrillGuest:
     """A temporary guest that boots from clones of a replica.
 
-    :ivar vmid: its own number.
-    :ivar settings: its configuration without disks.
-    :ivar disks: those, by key, as clones.
-    :ivar clones: the dataset of each clone, by that of the replica.
-    :ivar left_out: disks and devices of the original that it does not have.
-    :ivar order: guests with a lower one boot first.
-    :ivar memory: bytes.
-    :ivar bridges: those of the original.
-    :ivar sizes: bytes of each clone of a container that has a limit.
+    :ivar vmid: the VMID of the temporary guest.
+    :ivar settings: the configuration of the temporary guest, without its disks.
+    :ivar disks: the configuration lines of its cloned disks, by key; for a VM also the boot order.
+    :ivar clones: the dataset of each clone, by the dataset of the replica.
+    :ivar left_out: the keys of the original's disks and devices that the temporary guest does not have.
+    :ivar order: the start order of the original; guests with a lower one boot first.
+    :ivar memory: the memory of the guest, in bytes.
+    :ivar bridges: the bridges that the original uses.
+    :ivar sizes: the size limit in bytes of each clone of a container that has one, by dataset.
     """
 
     guest: Guest
@@ -107,7 +107,7 @@ def worst_age(job: ReplicationJob, cloned_s: float) -> int | None:
 def clone_lifetimes(turns: Iterable[int], *, parallel: int, timeout: float, together: bool) -> dict[int, float]:
     """Return for how long the clones of each turn exist at most.
 
-    :param together: all stay until the last is done.
+    :param together: whether all clones stay until the last guest is done.
     """
     round_s = timeout + AROUND_BOOT_S
     rounds = {turn: math.ceil(number / parallel) for turn, number in Counter(turns).items()}
@@ -130,7 +130,7 @@ def plan_drill_guest(
     """Return the configuration and the disk clones of the temporary guest for a drill.
 
     :param row: the configuration of the original, as the API returns it.
-    :param bridge: for its network devices; without one they have no link.
+    :param bridge: the bridge for the temporary guest's network devices; without one they have no link.
     :raises Invalid: the replica has no disk to boot from.
     """
     config = parse_guest_config(guest.vmid, guest.type, guest.node, row)

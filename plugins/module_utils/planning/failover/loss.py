@@ -27,17 +27,17 @@ from ...model.state import ClusterState
 from .copies import Start, Starts
 
 _NO_DATA = frozenset({DiskKind.CDROM, DiskKind.CLOUDINIT, DiskKind.UNUSED})
-"""Nothing of the guest is lost with them; a medium may still prevent its start."""
+"""The kinds of disk whose loss costs the guest no data. A missing medium may still prevent its start."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Copy:
     """A guest's replica on one node, and whether the guest could start from it.
 
-    :ivar last_sync: Unix time of its data; 0 if it has none, None if that is unknown.
-    :ivar witness: of that time: ``job`` (the guest's node), ``snapshot`` (ZFS on the target), or ``previous`` (an
-        earlier look; the copy is at least as fresh).
-    :ivar start: whether the guest could start from it.
+    :ivar last_sync: the Unix time of the copy's data; 0 if it has none, None if that is unknown.
+    :ivar witness: the source of ``last_sync``: ``job`` (the guest's node), ``snapshot`` (ZFS on the target), or
+        ``previous`` (an earlier look; the copy is at least as fresh).
+    :ivar start: the verdict on whether the guest could start from the copy.
     """
 
     replica: Replica
@@ -68,9 +68,9 @@ class Copy:
 
 @dataclass(frozen=True, slots=True)
 class HaView:
-    """What the HA manager may do with the guest. ``nodes`` None: any node.
+    """What the HA manager may do with the guest. ``nodes`` is None if the guest may run on any node.
 
-    :ivar starts: it starts the guest elsewhere when its node fails; otherwise somebody has to.
+    :ivar starts: whether HA starts the guest elsewhere when its node fails; otherwise somebody has to.
     """
 
     managed: bool = False
@@ -83,14 +83,14 @@ class HaView:
 class Outlook:
     """What happens to a guest if its node fails.
 
-    :ivar data: ``shared``, ``copied``, ``local`` (only on its node) or ``unknown``.
-    :ivar rpo: seconds of work that it may lose.
-    :ivar backup: Unix time of the newest visible one.
-    :ivar planned: a backup job includes it.
+    :ivar data: where the guest's data is: ``shared``, ``copied``, ``local`` (only on its node) or ``unknown``.
+    :ivar rpo: the most seconds of work that the guest is allowed to lose; None for no requirement.
+    :ivar backup: the Unix time of the guest's newest visible backup.
+    :ivar planned: whether a backup job includes the guest.
     :ivar lost: disks that no job copies.
-    :ivar best: the node on which it starts with the least loss.
-    :ivar loss: in seconds; None if everything is lost, or if that is unknown.
-    :ivar ok: it is known to start elsewhere and to meet the requirements.
+    :ivar best: the node on which the guest starts with the least loss.
+    :ivar loss: the seconds of work that would be lost; None if everything is lost, or if that is unknown.
+    :ivar ok: whether the guest is known to start elsewhere and to meet the requirements.
     """
 
     guest: Guest
@@ -119,7 +119,7 @@ class Outlook:
     def add_problem(self, text: str) -> None:
         """Mark the guest as not ok, and record the reason.
 
-        It only blocks if there is a requirement.
+        The problem only blocks if the guest has an ``rpo``; otherwise it is a warning.
         """
         self.ok = False
         if self.rpo is None:
@@ -134,7 +134,7 @@ class Demands:
 
     :ivar rpo: the most seconds of work that may be lost.
     :ivar by_tag: other limits for guests with a tag.
-    :ivar ha, backup: lacking these blocks too.
+    :ivar ha, backup: whether unsafe HA rules, and a missing backup, block instead of being warnings.
     """
 
     rpo: int | None = None
@@ -161,11 +161,11 @@ def reported_datasets(node_facts: Mapping[str, Mapping[str, Any]]) -> dict[str, 
 class Outlooks:
     """Judges what guests would lose in a failover, by a snapshot with jobs and replica evidence.
 
-    :ivar reported: from :func:`reported_datasets`.
+    :ivar reported: the datasets that ``zfs_info`` has reported, by node; see :func:`reported_datasets`.
     :ivar previous: Unix time of the copy by guest and node, from an earlier look. Like ``reported``, it helps where the
         guest's node does not answer, and the target was not asked.
     :ivar died: when offline nodes were last heard of; no work is lost after that.
-    :ivar trust_jobs: without other evidence, a job that works is taken to have copied all disks.
+    :ivar trust_jobs: whether a job that works is taken to have copied all disks, if there is no other evidence.
     """
 
     state: ClusterState
@@ -180,7 +180,7 @@ class Outlooks:
     def of(self, guest: Guest, backup: int | None) -> Outlook:
         """Return what a guest would lose if its node failed, and whether it meets the requirements.
 
-        :param backup: Unix time of the newest visible one.
+        :param backup: the Unix time of the guest's newest visible backup.
         """
         item = self.unjudged(guest, backup)
         if item.data == "shared":

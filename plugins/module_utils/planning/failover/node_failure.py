@@ -51,7 +51,7 @@ class RestartFate(enum.Enum):
 
 @dataclass(frozen=True, slots=True)
 class Restart:
-    """A guest after the failure of its node. ``loss``: seconds of work, None if unknown or if it does not start."""
+    """A guest after the failure of its node. ``loss`` is in seconds of work; None if unknown or without a start."""
 
     guest: Guest
     by_ha: bool
@@ -66,7 +66,7 @@ class Restart:
 class NodeFailure:
     """What would happen to the quorum and the running guests if one node failed.
 
-    :ivar quorate: whether the other nodes keep the quorum; None if that takes a QDevice, and it is unknown.
+    :ivar quorate: whether the other nodes keep the quorum; None if that depends on a QDevice whose state is unknown.
     """
 
     node: str
@@ -94,7 +94,7 @@ class NodeFailure:
 class _SurvivingNodes:
     """The other nodes while guests are placed on them.
 
-    :ivar where: nodes of running guests.
+    :ivar where: the nodes of each running guest, by VMID.
     """
 
     online: frozenset[str]
@@ -200,7 +200,7 @@ class NodeFailures:
     def _has_data(self, item: Outlook, node: str) -> bool:
         """Return whether a node has the guest's data.
 
-        Otherwise it cannot be moved on from there either.
+        If it does not, HA cannot move the guest on from there either.
         """
         if item.data == "copied":
             return any(copy.node == node and copy.last_sync and not copy.start.missing for copy in item.copies)

@@ -19,19 +19,19 @@ from ..replication.freshness import AgeLimits, JobState, state_by_age, worst_sta
 from .layout import SNAPSHOT, dataset_owner, holds_data, leaf_name, locate_copies, names_collide
 
 USUAL = AgeLimits(26 * 3600, 50 * 3600)
-"""For copies whose schedule is unknown: one and two missed nights."""
+"""The age limits for copies whose schedule is unknown: one and two missed nights."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OffsiteCopy:
     """Copies of a guest on a host.
 
-    :ivar copies: how many have all disks but the ``uncopied`` ones, which no copy has.
-    :ivar last: Unix time of the newest of them, 0 for none.
-    :ivar missing: keys of disks that the newest one lacks.
+    :ivar copies: the number of copies that have all disks except the ``uncopied`` ones, which no copy has.
+    :ivar last: the Unix time of the newest such copy; 0 for none.
+    :ivar missing: the keys of the disks that the newest copy lacks.
     :ivar foreign: a snapshot that makes the next copy fail.
-    :ivar errors: of the pool that holds them.
-    :ivar job_node: the node with its job, if the guest has left that.
+    :ivar errors: the errors of the pool that holds the copies.
+    :ivar job_node: the node that has the guest's job, if the guest has left that node.
     """
 
     guest: Guest
@@ -125,7 +125,7 @@ def offsite_copies(
             copied = [disk for disk in disks if disk.key in located]
             complete = [held for held in by_time.values() if len(locate_copies(disks, held)) == len(copied or disks)]
             if not disks:
-                # Its node does not answer. An interrupted copy has fewer disks than the one before.
+                # The guest's node does not answer. An interrupted copy has fewer disks than the one before.
                 needed = {volume for time in sorted(by_time)[-2:] for volume in by_time[time]}
                 complete = [held for held in complete if needed <= held.keys()]
             newest_snapshots = {f"{dataset}/{volume}": newest[host, f"{dataset}/{volume}"] for volume in last}

@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Schedules of cron. One invalid line makes it ignore the whole file, with the jobs of all guests."""
+"""Checks cron schedules. One invalid line makes cron ignore the whole file, with the jobs of all guests."""
 
 from __future__ import annotations
 

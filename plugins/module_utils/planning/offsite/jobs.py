@@ -51,7 +51,7 @@ class JobStep:
     """One step for a guest's offsite job.
 
     :ivar action: ``remove``, ``create``, ``change``, ``rename``, ``enable``, ``disable`` or ``copy``.
-    :ivar why: completes "because".
+    :ivar why: the reason for the step, as a clause that follows "because".
     """
 
     action: str
@@ -61,7 +61,7 @@ class JobStep:
 
 @dataclass(frozen=True, slots=True)
 class CopyObstacle:
-    """Why a guest cannot be copied. ``harmful``: its job could overwrite data that is not a copy."""
+    """Why a guest cannot be copied. ``harmful`` says that its job could overwrite data that is not a copy."""
 
     kind: str
     cause: str
@@ -117,7 +117,7 @@ def offsite_job_steps(
 ) -> Iterator[JobStep]:
     """Yield the steps that bring a guest's offsite job and its copies up to date.
 
-    :param row: its job.
+    :param row: the guest's existing job, from ``zfs_info``; None if it has none.
     """
     rename = bool(layout.renames)
     if row is None:
@@ -146,8 +146,8 @@ def plan_layout(
 
     :param pools: the dataset of each ZFS storage.
     :param here: datasets of the node.
-    :param there: those of the guest on the server, relative to the destination.
-    :param running: its job is copying, so snapshots come and go.
+    :param there: the guest's datasets on the server, relative to the destination.
+    :param running: whether the guest's job is copying now, so that snapshots come and go.
     """
     skipped = tuple(disk.key for disk in disks if holds_data(disk) and disk.backup and not is_sent(disk))
     disks = list(filter(is_sent, disks))
@@ -200,7 +200,7 @@ def _copy_conflict(
 ) -> CopyObstacle | None:
     """Return why an existing dataset on the server cannot take the next copy of a disk, or None.
 
-    :param own, held: snapshots of the two.
+    :param own, held: the GUIDs of the snapshots by name, of the disk on the node and of the dataset on the server.
     """
     host, dataset = split_destination(job.destination)
     name = f"{dataset}/{target}"

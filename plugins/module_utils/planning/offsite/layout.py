@@ -15,7 +15,7 @@ from ...model.disk import CT_KEYS, VM_KEYS, Disk, DiskKind, parse_ct_disk, parse
 from ...model.grouped import group_by_key
 
 SNAPSHOT = re.compile(r"^rep_(.+)_(\d{4}-\d\d-\d\d_\d\d:\d\d:\d\d)$")
-"""The name of the job, and the time of the copy."""
+"""Matches the name of a pve-zsync snapshot. The groups are the name of the job and the time of the copy."""
 Datasets = Mapping[str, Mapping[str, str]]
 """The snapshots of each dataset, oldest first, with their GUIDs. A GUID is the same in all copies of a snapshot."""
 

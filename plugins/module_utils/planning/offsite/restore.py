@@ -23,13 +23,13 @@ ROOM = 1.1
 class SavedCopy:
     """What one run of a job has left on the server.
 
-    :ivar type: qemu or lxc.
-    :ivar datasets: those with its snapshot, relative to the destination.
+    :ivar type: the type of the guest, ``qemu`` or ``lxc``.
+    :ivar datasets: the datasets that have the snapshot of this run, relative to the destination.
     :ivar volumes: lines of the saved configuration by key; empty if there is none. pve-zsync saves it last.
-    :ivar name, tags: from that configuration.
+    :ivar name, tags: the guest's name and tags in the saved configuration.
     :ivar used: bytes of each dataset on the server, where that says how much a node needs.
     :ivar blocks: block size of each volume.
-    :ivar marks: see :mod:`model.identity`.
+    :ivar marks: the marks that identify the guest; see :mod:`model.identity`.
     """
 
     vmid: int = 0
@@ -49,7 +49,7 @@ class SavedCopy:
 
     @property
     def sources(self) -> dict[str, str]:
-        """The dataset of each disk that it has."""
+        """The dataset of each disk that the copy has, by key."""
         return locate_copies(filter(is_sent, self.disks), self.datasets)
 
     @property
@@ -71,7 +71,7 @@ def normalize_copy_time(typed: str | None) -> str:
 def copies_until_complete(copies: Iterable[SavedCopy], latest: str) -> Iterator[SavedCopy]:
     """Yield the copies up to a time, newest first, and end with the first complete one.
 
-    :param latest: empty for any. A day includes all its copies.
+    :param latest: the latest time to consider; empty for any. A day includes all its copies.
     """
     for copy in copies:
         if not latest or copy.time[: len(latest)] <= latest:
@@ -84,8 +84,8 @@ def copies_until_complete(copies: Iterable[SavedCopy], latest: str) -> Iterator[
 class RestoredDisk:
     """A disk to restore.
 
-    :ivar name: of the new volume.
-    :ivar source: its copy; None for a cloud-init drive, which is filled at each start.
+    :ivar name: the name of the new volume.
+    :ivar source: the dataset of the disk's copy; None for a cloud-init drive, which is filled at each start.
     """
 
     disk: Disk
@@ -98,7 +98,7 @@ class RestorePlan:
     """The disks and the configuration of a restored guest.
 
     :ivar volumes: the new lines of the configuration.
-    :ivar missing: disks that keep their lines, because they may still exist.
+    :ivar missing: the keys of the disks that the copy lacks. They keep their lines, because they may still exist.
     """
 
     disks: tuple[RestoredDisk, ...]

@@ -21,9 +21,10 @@ class Affinity:
 
     Rules do not change while a plan is carried out, so this is built once.
 
-    :ivar together: vmid → all that share a positive resource affinity with it, itself included, the lowest first.
-    :ivar apart: vmid → those that must not be on its node.
-    :ivar places: vmid → its node affinity rules.
+    :ivar together: for each VMID, all guests that share a positive resource affinity with it, itself included, the
+        lowest first.
+    :ivar apart: for each VMID, the guests that must not be on the same node.
+    :ivar places: the node affinity rules of each guest, by VMID.
     :ivar failback: vmids that the HA manager brings back to the nodes that a rule prefers.
     """
 
@@ -36,7 +37,8 @@ class Affinity:
     def of(cls, state: ClusterState, options: Options | None = None) -> Affinity:
         """Build the index from the active HA rules of the cluster.
 
-        :param options: their strict placement rules keep guests apart too, also for the moment of a move.
+        :param options: the options of the checks, whose strict placement rules keep guests apart too, also for the
+            moment of a move.
         """
         managed = {guest.sid: guest.vmid for guest in state.guests if state.managed(guest)}
         together: dict[int, set[int]] = {}

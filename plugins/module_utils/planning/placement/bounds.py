@@ -51,9 +51,9 @@ def unavoidable_extra_moves(
     The node that comes first can only send its guests to nodes whose turn is still to come. And where two nodes can
     only send guests to each other, the one that comes first sends them twice.
 
-    :param choices: (node, nodes where its guests may go) → how many guests.
+    :param choices: the number of guests for each pair of a node and the nodes where its guests may go.
     :param worked: nodes that are restarted.
-    :param safe: nodes that never are, or are done already.
+    :param safe: nodes that are never restarted, or are done already.
     """
     if not worked:
         return 0

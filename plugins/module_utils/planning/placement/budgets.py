@@ -26,7 +26,7 @@ class DisruptionBudget:
     """A limit on how many guests with one tag may be down at once.
 
     :ivar members: the labels of the guests with the tag, by ID.
-    :ivar down: those that are down already.
+    :ivar down: the VMIDs of the members that are down already.
     """
 
     tag: str

@@ -72,7 +72,8 @@ class Ledger:
     beyond its guests (caches, Ceph, itself) has to fit too; ``relaxed`` only asks that the promises fit, and leaves the
     rest to the checks. Storage of unknown size has room for anything.
 
-    :ivar accepted: those of :data:`OVERCOMMITS` that are left to the checks altogether while it is ``relaxed``.
+    :ivar accepted: the IDs from :data:`OVERCOMMITS` that the user accepts. While the ledger is ``relaxed``, it leaves
+        these limits to the checks altogether.
     """
 
     sizes: dict[str, int]
@@ -149,7 +150,7 @@ class Ledger:
 def _assignable_memory(node: Node, load: Load, headroom: float) -> int:
     """Return the bytes of memory that a node can promise to guests; 0 if its size is unknown.
 
-    :param load: of the running guests; if their use is unknown, it is inferred from the node's.
+    :param load: the load of the node's running guests; if their use is unknown, it is inferred from the node's.
     """
     if not node.maxmem:
         return 0

@@ -50,7 +50,7 @@ _TIES = frozenset(
         volumes.FOREIGN,
     )
 )
-"""What ties a guest to its node, whatever the state of the cluster."""
+"""The IDs of the findings that tie a guest to its node, whatever the state of the cluster."""
 _DEMANDS = frozenset(
     kind.id
     for kind in (
@@ -73,7 +73,7 @@ _DEMANDS = frozenset(
         node_dependencies.HOOKSCRIPT,
     )
 ) | {"ha-partner", ONLY_NODE}
-"""What a guest or its rules ask of a target, and a healthy node may lack."""
+"""The IDs of the findings about what a guest or its rules ask of a target, and a healthy node may lack."""
 
 _CLOSED = frozenset(kind.id for kind in (nodes.OFFLINE, nodes.MAINTENANCE, nodes.CORDONED, ha.NODE_STATE))
 
@@ -81,7 +81,7 @@ _CLOSED = frozenset(kind.id for kind in (nodes.OFFLINE, nodes.MAINTENANCE, nodes
 def is_caused_by_guest(reasons: Collection[str]) -> bool:
     """Return whether the reasons would keep the guest on its node even in a healthy cluster.
 
-    :param reasons: the IDs of all that keeps it from the other nodes; none if no node takes guests.
+    :param reasons: the IDs of all findings that keep the guest from the other nodes; none if no node takes guests.
     """
     if not _TIES.isdisjoint(reasons):
         return True

@@ -19,11 +19,11 @@ log = logging.getLogger(__name__)
 class Rank(NamedTuple):
     """The sort key of a target. Less is better, and an earlier field outweighs all later ones.
 
-    :ivar older: it runs an older release than the guest's node, which the user has accepted.
-    :ivar avoided: the plan would rather not use it, for example because it is yet to be upgraded.
-    :ivar ha_priority: negated, so that a higher priority comes first.
-    :ivar load: the share of its memory that would be taken.
-    :ivar arriving: guests that the plan sends there already.
+    :ivar older: whether the target runs an older release than the guest's node, which the user has accepted.
+    :ivar avoided: whether the plan would rather not use the target, for example because it is yet to be upgraded.
+    :ivar ha_priority: the priority that HA rules give the target, negated so that a higher one comes first.
+    :ivar load: the share of the target's memory that would be taken.
+    :ivar arriving: the number of guests that the plan sends to the target already.
     """
 
     older: bool

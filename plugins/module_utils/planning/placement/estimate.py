@@ -24,7 +24,7 @@ _SMALL = 4 * 2**30
 """Bytes up to which an earlier move shows the fixed cost. Of a larger one, the time for copying is too uncertain."""
 
 _REPLICA = 4.0
-"""Seconds that a move to a replica takes more, before and after copying: snapshots, a run of the job, NBD."""
+"""Extra seconds of a move to a replica, before and again after copying: snapshots, a run of the job, NBD."""
 
 HA_OVERHEAD = 15.0
 """Seconds until the HA manager has acted and has noticed the end (docs/proxmox-ve.md §16)."""
@@ -36,21 +36,21 @@ _ENCRYPTED = 700e6
 """Bytes a second of one encrypted connection, which keeps one core busy."""
 
 _CHANGE = 0.002
-"""Part of the memory in use that a guest changes each second, roughly; it is sent again."""
+"""The share of its memory in use that a guest changes each second, roughly. Changed memory is sent again."""
 
 _AGAIN = 0.6
-"""Part that is sent again at most: a guest that changes memory faster than it is sent is slowed down."""
+"""The largest share of memory that is sent again: a guest that changes it faster than it is sent is slowed down."""
 
 
 @dataclass(frozen=True, slots=True)
 class Estimate:
     """The expected traffic, duration and downtime of one or more moves.
 
-    :ivar bytes: sent over the network.
-    :ivar downtime_ms: of the guest that pauses longest; None when none runs.
-    :ivar full_copy: a local disk is sent whole, rather than the difference to a replica.
+    :ivar bytes: the bytes that are sent over the network.
+    :ivar downtime_ms: the downtime of the guest that pauses longest; None when no guest runs.
+    :ivar full_copy: whether a local disk is sent whole, rather than the difference to a replica.
     :ivar rate: bytes a second that were assumed.
-    :ivar observed: the rate comes from migrations that the cluster has seen.
+    :ivar observed: whether the rate comes from migrations that the cluster has seen.
     """
 
     bytes: int = 0
@@ -67,8 +67,8 @@ class Rates:
 
     :ivar rate: bytes a second of one move.
     :ivar link: bytes a second of all moves from or to a node.
-    :ivar workers: moves that the HA manager's part on a node carries out at once.
-    :ivar fixed_s: what a move takes besides copying, for the modes of which the cluster has seen one.
+    :ivar workers: the number of moves that the HA resource manager of a node carries out at once.
+    :ivar fixed_s: the seconds that a move takes besides copying, for each mode in which the cluster has seen a move.
     """
 
     rate: float
@@ -181,7 +181,7 @@ def estimate_move(facts: MoveFacts, rates: Rates) -> Estimate:
 def total(moves: Iterable[Estimate], seconds: float) -> Estimate:
     """Combine the estimates of several moves into one.
 
-    :param seconds: from the start of the first move to the end of the last one.
+    :param seconds: the time from the start of the first move to the end of the last one.
     """
     known = list(moves)
     pauses = [move.downtime_ms for move in known if move.downtime_ms is not None]

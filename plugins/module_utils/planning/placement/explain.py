@@ -24,16 +24,17 @@ _PASSING = ROOM | {
 """Reasons that may be gone when other guests have moved and other nodes are upgraded."""
 _CHOICE = "ha-choice"
 ONLY_NODE = "only-node"
-"""The reason of guests whose node is in no cluster."""
+"""The ID of the reason that holds guests whose node is in no cluster."""
 
 
 @dataclass(slots=True)
 class TargetRefusals:
     """The reasons, by node, why no node can take a group of guests.
 
-    :ivar reasons: by node; the last ones of a node count. Their IDs are those of findings, or the planner's own.
-    :ivar near: nodes that hold replicas: what keeps the guest off these is what matters.
-    :ivar alone: there is no other node at all.
+    :ivar reasons: the reasons against each node; later ones replace earlier ones. Their IDs are those of findings, or
+        the planner's own.
+    :ivar near: the nodes that hold replicas. The reasons against these nodes matter most.
+    :ivar alone: whether the cluster has no other node at all.
     """
 
     unit: tuple[Guest, ...]

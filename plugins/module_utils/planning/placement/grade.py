@@ -16,9 +16,10 @@ from ...checks.receiving_pool import UNHEALTHY
 class TargetGrade(NamedTuple):
     """The drawbacks of a target that a guest may use. Less is better, and an earlier field outweighs all later ones.
 
-    :ivar missing_replicas: guests that have replicas, but none there. The move would displace one.
-    :ivar breaches: preferred placement rules that would yield, and backups that would end.
-    :ivar unhealthy_pool: the data would go to a pool that is in trouble.
+    :ivar missing_replicas: the number of guests that have replicas, but none on the target. The move would displace a
+        replica.
+    :ivar breaches: the number of preferred placement rules that would yield, and of backups that would end.
+    :ivar unhealthy_pool: whether the data would go to a pool that is in trouble.
     """
 
     missing_replicas: int = 0
@@ -40,7 +41,7 @@ def missing_replicas(target: str, replicas: Collection[Collection[str]]) -> int:
 def grade_by_findings(target: str, replicas: Collection[str], findings: Collection[Finding]) -> TargetGrade:
     """Return the grade of a target from the findings about the move there.
 
-    :param replicas: nodes that have a copy of its guest.
+    :param replicas: the nodes that have a copy of the guest.
     """
     return TargetGrade(
         missing_replicas=missing_replicas(target, [replicas]),

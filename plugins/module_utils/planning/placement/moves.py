@@ -54,8 +54,8 @@ class JudgedMove:
 class MoveBuilder:
     """Build and check candidate moves on one snapshot of the cluster.
 
-    :ivar foreseen: what does not depend on the target, by VM ID; worked out once for each guest.
-    :raises Invalid: see :func:`check_storages`.
+    :ivar foreseen: the precondition of each guest, by VMID. It does not depend on the target, so it is worked out once.
+    :raises Invalid: the storage map names a source storage that the cluster does not have.
     """
 
     state: ClusterState
@@ -77,7 +77,7 @@ class MoveBuilder:
     ) -> MoveFacts:
         """Return the facts about moving the guest to the target. Nothing is moved.
 
-        :param mode: None for the one that keeps the guest as it is.
+        :param mode: the migration mode; None for the one that keeps the guest running or stopped as it is.
         """
         state = self.state
         precondition = self.foreseen.get(guest.vmid)
@@ -151,7 +151,7 @@ def judge_cluster_scope(
 def check_storages(state: ClusterState, names: Iterable[str]) -> None:
     """Check that all storages named by ``target_storage`` exist.
 
-    :raises Invalid: one does not.
+    :raises Invalid: one of the storages does not exist.
     """
     for name in filter(None, names):
         if state.storage(name) is None and state.knows("storages"):
@@ -162,7 +162,7 @@ def check_storages(state: ClusterState, names: Iterable[str]) -> None:
 def find_guest(state: ClusterState, wanted: int | str) -> Guest:
     """Return the guest with this VMID or name.
 
-    :raises Invalid: no such guest, or several of that name.
+    :raises Invalid: there is no such guest, or several have that name.
     """
     if isinstance(wanted, int) or str(wanted).isdecimal():
         guest = state.guest(int(wanted))
@@ -185,7 +185,7 @@ def find_guest(state: ClusterState, wanted: int | str) -> Guest:
 def find_node(state: ClusterState, name: str) -> Node:
     """Return the node with this name.
 
-    :raises Invalid: no such node.
+    :raises Invalid: the cluster has no such node.
     """
     node = state.node(name)
     if node is None:
@@ -196,7 +196,7 @@ def find_node(state: ClusterState, name: str) -> Node:
 def find_mode(guest: Guest, wanted: str, running: bool) -> Mode:
     """Return the migration mode that the option ``mode`` means for this guest.
 
-    :raises Invalid: it does not fit the guest.
+    :raises Invalid: the mode does not fit the type of the guest.
     """
     if wanted == "auto":
         return default_move_mode(guest, running)

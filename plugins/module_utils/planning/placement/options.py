@@ -22,8 +22,8 @@ class Options:
     """The options that all checks take.
 
     :ivar accept: IDs of findings that do not count as blocking.
-    :ivar storage_map: source to target storage, the key ``""`` for all others.
-    :ivar isolated: the migration network is one that nobody else can listen to.
+    :ivar storage_map: the target storage for each source storage; the key ``""`` has the default.
+    :ivar isolated: whether nobody else can listen to the migration network.
     :ivar bwlimit: KiB/s of each move, for estimates; 0 for no limit.
     """
 
@@ -46,7 +46,7 @@ class Options:
 def thresholds(given: Mapping[str, Any] | None) -> Thresholds:
     """Return the given thresholds, and defaults for the others.
 
-    :raises Invalid: one is negative, or a share of more than everything.
+    :raises Invalid: a threshold is negative, or a headroom is above 100 percent.
     """
     limits = {name: float(value) for name, value in (given or {}).items() if value is not None}
     for name, value in limits.items():
@@ -62,8 +62,8 @@ def storage_map(value: Any, option: str = "target_storage") -> dict[str, str]:
     The value is a storage, a mapping, or Proxmox VE's own ``a:b,c``. Its ``1`` says that every disk keeps its storage,
     as without the option.
 
-    :param option: its name in messages.
-    :raises Invalid: two defaults, a source twice, an empty name, or a value of another type.
+    :param option: the name of the option, for messages.
+    :raises Invalid: the value has two defaults, a source twice or an empty name, or is of another type.
     """
     if not value or str(value).strip() == "1":
         return {}

@@ -17,9 +17,9 @@ from .plan import How
 class PlacedGuest:
     """A guest with the target that was chosen for it.
 
-    :ivar along: vmid of the guest that takes it along.
+    :ivar along: the VMID of the guest with which HA takes this one along.
     :ivar others: the next best targets.
-    :ivar after: vmids of guests that have to leave the target before.
+    :ivar after: the VMIDs of the guests that have to leave the target first.
     :ivar reason: why this target was chosen.
     """
 

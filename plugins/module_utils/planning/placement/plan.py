@@ -74,20 +74,20 @@ class Fate(enum.Enum):
 class Move:
     """The planned move of one guest from ``source`` to ``target``.
 
-    :ivar id: unique in the plan; moves are listed by it, in the order in which they begin.
-    :ivar step: number of its step.
-    :ivar bytes: sent over the network.
-    :ivar start: when it begins at the earliest.
+    :ivar id: the ID of the move, unique in the plan. Moves are listed by ID, in the order in which they begin.
+    :ivar step: the number of the move's step.
+    :ivar bytes: the bytes that are sent over the network.
+    :ivar start: the earliest start, in seconds since the plan began.
     :ivar after: IDs of moves that must have ended before.
-    :ivar replica: only the difference to a replica is sent.
-    :ivar sync: replicate once before.
-    :ivar ha: the HA manager carries it out.
-    :ivar memory: that it takes on the target from its start on.
-    :ivar disks: bytes that it takes on storages of the target, replicas not counted.
+    :ivar replica: whether only the difference to a replica is sent.
+    :ivar sync: whether to replicate once before the move.
+    :ivar ha: whether the HA manager carries the move out.
+    :ivar memory: the bytes of memory that the guest takes on the target from the start of the move.
+    :ivar disks: the bytes that the guest takes on each storage of the target, replicas not counted.
     :ivar warnings: IDs of findings that do not block.
     :ivar others: targets to try when this one fails, best first.
-    :ivar relaxes: HA rules that are disabled for it.
-    :ivar beside: guests of those rules with which it will share its target.
+    :ivar relaxes: the HA rules that are disabled for the move.
+    :ivar beside: the labels of the guests of those rules with which this guest will share its target.
     :ivar warning_texts: problem and remedy by the ID of a warning, unless an earlier move of the step has them.
     :ivar reason: why this target was chosen. It is for the trace, and is not saved.
     """
@@ -131,7 +131,7 @@ class Move:
 class Stay:
     """A guest that does not leave its node in a step, and why.
 
-    :ivar findings: IDs of what blocks it; none when it may stay.
+    :ivar findings: the IDs of the findings that keep the guest from moving; none when it may stay.
     :ivar remedy: advice for the user.
     """
 
@@ -166,17 +166,17 @@ class SkippedNode:
 class Step:
     """One step of a plan: the work on one node or, if ``node`` is empty, only moves such as returns.
 
-    :ivar moves: their IDs.
-    :ivar start: of its first move.
-    :ivar seconds: until its last move ends.
-    :ivar work: seconds for upgrading and restarting after that.
+    :ivar moves: the IDs of the step's moves.
+    :ivar start: the start of the step's first move, in seconds since the plan began.
+    :ivar seconds: the seconds from ``start`` until the last move ends.
+    :ivar work: the seconds for upgrading and restarting the node after the moves.
     :ivar at_least: seconds below which the moves cannot be done.
-    :ivar maintenance: the node has to be in HA maintenance mode while it is worked on.
-    :ivar skipped: it is not carried out, because a guest holds the node.
+    :ivar maintenance: whether the node has to be in HA maintenance mode while it is worked on.
+    :ivar skipped: whether the step is left out, because a guest cannot leave the node.
     :ivar before: the node's version before the step, if known.
-    :ivar round: nodes of the same round are worked on together; 0 for a step that upgrades no node.
+    :ivar round: the number of the step's round, whose nodes are worked on together; 0 for a step that upgrades no node.
     :ivar limited_by: why its round has no more nodes.
-    :ivar restart_for: what only a restart puts into effect.
+    :ivar restart_for: the updates that only a restart of the node puts into effect.
     :ivar renews: for a step without a node, the node whose VMs move because they run an older QEMU.
     """
 
@@ -216,10 +216,10 @@ class Bounds:
 class Room:
     """The use and the limit of a node's memory, or of one of its storages, during one step.
 
-    :ivar storage: empty for memory.
-    :ivar before: at the beginning of the step.
-    :ivar peak: the most that is taken at any moment of it.
-    :ivar after: at its end.
+    :ivar storage: the ID of the storage; empty for memory.
+    :ivar before: the bytes in use at the beginning of the step.
+    :ivar peak: the most bytes in use at any moment of the step.
+    :ivar after: the bytes in use at the end of the step.
     """
 
     step: int
@@ -262,13 +262,13 @@ class Plan:
     """The steps and moves of a drain or an upgrade, with estimates and problems.
 
     :ivar kind: ``drain``, ``upgrade`` or ``moves``.
-    :ivar fingerprint: of the cluster that it was made for.
-    :ivar ca_fingerprint: of that cluster; another one may have the same name.
-    :ivar nodes: in the order in which they are worked on.
-    :ivar blind_bytes: that the same moves would send without replicas.
+    :ivar fingerprint: the hash of the cluster's state that the plan was made for; see :func:`fingerprint`.
+    :ivar ca_fingerprint: the fingerprint of that cluster's CA, because another cluster may have the same name.
+    :ivar nodes: the nodes, in the order in which they are worked on.
+    :ivar blind_bytes: the bytes that the same moves would send without replicas.
     :ivar goal: version that nodes are brought to, as far as it is known.
     :ivar software: what a rolling upgrade installs; None if nothing, or if no node was asked.
-    :ivar problems: why it must not be carried out; empty when it can be.
+    :ivar problems: why the plan must not be carried out; empty when it can be.
     :ivar relaxable: HA rules that hold guests, and that ``relax_ha_rules`` would disable.
     """
 
@@ -325,7 +325,7 @@ class Plan:
 def parse_plan(value: Any) -> Plan:
     """Read a plan from its serialized form, or from a result that contains one.
 
-    :raises Invalid: it is not a plan, or is too new.
+    :raises Invalid: the value is not a plan, or its format is too new.
     """
     if isinstance(value, Mapping) and isinstance(value.get("plan"), Mapping):
         value = value["plan"]

@@ -30,14 +30,15 @@ class Policy:
     """The user's settings for any plan that moves guests.
 
     :ivar judge: how moves are judged.
-    :ivar stopped: guests that do not run move too; otherwise they stay.
+    :ivar stopped: whether guests that do not run move too; otherwise they stay.
     :ivar off: guests that stay while they do not run, because they were shut down for this work.
     :ivar exclude: guests that stay in any case.
-    :ivar max_down: by tag, how many guests may be down at once.
+    :ivar max_down: how many guests with a tag may be down at once, by tag.
     :ivar failing: guests that run but fail their proof, and so count as down.
-    :ivar rules: of placement, as they were written. ``judge.placement`` has them with their guests.
+    :ivar rules: the placement rules as they were written. ``judge.placement`` has them with their guests.
     :ivar to: the only nodes that guests may go to; None for all.
-    :ivar relax_ha_rules: an HA rule that keeps guests apart is disabled for a while if one of them cannot leave.
+    :ivar relax_ha_rules: whether an HA rule that keeps guests apart is disabled for a while if one of them cannot
+        leave.
     """
 
     judge: Options = field(default_factory=Options)

@@ -17,23 +17,23 @@ from .plan import Move
 OPEN = WAITING, SYNCING, MOVING, ALONG = "waiting", "syncing", "moving", "along"
 MAINTENANCE, DONE, FAILED = "maintenance", "done", "failed"
 SAME_FAILURES = 3
-"""Moves of a guest that may fail with the same cause. Then the cause is not the target, and each attempt disturbs."""
+"""How many moves of a guest may fail with the same cause. Then the cause is not the target, and each try disturbs."""
 
 
 @dataclass(slots=True)
 class DrainMove:
     """A planned move and its state.
 
-    :ivar target: where it was asked to go last.
-    :ivar asked: this work has asked for it, or was just about to.
-    :ivar failed: by target, why it did not work.
-    :ivar leftovers: what was left there.
-    :ivar handle: of the running move.
+    :ivar target: the node to which the guest was last asked to go.
+    :ivar asked: whether this work has requested the move, or was just about to.
+    :ivar failed: why each failed attempt did not work, by target.
+    :ivar leftovers: the volumes that failed attempts have left behind.
+    :ivar handle: the ``follow`` handle of the running move.
     :ivar job: the replication job as it was before it was asked to run.
-    :ivar not_before: the clock until which it is postponed.
-    :ivar decided, error, started: only of this run: the result of its last check, the failure to report, and whether
-        a move of it was followed.
-    :ivar ran: only of this run: the guest worked when such a move began.
+    :ivar not_before: the monotonic time until which the move is postponed.
+    :ivar decided, error, started: the result of the move's last check, the failure to report, and whether an attempt
+        was followed. They only cover this run.
+    :ivar ran: whether the guest worked when an attempt that this run followed began.
     """
 
     move: Move
@@ -60,7 +60,7 @@ class DrainMove:
 
     @property
     def guest(self) -> Guest:
-        """Return it as a guest on its source."""
+        """The guest of the move, located on its source."""
         return Guest(self.move.guest, self.move.type, self.move.source, name=self.move.name)
 
     @property

@@ -24,8 +24,8 @@ Mapped = Mapping[str, str]
 def after_moves(state: ClusterState, moves: Mapping[int, str], storage_map: Mapped | None = None) -> ClusterState:
     """Return the cluster state as it will be after the moves.
 
-    :param moves: vmid → node where it will be.
-    :param storage_map: as in :class:`Options`; not for HA guests.
+    :param moves: the target of each guest that moves, by VMID.
+    :param storage_map: the target storage for each source storage, as in :class:`Options`; not used for HA guests.
     """
     moves = {vmid: node for vmid, node in moves.items() if (guest := state.guest(vmid)) and guest.node != node}
     if not moves:
@@ -59,7 +59,7 @@ def after_upgrade(state: ClusterState, node: str, version: str | None) -> Cluste
 
     Packages and machine types are those of a node that has this version already, if there is one.
 
-    :param version: that the node will have, such as ``9.2.11``; None when it is not known.
+    :param version: the version that the node will have, such as ``9.2.11``; None when it is not known.
     """
     model = next((item for item in state.node_facts if version and item.version == version and item.packages), None)
     after = _copy_with_changes(

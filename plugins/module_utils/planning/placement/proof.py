@@ -40,15 +40,15 @@ class _Replay:
     where: dict[int, str]
     affinity: Affinity
     moving: dict[int, str] = field(default_factory=dict)
-    """vmid → target, while it moves."""
+    """The target of each guest while it moves, by VMID."""
     data: dict[int, set[str]] = field(default_factory=dict)
-    """vmid → nodes that hold its data, for replicated guests."""
+    """The nodes that hold the data of each replicated guest, by VMID."""
     used: dict[Place, int] = field(default_factory=dict)
     limit: dict[Place, int] = field(default_factory=dict)
     known: dict[str, Version] = field(default_factory=dict)
     broken: list[str] = field(default_factory=list)
     touched: dict[Place, tuple[int, float]] = field(default_factory=dict)
-    """The most that is taken in the present step, and when."""
+    """For each place, the most bytes that are taken in the present step, and when."""
 
     def add_violation(self, sentence: str) -> None:
         """Record a violation, unless it is recorded already."""
@@ -69,8 +69,8 @@ def verify_plan(
 ) -> Proof:
     """Replay the moves and steps, and return the peak usage and every violated limit or rule.
 
-    :param releases_only: 9.2.4 and 9.2.11 count as the same.
-    :param upgraded: by node, its version after its step.
+    :param releases_only: whether only releases are compared, so that 9.2.4 and 9.2.11 count as the same.
+    :param upgraded: the version of each node after its step.
     :param api_nodes: nodes through which the API can be reached; empty for the one that gave the snapshot.
     """
     replay = _initial_replay(state, policy, releases_only)

@@ -15,7 +15,7 @@ _BUSY = frozenset({"guest-locked", "task-running"})
 def refusal_of(plan: Plan, *, in_upgrade: bool = False) -> str:
     """Return why a plan with problems must not be carried out, and how it could be.
 
-    :param in_upgrade: the plan is the drain of a node whose upgrade has started.
+    :param in_upgrade: whether the plan is the drain of a node whose upgrade has started.
     """
     cause = f"{plan.problems[0].rstrip('.')}{and_more(len(plan.problems) - 1)}."
     held = [stay for stay in plan.stays if stay.fate is Fate.HOLDS and _BUSY.isdisjoint(stay.findings)]

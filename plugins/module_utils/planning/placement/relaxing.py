@@ -78,7 +78,7 @@ def targets_to_separate(
 ) -> dict[int, str]:
     """Return new targets that bring the guests of the relaxed rules apart again.
 
-    :param homes: where guests came from.
+    :param homes: the node that each guest came from, by VMID.
     """
     rules = policy.judge.placement.rules
     broken = [rule for rule in policy.judge.placement.broken(state.guests) if rule.relaxed]
@@ -93,7 +93,7 @@ def targets_to_separate(
 def with_relaxing_moves(plan: Plan, state: ClusterState, rules: Sequence[HaRule]) -> Plan:
     """Return the plan with a mark on each move that one of the HA rules forbids.
 
-    :param state: with the rules in force.
+    :param state: the cluster state in which the rules are still in force.
     """
     guests = {rule.id: members(rule, state.guests) for rule in rules}
     where = {guest.vmid: guest.node for guest in state.guests}
@@ -114,9 +114,9 @@ def _with_relaxed_rules(
 ) -> Move:
     """Return the move with the rules that it breaks and the guests that it will share a node with.
 
-    :param guests: of each rule.
+    :param guests: the guests of each rule, by its ID.
     :param before: the node of each guest before the step of the move.
-    :param after: the same after that step.
+    :param after: the node of each guest after that step.
     """
     relaxes, beside = [], []
     for rule, of_rule in guests.items():

@@ -35,7 +35,7 @@ class Repair:
     """Search for the fewest moves that make the placement rules hold.
 
     :param movable: the only guests that may move, each with its preferred node; None for all.
-    :param levels: guests go to nodes of the same level or a higher one.
+    :param levels: the version of each node; guests only go to nodes of the same version or a newer one.
     """
 
     def __init__(
@@ -146,6 +146,7 @@ class Repair:
                 yield shift
 
     def _may_move(self, vmid: int) -> bool:
+        """Return whether a guest has not moved yet, is not excluded or kept at home, and is among the movable ones."""
         return (
             vmid not in self.moves
             and vmid not in self.policy.exclude

@@ -27,11 +27,11 @@ _MOMENT = 1e-6
 class Job:
     """A move as the scheduler sees it.
 
-    :ivar lead: seconds before its bytes are sent.
-    :ivar tail: seconds after that.
-    :ivar after: IDs that must have ended.
-    :ivar beside: ID of a move that takes this one along: it begins no sooner.
-    :ivar limit: bytes a second that it may send at most.
+    :ivar lead: the seconds before the move's bytes are sent.
+    :ivar tail: the seconds that the move takes after its bytes are sent.
+    :ivar after: the IDs of the jobs that must have ended first.
+    :ivar beside: the ID of the job that takes this one along; this one begins no sooner.
+    :ivar limit: the most bytes a second that the move may send.
     :ivar budgets: tags for which its guest counts as down, each with the number of such moves that may run at once.
     """
 
@@ -121,7 +121,7 @@ def schedule(
 ) -> dict[int, tuple[float, float]]:
     """Return when each move begins and ends, in seconds. Those that never can begin are left out.
 
-    :param jobs: in the order in which they begin where nothing else decides.
+    :param jobs: the jobs, in the order in which they begin where nothing else decides.
     """
     return _Schedule(rates, limits=limits, gate=gate, start=start).run(jobs)
 

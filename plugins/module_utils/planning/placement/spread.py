@@ -26,7 +26,7 @@ from .versions import node_versions
 def plan_spread(state: ClusterState, guests: Sequence[Guest], policy: Policy) -> Plan:
     """Return a plan with a move for each guest, to the nodes in ``policy.to``.
 
-    A guest for which the planner finds no place gets them in their given order, so that its own move says why.
+    A guest for which the planner finds no place gets those nodes in their given order, so that its move says why.
     """
     targets = policy.to or ()
     affinity = Affinity.of(state)

@@ -17,17 +17,17 @@ from .plan import How, Move, ParallelLimits
 from .schedule import Gate, Job, schedule
 
 _HA_LEAD = 2 / 3
-"""The HA manager takes most of its time to begin."""
+"""The share of the HA manager's overhead that comes before the copying: it takes most of its time to begin."""
 LAST = 8
-"""Moves that are kept for the end, the shortest last, so that all places are used until then."""
+"""How many of the shortest moves are kept for the end, the shortest last, so that all slots are used until then."""
 
 
 @dataclass(frozen=True, slots=True)
 class TimedMoves:
     """Scheduled moves, in the order in which they begin.
 
-    :ivar end: when the last one ends.
-    :ivar blind_bytes: what they would send without replicas.
+    :ivar end: the time at which the last move ends, in seconds since the plan began.
+    :ivar blind_bytes: the bytes that the moves would send without replicas.
     :ivar stuck: guests whose moves can never start.
     """
 

@@ -28,21 +28,21 @@ from .policy import Pinned, Policy
 from .versions import OLDER_RELEASE
 
 ENOUGH = 2
-"""Targets of the same worth that pass and are compared, before the one with the fewest warnings is taken."""
+"""How many targets of the same worth have to pass before the one with the fewest warnings is taken."""
 EXCLUDED = "it is excluded"
 EJECTIONS = 24
-"""Guests that are asked to make room for one that finds none, before it is given up."""
+"""How many guests are tried to make room for a guest that finds none, before that guest is given up."""
 
 
 @dataclass(slots=True)
 class TargetSearch:
     """Find a target for each guest that has to leave ``source``.
 
-    :ivar levels: guests go to nodes of the same level or a higher one.
+    :ivar levels: the version of each node; guests only go to nodes of the same version or a newer one.
     :ivar worse: nodes to avoid if possible.
     :ivar beside: other nodes that are emptied at the same time.
     :ivar reserved: memory by node that is used last, because guests with few choices will need it.
-    :ivar ledger: it is used up as guests are placed.
+    :ivar ledger: the room that is left on each node; it is used up as guests are placed.
     """
 
     state: ClusterState
@@ -66,7 +66,7 @@ class TargetSearch:
     waiting: list[tuple[Guest, ...]] = field(init=False)
     """The units that are still to be placed; the next one is last."""
     freed: dict[str, tuple[int, ...]] = field(default_factory=dict)
-    """Node → guests that leave it to make room; whoever is placed there afterwards waits for them."""
+    """The guests that leave each node to make room. Guests that are placed there afterwards wait for them."""
 
     def __post_init__(self) -> None:
         to = self.policy.to
@@ -100,6 +100,7 @@ class TargetSearch:
         return None if guest is None or guest.node in self.sources else guest.node
 
     def has_to_leave(self, guest: Guest) -> bool:
+        """Return whether a guest must move: it runs, or stopped guests move too, and nothing exempts it."""
         if guest.vmid in self.policy.exclude or self._is_moved_away(guest):
             return False
         return is_running(guest) or (self.policy.stopped and guest.vmid not in self.policy.off)
@@ -120,7 +121,8 @@ class TargetSearch:
     def place(self, give_up: bool = False) -> None:
         """Place the guests that have to leave; what HA takes along comes by itself.
 
-        :param give_up: stop as soon as it is clear that the node is :attr:`better_later`. Another call goes on.
+        :param give_up: whether to stop as soon as it is clear that the node is :attr:`better_later`. Another call goes
+            on.
         """
         while self.waiting and not (give_up and self.better_later):
             self._place_unit(self.waiting.pop())
@@ -157,6 +159,7 @@ class TargetSearch:
         return tuple(filter(None, map(self.state.guest, sorted(vmids))))
 
     def _may_leave(self, vmid: int) -> bool:
+        """Return whether a guest is on a node that is emptied, and nothing makes it stay there."""
         guest, policy = self.state.guest(vmid), self.policy
         if guest is None or guest.node not in self.sources:
             return False
@@ -200,7 +203,7 @@ class TargetSearch:
     def _place_by_making_room(self, unit: tuple[Guest, ...], hindrance: TargetRefusals) -> TargetRefusals | None:
         """Place the guests by moving others away or using the headroom; return ``hindrance`` on failure."""
         if self.beside:
-            # Emptying fewer nodes at a time is better than either.
+            # Emptying fewer nodes at a time is better than moving guests off a target or using the headroom.
             return None if self._make_room(unit) else hindrance
         if self._make_room(unit) or self._evict(unit):
             return None
@@ -375,7 +378,7 @@ class TargetSearch:
     def _may_ha_choose(self, unit: tuple[Guest, ...], nodes: list[Node], why: TargetRefusals) -> bool:
         """Return whether every node that the HA manager might choose is safe for the guests.
 
-        It knows nothing of replicas and releases (§7.9, §8).
+        The manager knows nothing of replicas and releases (docs/proxmox-ve.md §7.9, §8).
         """
         ha_choices = self.staying.intersection(
             *(self.affinity.stable_nodes(guest.vmid, self.staying) for guest in unit)

@@ -28,13 +28,13 @@ _CAME_BACK = "run this again with maintenance=true, or turn off ha-auto-rebalanc
 class DrainGoal:
     """What the run was asked for.
 
-    :ivar nodes: to empty; none if guests go home.
-    :ivar starts: the guests that it answers for.
+    :ivar nodes: the nodes to empty; none if guests go home.
+    :ivar starts: the initial state of each guest that the run is responsible for.
     :ivar excluded: guests that stay.
     :ivar owed_start: guests that stay off until the node is restored or its guests return.
-    :ivar skips_pinned: a guest that cannot leave is no failure.
-    :ivar maintenance_follows: the caller turns HA maintenance mode on, and waits until HA's guests have left.
-    :ivar accepts_failed_guests: a guest that fails after its move is only a warning.
+    :ivar skips_pinned: whether a guest that cannot leave may stay without failing the run.
+    :ivar maintenance_follows: whether the caller turns HA maintenance mode on, and waits until HA's guests have left.
+    :ivar accepts_failed_guests: whether a guest that fails after its move is only a warning.
     """
 
     nodes: tuple[str, ...]
@@ -50,10 +50,10 @@ class DrainGoal:
 class DrainHistory:
     """What the run knows besides its last reading of the cluster.
 
-    :ivar cluster: any snapshot, for its backup jobs.
+    :ivar cluster: any snapshot of the cluster; it is used for its backup jobs.
     :ivar not_stopped: why guests could not be shut down.
     :ivar in_transit: locked guests that a task is moving, unlike the source that a move to another cluster keeps.
-    :ivar cut_short: guests may still be on their way to or from the nodes.
+    :ivar cut_short: whether the run was cut short, so that guests may still be on their way to or from the nodes.
     :ivar hidden: a path on which the account has NoAccess.
     """
 
@@ -78,7 +78,7 @@ class LeftGuest:
 
     @property
     def busy(self) -> bool:
-        """Whether it runs, is about to, or may."""
+        """Whether the guest runs, is about to, or may."""
         return self.guest.status != "stopped" or self.moving
 
     def as_dict(self) -> dict[str, Any]:
@@ -90,7 +90,7 @@ class LeftGuest:
 class DrainVerdict:
     """The end of a run.
 
-    :ivar empty: None if that is unknown.
+    :ivar empty: whether the nodes are empty; None if that is unknown.
     :ivar in_the_way: guests that keep the nodes from being switched off, except those that the user has excluded.
     :ivar failure: why the work is not complete; empty if it is.
     """

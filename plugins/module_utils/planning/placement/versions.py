@@ -14,7 +14,7 @@ OLDER_RELEASE = "older-release"
 def node_versions(state: ClusterState, releases_only: bool = False) -> dict[str, Version]:
     """Return the version of every node.
 
-    :param releases_only: 9.2.4 and 9.2.11 count as the same.
+    :param releases_only: whether only releases are compared, so that 9.2.4 and 9.2.11 count as the same.
     """
     found: dict[str, Version] = {}
     for node in state.nodes:

@@ -17,8 +17,8 @@ SLACK_S = 1800
 def why_too_old(node: str, times: Mapping[str, int], schedule: str, died_at: int | None) -> str:
     """Return why the copy on a node is too old to start without asking; empty if it is recent enough.
 
-    :param times: of the guest's copies by node.
-    :param schedule: of the job to that node.
+    :param times: the Unix time of each of the guest's copies, by node.
+    :param schedule: the schedule of the replication job to ``node``.
     """
     newest = max(times, key=lambda name: times[name])
     behind = times[newest] - times[node]

@@ -24,7 +24,7 @@ def stuck_manager_messages(state: ClusterState) -> Iterator[str]:
 def guests_with_failback(state: ClusterState, node: str, vmids: Iterable[int]) -> list[tuple[Guest, HaRule]]:
     """Return the guests that HA would move back onto their old disks, each with the rule.
 
-    That runs even a disabled job.
+    Such a move runs even a disabled replication job.
     """
     wanted = set(vmids) & {resource.vmid for resource in state.ha_resources if resource.failback}
     found = []

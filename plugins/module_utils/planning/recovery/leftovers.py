@@ -26,7 +26,7 @@ def references_to_node(
 
     They come in the order in which to deal with them.
 
-    :param mappings: rows of the API by kind.
+    :param mappings: the resource mappings as the API returns them, by kind.
     """
     for guest in state.guests_on(node):
         yield f"guest {guest.label} (recover it from the controller, then list these again)", recover_node_command(node)

@@ -15,9 +15,9 @@ from ...model.disk import Disk, DiskKind
 from .shutdown import PastTask
 
 RETRY_S = 300
-"""A job that has failed is tried again after this time at the earliest."""
+"""The fewest seconds after which a replication job that has failed is tried again."""
 _FIRMWARE = (DiskKind.EFIDISK, DiskKind.TPMSTATE)
-"""These need not be of the same moment as the file systems."""
+"""The kinds of disk that need not be of the same moment as the file systems."""
 
 
 def end_of_move(disks: Sequence[Dataset], finished: Iterable[PastTask]) -> int:
@@ -51,5 +51,5 @@ def are_of_one_time(disks: Sequence[tuple[Disk, Dataset]], *, first_run: int | N
     drive, first = min(disks, key=lambda pair: pair[0].volid)
     if drive.kind in _FIRMWARE or first.ahead:
         return True
-    # Either the VM has not written to it, or it was rolled back, which tends to write a header.
+    # Either the VM has not written to the first disk, or that was rolled back, which tends to write a header.
     return not first.only_touched and (first_run is None or died_at < first_run)

@@ -26,8 +26,8 @@ class Misplaced:
     """A guest that cannot start on its node.
 
     :ivar lacking: keys of the disks that the node does not have, or cannot open.
-    :ivar ha_state: what the HA manager is to do with it; empty if it does not manage it.
-    :ivar obstacle: why it cannot leave that node.
+    :ivar ha_state: the state that the HA manager wants for the guest; empty if HA does not manage it.
+    :ivar obstacle: why the guest cannot leave its node.
     """
 
     item: Casualty
@@ -53,9 +53,9 @@ class Misplaced:
 class Holder:
     """A node that has all local disks of a guest.
 
-    :ivar datasets: those of them that are on ZFS.
-    :ivar is_target: a replication job leads to it.
-    :ivar locked: the encryption roots whose keys it has not loaded.
+    :ivar datasets: the datasets of those disks that are on ZFS.
+    :ivar is_target: whether a replication job of the guest leads to the node.
+    :ivar locked: the encryption roots whose keys the node has not loaded.
     """
 
     node: str

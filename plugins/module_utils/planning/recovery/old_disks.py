@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from ...model.datasets import Dataset, DatasetSnapshot
 
 CLOUDINIT_MOST = 16 * 2**20
-"""Bytes. A cloud-init drive has 4 MiB, and takes more on raidz."""
+"""The most bytes that a cloud-init drive can hold. It has 4 MiB, and takes more on raidz."""
 
 Command = tuple[str, ...]
 
@@ -18,10 +18,10 @@ Command = tuple[str, ...]
 class OldDisk:
     """A dataset that its guest has left behind.
 
-    :ivar beyond: bytes that the guest does not have, None if unknown.
-    :ivar since: time of the last copy that both have, None without one.
-    :ivar commands: make way for replication; empty if nothing is in the way.
-    :ivar freed: bytes that those make free.
+    :ivar beyond: the bytes of the dataset that the guest's present disk does not have; None if unknown.
+    :ivar since: the Unix time of the last snapshot that the dataset shares with the present disk; None without one.
+    :ivar commands: the commands that make way for replication; empty if nothing is in the way.
+    :ivar freed: the bytes that these commands free.
     :ivar pinned: snapshots whose holds or clones would fail replication.
     """
 
@@ -42,7 +42,7 @@ class OldDisk:
 def plan_old_disk(old: Dataset, live: Dataset | None, *, discard: bool, now: int) -> OldDisk:
     """Decide whether an old disk is renamed, destroyed or left for replication to overwrite.
 
-    A name proves nothing: a new disk gets that of one that was never replicated. So ``discard`` only applies to a disk
+    A name proves nothing: a new disk reuses that of an unreplicated one. So ``discard`` only applies to a disk
     that has a snapshot in common with the live one, by GUID, and replication then sets it back to that snapshot.
 
     :param live: the dataset of that name on the guest's node.

@@ -41,12 +41,12 @@ _UNFINISHED = {"create": "created", "destroyed": "destroyed"}
 class Casualty:
     """A guest of the dead node.
 
-    :ivar ran: it is known to have run when the node died.
-    :ivar missed: it ran, or probably did.
-    :ivar elsewhere: it may run in another cluster.
-    :ivar start: it is to run.
-    :ivar turn: lower ones start first.
-    :ivar delay_s: until the next turn.
+    :ivar ran: whether the guest is known to have run when the node died.
+    :ivar missed: whether the guest ran, or probably did.
+    :ivar elsewhere: whether the guest may run in another cluster.
+    :ivar start: whether the guest is to be started.
+    :ivar turn: the guest's place in the start order; lower ones start first.
+    :ivar delay_s: the seconds to wait after the guest's start, before the next turn.
     """
 
     guest: Guest
@@ -81,12 +81,12 @@ class Rescue:
     """The plan for recovering one guest.
 
     :ivar state: ``planned``, ``blocked``, ``no_copy``, or ``ha`` if it is left to the HA manager.
-    :ivar snapshot: to which ``disks`` are set back; None on shared storage.
-    :ivar steps: how, disk by disk.
-    :ivar missing: keys of the configuration that it has to do without.
-    :ivar create: cloud-init datasets.
+    :ivar snapshot: the snapshot to which ``disks`` are set back; None on shared storage.
+    :ivar steps: the rollback of each disk.
+    :ivar missing: the keys of the configuration that the guest has to do without.
+    :ivar create: the cloud-init datasets to create.
     :ivar newer_on: other nodes that have, or may have, data that the target lacks.
-    :ivar too_old: why its copy is too old; empty if it is not.
+    :ivar too_old: why the guest's copy is too old; empty if it is not.
     :ivar against: names of the placement rules that yield.
     """
 
@@ -165,9 +165,9 @@ def is_shared(state: ClusterState, disk: Disk) -> bool:
 class RescuePlanner:
     """Plans on which node and from which data each guest of a dead node starts.
 
-    :ivar datasets: of the surviving nodes.
-    :ivar unread: why those of a node could not be read.
-    :ivar unused_clones: by node, those that the operator may be told to destroy.
+    :ivar datasets: the datasets of the surviving nodes, by node.
+    :ivar unread: why the datasets of a node could not be read, by node.
+    :ivar unused_clones: the ZFS clones that the operator may be told to destroy, by node.
     """
 
     state: ClusterState

@@ -16,7 +16,7 @@ class DiskRollback:
     """The rollback of one disk to a snapshot, with any copy of its newer data.
 
     :ivar to: the snapshot that all disks share, or a later one with the same data that ZFS would not destroy.
-    :ivar keep: newer data is copied first.
+    :ivar keep: whether the newer data is copied first.
     :ivar copy: a copy that an earlier run started or finished.
     """
 
@@ -122,7 +122,7 @@ def _send_receive_command(target: str, *what: str) -> str:
 def plan_rollback(disk: Dataset, snapshot: str, there: NodeDatasets, *, discard: bool) -> DiskRollback:
     """Plan the rollback of a disk.
 
-    :param discard: newer data may be lost.
+    :param discard: whether newer data may be lost.
     """
     if disk.left_at:
         return DiskRollback(disk=disk, to=snapshot, keep=False)

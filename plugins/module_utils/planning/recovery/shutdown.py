@@ -8,9 +8,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 LISTED_TASKS = 25
-"""Of each node in the cluster's list of tasks. A list of this length may lack older ones."""
+"""How many tasks of each node the cluster's list of tasks holds. A list of this length may lack older ones."""
 PAUSE_S = 600
-"""The longest time between two steps of one shutdown."""
+"""The most seconds between two steps of one shutdown."""
 _STOPS = ("qmshutdown", "qmstop", "vzshutdown", "vzstop")
 _STARTS = ("qmstart", "vzstart")
 
@@ -19,8 +19,8 @@ _STARTS = ("qmstart", "vzstart")
 class LastSeen:
     """What a node last reported about whether a guest was running.
 
-    :ivar running: in the node's last report; None if unknown.
-    :ivar stopped_by: Unix time, if it ran before that.
+    :ivar running: whether the guest ran in the node's last report; None if unknown.
+    :ivar stopped_by: the Unix time by which the guest had stopped, if it ran before that.
     """
 
     running: bool | None
@@ -33,8 +33,8 @@ class PastTask:
 
     Times are Unix times.
 
-    :ivar id: mostly the VMID of a guest.
-    :ivar end: None if it was still running.
+    :ivar id: the subject of the task, mostly the VMID of a guest.
+    :ivar end: the end of the task; None if it was still running.
     """
 
     type: str
@@ -46,7 +46,7 @@ class PastTask:
 def ran_before(seen: Mapping[int, LastSeen], tasks: Sequence[PastTask], died_at: int | None) -> dict[int, bool | None]:
     """Return for each guest whether it ran until the node failed or began to shut down; None if unknown.
 
-    :param tasks: the last ones of the node. The others forget them when they all restart.
+    :param tasks: the last tasks of the node. The other nodes forget these when they all restart.
     """
     ran = {vmid: last.running for vmid, last in seen.items()}
     stopped = {vmid: last.stopped_by for vmid, last in seen.items() if last.stopped_by is not None}

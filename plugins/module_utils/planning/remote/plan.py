@@ -37,7 +37,8 @@ class PlannedTransfer:
 class RemotePlanner:
     """Plans the moves of guests to another cluster.
 
-    :param reach: findings about the connection from a node of the source to one of the target.
+    :param reach: the function that returns findings about the connection from a node of the source to one of the
+        target.
     """
 
     def __init__(

@@ -18,9 +18,9 @@ from ...model.replication import ReplicationJob
 
 MINUTE = 60
 REMEMBERED = 20
-"""Runs whose duration is kept from one look to the next."""
+"""How many runs have their duration kept from one look to the next."""
 MISSED_RUNS = 2
-"""Runs that may be missed, beyond the worst case, until it is critical."""
+"""How many runs may be missed, beyond the worst case, until the age of a copy is critical."""
 
 
 class JobState(enum.Enum):
@@ -66,9 +66,9 @@ class Freshness:
     """A job and how fresh its copy is, in seconds; None where that is not known.
 
     :ivar interval: the longest pause that the schedule makes.
-    :ivar lag: by how much the copy is older than that.
+    :ivar lag: the seconds by which the copy is older than ``interval``.
     :ivar queue: how long the job may wait for others of its node.
-    :ivar backoff: until a failed one is tried again.
+    :ivar backoff: the seconds until a failed job is tried again.
     :ivar worst: the age that the copy has at worst before the next one is there.
     """
 
@@ -104,7 +104,7 @@ def judge_freshness(
 ) -> list[Freshness]:
     """Judge how fresh replicas are.
 
-    :param intervals: longest pause by schedule.
+    :param intervals: the longest pause of each schedule, in seconds.
     :param remembered: runs of earlier looks by guest and target.
     """
     known = [replica for replica in replicas if replica.job.removing is None]

@@ -25,8 +25,8 @@ LONGEST = 60
 class RuleProposal:
     """A rule as it should be.
 
-    :ivar added: resources that are not in it yet.
-    :ivar exists: it has to be changed.
+    :ivar added: the resources that are not in the rule yet.
+    :ivar exists: whether the rule exists already, and so has to be changed instead of created.
     """
 
     rule: str
@@ -51,7 +51,7 @@ class HaJudgement:
     """The HA rules that replicated guests need, compared with the existing ones.
 
     :ivar fine: resources that only run on nodes with copies.
-    :ivar rest: what remains in rules that lose some.
+    :ivar rest: the resources that remain in each rule that loses some, by rule ID.
     """
 
     proposals: list[RuleProposal] = field(default_factory=list)

@@ -19,10 +19,10 @@ from .schedule_spread import Key, WantedJob, spread_schedules
 class PolicyRule:
     """A rule of a replication policy: the nodes with a guest's data, and the settings of its jobs.
 
-    :ivar sets: sets of nodes. A guest uses the set with its node; if there is only one set, it always uses that.
-    :ivar spread: shift the schedule so that the jobs of a node do not all start in the same minute.
+    :ivar sets: the sets of nodes. A guest uses the set with its node; if there is only one set, it always uses that.
+    :ivar spread: whether to shift the schedule so that the jobs of a node do not all start in the same minute.
     :ivar per_replica: settings of the jobs to some nodes, instead of ``settings``.
-    :ivar removes: jobs to other nodes are removed.
+    :ivar removes: whether jobs to nodes outside the guest's set are removed.
     """
 
     name: str
@@ -97,9 +97,9 @@ def plan_policy(
 
     The jobs of guests that are in no set stay as they are.
 
-    :param rules: by VMID.
+    :param rules: the replication rule of each guest, by VMID.
     :param refused: nodes to which guests cannot be replicated, by VMID.
-    :param nodes: by name.
+    :param nodes: the nodes of the cluster, by name.
     """
     of_guest = group_by_key((job.guest, job) for job in jobs)
     plans = []

@@ -33,7 +33,7 @@ class NodeProof:
 
     :ivar damaged_pools: what is wrong with each pool that may have lost data.
     :ivar running: the guests that have a process there, whether they belong there or not.
-    :ivar mountpoints: by dataset.
+    :ivar mountpoints: the mount point of each dataset.
     """
 
     damaged_pools: Mapping[str, str] = field(default_factory=dict)
@@ -45,7 +45,7 @@ class NodeProof:
 class OldVolume:
     """A dataset that is in the way on the target.
 
-    :ivar kept_as: its new name; None if it is deleted.
+    :ivar kept_as: the new name of the dataset; None if it is deleted.
     """
 
     dataset: Dataset
@@ -76,8 +76,8 @@ class ReplicaRepair:
 
     :ivar old: the volumes that get out of the way first.
     :ivar send: IDs of the volumes that are sent in full.
-    :ivar bytes: that these take, an estimate.
-    :ivar refusal: why it cannot be done, and what to do; empty if it can.
+    :ivar bytes: the estimated bytes of the volumes in ``send``.
+    :ivar refusal: why the repair cannot be done, and what to do; empty if it can.
     """
 
     guest: Guest
@@ -118,11 +118,12 @@ class ReplicaRepair:
 class RepairPlanner:
     """Plans repairs by one snapshot, and remembers the space that earlier ones take.
 
-    :ivar state: has the evidence, and the configurations of these guests and of those on their targets.
-    :ivar proofs: by the nodes whose shell has answered.
+    :ivar state: the snapshot, with the evidence on replicas and the configurations of the guests to repair and of those
+        on their targets.
+    :ivar proofs: what the shell of each node has shown, for the nodes that have answered.
     :ivar discard: guests whose old volumes are deleted.
     :ivar now: Unix time, for the names of kept datasets.
-    :ivar just_failed: the jobs have run a moment ago, so their errors are current.
+    :ivar just_failed: whether the jobs have run a moment ago, so that their errors are current.
     """
 
     state: ClusterState

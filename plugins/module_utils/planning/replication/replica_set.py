@@ -73,7 +73,7 @@ class JobChange:
 class GuestPlan:
     """The jobs of a guest by ID, as they are and as they should be.
 
-    :ivar replicas: nodes that should have its data, including its own; empty if nothing is declared.
+    :ivar replicas: the nodes that should have the guest's data, including its own node; empty if nothing is declared.
     :ivar nodes: all nodes of the cluster.
     :ivar gaps: warnings about disks that its new jobs will not copy.
     :ivar copies: the verdict on the copy of each of :attr:`wanted`, by job ID. It is only read where it matters.
@@ -147,7 +147,7 @@ class GuestPlan:
     def wait_before_removal(self) -> bool:
         """Whether superfluous copies must stay until a declared one is complete.
 
-        Not if a declared copy is usable, if there is no copy to lose, or if none is declared. A job whose state is
+        They need not if a declared copy is usable, there is no copy to lose, or none is declared. A job whose state is
         unknown may have a copy.
         """
         copies = any(job.last_sync or not job.seen for job in self.removed)
@@ -165,7 +165,7 @@ class GuestPlan:
     def proven(self, job: ReplicationJob) -> bool:
         """Return whether a job has run, and the guest could start from its copy.
 
-        Without a verdict, it could not.
+        A copy without a verdict does not count as proven.
         """
         return bool(job.last_sync) and job.id in self.copies and self.copies[job.id].proven
 
@@ -217,7 +217,7 @@ def plan_guest_jobs(
 ) -> GuestPlan:
     """Plan the jobs that copy a guest to all of its replicas.
 
-    :param remove: nodes to which other jobs are removed; None: all.
+    :param remove: the undeclared nodes whose jobs are removed; None for all of them.
     :param refused: nodes that get no new jobs.
     """
     before = {job.id: job for job in effective_jobs(jobs, guest.node)}
@@ -272,7 +272,7 @@ def job_ids_by_change(changes: Iterable[JobChange]) -> dict[str, list[str]]:
 def diff_of_jobs(plans: Iterable[GuestPlan], *, wait: bool = False) -> dict[str, dict[str, str]]:
     """Return the jobs that change as a diff, with one line for each before and after.
 
-    :param wait: also for copies that replace others.
+    :param wait: whether the run waits for new copies, so that the removals that wait for them are shown too.
     """
     changes: list[tuple[str, JobChange]] = []
     for item in plans:

@@ -16,16 +16,17 @@ from dataclasses import dataclass, field
 from ...model.schedule import Event, format_schedule, parse_schedule
 
 TOLERATED = 1
-"""Jobs in a minute beyond an even spread that are no reason to change any."""
+"""How many jobs a minute may have beyond an even spread before any schedule is changed."""
 
 Key = tuple[int, str]
 
 
 @dataclass(frozen=True, slots=True)
 class WantedJob:
-    """A wanted job. ``present``: the schedule that it has, None for a new one.
+    """A wanted job. ``present`` is the schedule that it has now; None for a new job.
 
-    :ivar key: identifies it; decides ties, so that the same input gives the same result.
+    :ivar key: the VMID and the target, which identify the job. They decide ties, so that the same input gives the same
+        result.
     """
 
     key: Key
@@ -70,7 +71,7 @@ def spread_schedules(slots: Iterable[WantedJob], others: Iterable[tuple[str, str
 class _NodeSchedules:
     """The replication schedules of one node.
 
-    :ivar fixed: those that cannot be shifted.
+    :ivar fixed: the schedules that cannot be shifted.
     :ivar jobs: the jobs whose minutes can be chosen, sorted.
     """
 

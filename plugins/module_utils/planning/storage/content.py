@@ -29,18 +29,18 @@ class VolumeRole(enum.Enum):
     OTHER_ID = "other-id"
     """A disk in use that its guest has under another ID of the same storage."""
     SNAPSHOT = "snapshot"
-    """Only snapshots of its guest use it."""
+    """A volume that only snapshots of its guest use."""
     REPLICA = "replica"
     ORPHAN = "orphan"
-    """Its guest does not use it."""
+    """A volume that its guest does not use."""
     STRANGER = "stranger"
-    """Its guest does not exist."""
+    """A volume whose guest does not exist."""
     UNKNOWN = "unknown"
-    """A guest may use or need it, although no configuration on its node is known to name it."""
+    """A volume that a guest may use or need, although no configuration on its node is known to name it."""
     FILE = "file"
     """An image, template, backup or the like."""
     MISSING = "missing"
-    """A configuration refers to it, but it does not exist."""
+    """A volume that a configuration refers to, but that does not exist."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,7 +48,7 @@ class Inventory:
     """What was read of one storage.
 
     :ivar places: storages as each node sees them, by node and ID.
-    :ivar volumes: by node; of shared storage only from the first node that answered.
+    :ivar volumes: the volumes by node; for shared storage only from the first node that answered.
     :ivar snapshots: configurations of guests' snapshots by vmid and name.
     :ivar unseen: nodes that could not be checked, with the reason.
     """
@@ -69,10 +69,11 @@ class Inventory:
 class FoundVolume:
     """One volume on a storage, with its role and its users.
 
-    :ivar node: where it is, for shared storage where it was seen.
-    :ivar guest: the one that uses it, or else the one that it belongs to by name.
+    :ivar node: the node that has the volume; for shared storage, the node on which it was seen.
+    :ivar guest: the guest that uses the volume, or else the guest that it belongs to by name.
     :ivar holders: snapshots and jobs that need it, other guests that use it, or nodes whose guests may use it.
-    :ivar verdict: whether it may be deleted; None for files, and for disks that a guest or a snapshot has.
+    :ivar verdict: the verdict on whether the volume may be deleted; None for files, and for disks that a guest or a
+        snapshot has.
     """
 
     what: VolumeRole
@@ -88,7 +89,7 @@ class FoundVolume:
 class FoundDisk(FoundVolume):
     """A volume that is in the configuration of a guest.
 
-    :ivar disk: as it is there.
+    :ivar disk: the disk as the configuration has it.
     """
 
     guest: Guest
@@ -96,7 +97,7 @@ class FoundDisk(FoundVolume):
 
     @property
     def label(self) -> str:
-        """``scsi0 of 104 billing-db``."""
+        """The disk and its guest in words, such as ``scsi0 of 104 billing-db``."""
         return f"{self.disk.key} of {self.guest.label}"
 
 

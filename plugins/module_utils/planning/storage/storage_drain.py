@@ -30,10 +30,10 @@ from .content import FoundDisk, FoundVolume, Inventory, VolumeRole, classify_vol
 class DrainOptions:
     """The user's choices for emptying a storage.
 
-    :ivar targets: storages, best first; empty to choose from all.
-    :ivar only_nodes: guests on these, None for all.
+    :ivar targets: the target storages, best first; empty to choose from all.
+    :ivar only_nodes: the nodes whose guests' disks are moved; None for all.
     :ivar reserve: percent of each target that stays free.
-    :ivar allow_stop: containers may be restarted.
+    :ivar allow_stop: whether containers may be restarted.
     :ivar accept: ids of findings that do not keep a volume from moving.
     :ivar exclude: guests whose disks stay.
     """
@@ -48,7 +48,7 @@ class DrainOptions:
 
 @dataclass(frozen=True, slots=True)
 class PlannedMove:
-    """Disks of one guest to one storage: one call of ``move_disk``. Bytes: what they need there at most.
+    """Disks of one guest to one storage: one call of ``move_disk``. ``bytes`` is the most that they need there.
 
     :ivar after: guests with linked clones of these disks, which have to move first.
     :ivar new_id: those of the disks that only get another ID of their storage.
@@ -78,10 +78,10 @@ class StayingVolume:
 class DrainPlan:
     """The disk moves that empty a storage, and the volumes that stay.
 
-    :ivar moves: in the order in which they start.
+    :ivar moves: the moves, in the order in which they start.
     :ivar stays: volumes that cannot move.
     :ivar files: images, backups and the like, which never move.
-    :ivar unseen: see :class:`Inventory`.
+    :ivar unseen: the nodes that could not be checked, each with the reason.
     """
 
     storage: str
@@ -108,8 +108,8 @@ def plan_storage_drain(
 ) -> DrainPlan:
     """Plan the disk moves that empty a storage, and explain each volume that stays.
 
-    :param completed: adds to a possible move what a snapshot does not have, such as encryption.
-    :raises Invalid: a target or a node that does not exist, or a target that is the storage itself.
+    :param completed: the function that adds to a possible move what a snapshot does not have, such as encryption.
+    :raises Invalid: a target or a node does not exist, or a target is the storage itself.
     """
     _validate_options(state, inventory, options)
     found = classify_volumes(state, inventory)

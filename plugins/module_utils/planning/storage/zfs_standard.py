@@ -29,15 +29,15 @@ from .zfs_storage import StorageOnNode, check_node
 
 UNSET = "not set"
 _WRONG = frozenset({"storage-wrong-pool", "storage-wrong-type"})
-"""An existing storage has the ID, and cannot become the wanted one."""
+"""The IDs of the findings that an existing storage has the wanted ID, and cannot become the wanted storage."""
 
 
 @dataclass(frozen=True, slots=True)
 class Standard:
     """A ZFS storage as it should be.
 
-    :ivar row: its current definition; None if there is none.
-    :ivar nodes: its state on every node.
+    :ivar row: the current definition of the storage; None if there is none.
+    :ivar nodes: the state of the storage on every node.
     """
 
     wanted: ZfsDefinition
@@ -66,10 +66,10 @@ class Stray:
 class DiskOn:
     """A disk of a guest on a stray storage.
 
-    ``bytes``: what is really used, or the size if that is unknown.
+    ``bytes`` is what the disk really uses, or its size if that is unknown.
 
     :ivar stays: why ``move_disk`` cannot move it; empty if it can.
-    :ivar keeps_source: it cannot be deleted yet.
+    :ivar keeps_source: whether the source volume has to be kept after the move, because it cannot be deleted yet.
     """
 
     guest: Guest

@@ -23,10 +23,10 @@ class StorageOnNode:
 
     Sizes are in bytes.
 
-    :ivar health: of the pool, None when the node does not have it.
-    :ivar dataset: whether it exists; None when that is unknown, with the reason in ``why``.
+    :ivar health: the health of the pool; None when the node does not have the pool.
+    :ivar dataset: whether the dataset exists; None when that is unknown, with the reason in ``why``.
     :ivar reserved: percentage of the pool that data and reservations take.
-    :ivar why: also the reason why the pool is unknown.
+    :ivar why: why the dataset or the pool is unknown.
     """
 
     node: str
@@ -89,7 +89,7 @@ def judge_storage_change(
 ) -> list[Finding]:
     """Return the findings about a change of a ZFS storage, for nodes that lose or gain it.
 
-    :param nodes: every node.
+    :param nodes: the state of the storage on every node.
     """
     names = [node.node for node in nodes]
     findings = STORAGE_GOES.judge(loss)

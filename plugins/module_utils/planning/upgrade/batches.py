@@ -14,8 +14,8 @@ from ..placement.plan import How, Move, Plan, Proof, Step
 class Batch:
     """Moves that are carried out together, as a plan with at most one step.
 
-    :ivar row: of the report.
-    :ivar node: that the guests leave for a new QEMU, or else go to; empty for several.
+    :ivar row: the name of the report's row for these moves.
+    :ivar node: the node that the guests leave for a new QEMU, or else the node that they go to; empty for several.
     """
 
     plan: Plan

@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What a rolling upgrade does next. It follows from its record and the cluster, so any controller decides alike."""
+"""Decides an upgrade's next step. That follows from its record and the cluster, so any controller decides alike."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def next_step(node: NodeProgress, seen: NodeSeen) -> NodeStep:
 def next_round(steps: Iterable[Step], waiting: Collection[str], most: int | None = None) -> list[Step]:
     """Return the steps of the first round of a plan that has waiting nodes.
 
-    :param most: how many may still start.
+    :param most: how many more nodes may start; None for no limit.
     """
     left = [step for step in steps if step.node in waiting and not step.skipped]
     return [step for step in left if step.round == left[0].round][:most]
@@ -59,7 +59,7 @@ def resumed_choices(started: UpgradeChoices, given: UpgradeChoices, explicit: Co
     """Return the choices of a later run: those it was started with, except what is given now.
 
     :param explicit: names that count even with their default value, if they can be changed.
-    :raises Invalid: it would be another upgrade.
+    :raises Invalid: a choice that cannot be changed, such as the nodes or the goal, differs.
     """
     defaults = UpgradeChoices()
     new = {}

@@ -11,9 +11,9 @@ from ...model.state import ClusterState
 from ..placement.plan import Plan, Stay, StepKind
 
 ONBOOT = "onboot"
-"""In ``findings`` of such a guest's entry in the plan."""
+"""The ID in ``findings`` of the plan's entry for a stopped guest that a restart would start."""
 _LOCKS_THAT_START = (None, "suspended", "backup")
-"""A boot resumes hibernated VMs, and removes the locks that backups have left. Other locks prevent the start."""
+"""The locks with which a boot still starts a guest: it resumes hibernated VMs, and removes locks left by backups."""
 
 
 def started_by_boot(state: ClusterState) -> list[Guest]:

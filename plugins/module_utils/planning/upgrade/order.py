@@ -20,15 +20,15 @@ from ..placement.affinity import Affinity, is_running
 from .policy import UpgradePolicy
 
 Choices = Mapping[tuple[str, frozenset[str]], int]
-"""(node, nodes to which its guests may go) → how many of its guests."""
+"""The number of guests for each pair of a node and the nodes to which its guests may go."""
 
 Weights = Mapping[tuple[int, int], int]
-"""(number of a node, bits of the nodes to which its guests may go) → how many of them depend on the order."""
+"""The number of guests that depend on the order, by the number of their node and the bit mask of their targets."""
 
 Class = tuple[int, Version, int]
-"""What decides before anything else: wishes, releases, and who comes last."""
+"""The sort key of a node that outweighs all else: the user's order, the node's release, and who comes last."""
 _PASSES = 3
-"""Times that all places are tried for all nodes."""
+"""How many times all places in the order are tried for all nodes."""
 
 
 def count_target_choices(
@@ -38,7 +38,7 @@ def count_target_choices(
 
     This is quick, and may list too many targets, but never too few.
 
-    :param only: count only these guests.
+    :param only: the VMIDs of the only guests to count; None for all.
     """
     everywhere = frozenset(
         node.name for node in state.nodes if node.takes_guests and (policy.to is None or node.name in policy.to)

@@ -18,8 +18,9 @@ class Partition:
     order of ``nodes``.
 
     :param groups: nodes that may not all be in one round.
-    :param fit: whether nothing else keeps these nodes from sharing a round.
-    :param first_size: the most nodes of the first round, and of the others unless that ``grows`` with each node.
+    :param fit: the function that returns whether nothing else keeps some nodes from sharing a round.
+    :param first_size: the most nodes of the first round. It limits the later rounds too, unless ``grows`` raises their
+        limit by one for each finished node.
     """
 
     def __init__(

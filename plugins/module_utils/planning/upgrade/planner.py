@@ -43,9 +43,9 @@ from .policy import Homing, NodeNeeds, UpgradePolicy
 from .simulation import UpgradeSimulation
 
 TRIES = 12
-"""Orders of nodes that are planned to the end in a small cluster, before the best one is taken."""
+"""How many orders of nodes are planned to the end in a small cluster, before the best one is taken."""
 ENOUGH_WORK = 2400
-"""Guests, all orders together, after which no further order is tried."""
+"""The number of guests, summed over all orders of nodes, after which no further order is tried."""
 
 
 def plan_upgrade(
@@ -53,7 +53,7 @@ def plan_upgrade(
 ) -> Plan:
     """Plan the upgrade of all nodes that need it.
 
-    :param homes: vmid → the node from which an earlier run has moved it.
+    :param homes: the node from which an earlier run has moved each guest, by VMID.
     :raises Invalid: a named node does not exist.
     """
     policy = policy or UpgradePolicy(stopped=False)
@@ -104,7 +104,7 @@ def plan_return(
 ) -> Plan:
     """Plan the return of guests to where they were.
 
-    :param homes: vmid → that node.
+    :param homes: the node to which each guest returns, by VMID.
     """
     later = deferred_returns(state, homes, other_work)
     simulation = _simulation_for_moves_only(state, UpgradePolicy.of(policy))
@@ -124,7 +124,7 @@ def plan_homing(state: ClusterState, homes: Mapping[int, str], policy: Policy) -
 def plan_renewal(state: ClusterState, policy: UpgradePolicy, returning: Mapping[int, str]) -> Plan:
     """Plan only the moves of the VMs that ``policy.needs`` lists as running an older QEMU.
 
-    :param returning: vmid → the node with the newest QEMU, to which an interrupted run was to bring it back.
+    :param returning: the node with the newest QEMU to which an interrupted run was to bring each VM back, by VMID.
     """
     simulation = _simulation_for_moves_only(state, policy)
     for node, vms in group_by_key((node, vmid) for vmid, node in returning.items()).items():
@@ -150,7 +150,7 @@ def _simulation_for_moves_only(state: ClusterState, policy: UpgradePolicy) -> Up
 def plan_repair(state: ClusterState, policy: Policy, movable: Mapping[int, str] | None = None) -> Plan:
     """Plan few moves that make the placement rules hold.
 
-    :param movable: see :class:`Repair`.
+    :param movable: the only guests that may move, each with its preferred node; None for all.
     """
     repair = Repair(state, policy, node_versions(state, releases_only=True), movable=movable)
     return plan_return(state, repair.targets(), policy)
@@ -159,7 +159,7 @@ def plan_repair(state: ClusterState, policy: Policy, movable: Mapping[int, str] 
 def plan_separation(state: ClusterState, policy: Policy, rules: Iterable[HaRule], homes: Mapping[int, str]) -> Plan:
     """Plan the moves after which disabled HA rules can be enabled again.
 
-    :param homes: where guests came from.
+    :param homes: the node that each guest came from, by VMID.
     """
     policy = with_rules_as_preferences(policy, state, rules)
     state = after_temporary_tasks(state)

@@ -13,7 +13,7 @@ from ..placement.policy import Policy
 from ..placement.versions import version_above_all
 
 AUTO = 0
-"""As ``parallel_nodes``: the planner chooses."""
+"""The value of ``parallel_nodes`` with which the planner chooses the size of the rounds."""
 
 
 class Homing(enum.Enum):
@@ -29,9 +29,9 @@ class NodeNeeds:
     """Whether a node needs packages or a restart, as far as that is known.
 
     :ivar why: the explanation for a node that needs nothing.
-    :ivar restart_for: what only a restart puts into effect.
-    :ivar old_vms: that move if the node does not restart.
-    :ivar target_version: of pve-manager afterwards; empty if unknown.
+    :ivar restart_for: the updates that only a restart puts into effect.
+    :ivar old_vms: the VMs that run an older QEMU; they move if the node does not restart.
+    :ivar target_version: the version of pve-manager after the upgrade; empty if unknown.
     :ivar qemu: the version of QEMU's package afterwards; empty if unknown.
     """
 
@@ -52,11 +52,11 @@ class UpgradePolicy(Policy):
     :ivar order: nodes to begin with, in this order.
     :ivar last: nodes that come last, such as the API host in use.
     :ivar goal: version of pve-manager that nodes are brought to, ``9.2.11``; None when it is not known.
-    :ivar needs: by node, what was found out about it.
+    :ivar needs: what was found out about each node, by name.
     :ivar restart: seconds for upgrading and restarting a node.
     :ivar install: seconds for upgrading alone.
     :ivar parallel_nodes: the most nodes of a round.
-    :ivar canary: the first round is one node.
+    :ivar canary: whether the first round has only one node.
     :ivar api_nodes: nodes through which the API can be reached; empty for the one that gave the snapshot.
     """
 
@@ -85,7 +85,7 @@ class UpgradePolicy(Policy):
     def version_after(self, node: str, goal: Version) -> Version:
         """Return the version of a node after its upgrade.
 
-        :param goal: for a node that has not reported it.
+        :param goal: the version to assume if the node has not reported its target version.
         """
         return parse_version(self.needs.get(node, NodeNeeds()).target_version) or goal
 
@@ -102,7 +102,7 @@ class UpgradePolicy(Policy):
     def versions_after(self, known: dict[str, Version]) -> dict[str, Version]:
         """Return the new version of each node on which packages are installed.
 
-        :param known: the present ones.
+        :param known: the present version of each node.
         """
         goal = parse_version(self.goal) or version_above_all(known)
         return {node: self.version_after(node, goal) for node in known if self.installs_packages_on(node)}

@@ -49,22 +49,23 @@ class Reboot(enum.Enum):
 class NodeProgress:
     """The progress of one node in a rolling upgrade, and what has to be undone on it.
 
-    :ivar step: the first one that is not finished.
-    :ivar failure: the kind of error with which it failed.
-    :ivar before, after: versions of pve-manager.
-    :ivar empties: its guests leave; otherwise it is upgraded in place.
-    :ivar modified: its software may have been changed, so it has to prove that it is healthy.
+    :ivar step: the node's first step that is not finished.
+    :ivar failure: the kind of error with which that step has failed; empty if it has not.
+    :ivar before, after: the versions of pve-manager before and after the upgrade.
+    :ivar empties: whether the node's guests leave; otherwise it is upgraded in place.
+    :ivar modified: whether the node's software may have been changed, so that it has to prove that it is healthy.
     :ivar restarted_at: Unix time in the cluster just before its restart was requested.
-    :ivar kernel: that must boot.
+    :ivar kernel: the kernel that the node must boot.
     :ivar maintenance, noout, onboot: what has to be undone: HA maintenance mode, flags of Ceph, and guests whose
         ``onboot`` was turned off. Each is recorded before it is done.
-    :ivar faults: what did not work there before its round, such as ``storages:pbs``. None if that was not read.
-    :ivar installs: False if it is only restarted.
-    :ivar outstanding: what of its update is not in effect, for people.
-    :ivar versions: of the hypervisor, after its installation.
-    :ivar own_versions: those in which its check differed from the first node's, because its sources do.
-    :ivar health: what worked before its installation, such as ``{"ports:bond0": ["eno1"]}``. None if not read.
-    :ivar modules: that DKMS had built for its running kernel then.
+    :ivar faults: what did not work on the node before its round, such as ``storages:pbs``. None if that was not read.
+    :ivar installs: whether packages are installed on the node; otherwise it is only restarted.
+    :ivar outstanding: a phrase for the report on the parts of the node's update that are not in effect.
+    :ivar versions: the package versions of the hypervisor after the node's installation.
+    :ivar own_versions: the versions in which the node's check differed from the first node's, because its sources
+        differ.
+    :ivar health: what worked before the node's installation, such as ``{"ports:bond0": ["eno1"]}``. None if not read.
+    :ivar modules: the modules that DKMS had built for the running kernel before the installation.
     """
 
     step: NodeStep = NodeStep.WAITING
@@ -94,7 +95,7 @@ class NodeProgress:
 
     @property
     def out_of_service(self) -> bool:
-        """Whether it must not get guests."""
+        """Whether the node must not get guests."""
         return self.open and self.step is not NodeStep.SETTLE
 
 
@@ -124,19 +125,20 @@ class UpgradeProgress:
 
     Guests that are away or shut down are in the common fields of the record.
 
-    :ivar id: the same for all of its runs.
-    :ivar hooks: which files of tasks it was given, such as ``after``.
+    :ivar id: the ID of the upgrade, the same for all of its runs.
+    :ivar hooks: the names of the hooks for which the upgrade was given a file of tasks, such as ``after``.
     :ivar running: guests that ran when the open round began.
-    :ivar affected: those of them that were on its nodes.
-    :ivar round_began: Unix time in the cluster.
-    :ivar marked: it owns the pool that ``rolling_upgrade_mark`` names.
-    :ivar complete: only the report is left.
+    :ivar affected: the guests of ``running`` that were on the nodes of the round.
+    :ivar round_began: the Unix time in the cluster at which the open round began.
+    :ivar marked: whether the upgrade owns the pool that ``rolling_upgrade_mark`` names.
+    :ivar complete: whether only the report is left to do.
     :ivar target: the version of pve-manager that the plan expects.
-    :ivar proven: guests that have passed their proof, and have to after each round.
+    :ivar proven: the guests that have passed their proof, and have to pass it again after each round.
     :ivar renew: nodes whose VMs move after the last node, if they run an older QEMU.
-    :ivar returning: by node, the VMs that only get its newer QEMU by leaving it and coming back.
-    :ivar owed: by node, the guests for which the user's tasks after the drain have yet to run.
-    :ivar versions: of the hypervisor, for the nodes that are left: those of a file, or of the first node.
+    :ivar returning: the VMs that only get their node's newer QEMU by leaving the node and coming back, by node.
+    :ivar owed: the guests for which the user's tasks after the drain have yet to run, by node.
+    :ivar versions: the package versions of the hypervisor that the remaining nodes get: those of a file, or of the
+        first node.
     :ivar removed: nodes that have left the cluster since the upgrade began.
     """
 
@@ -202,7 +204,7 @@ def to_record(progress: UpgradeProgress) -> dict[str, Any]:
 def from_record(data: Any) -> UpgradeProgress:
     """Parse and validate what :func:`to_record` returned, which anybody may have edited.
 
-    :raises Malformed: says what is wrong.
+    :raises Malformed: the data has the wrong form or an invalid value. The error says which.
     """
     progress = deserialize(UpgradeProgress, data)
     progress.affected = tuple(accumulate(progress.affected))

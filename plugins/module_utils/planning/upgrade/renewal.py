@@ -21,7 +21,7 @@ from ..placement.targets import TargetSearch
 from .policy import NodeNeeds, UpgradePolicy
 
 OLD_QEMU = "old-qemu"
-"""In ``findings`` of the plan's entry for a VM that cannot be renewed."""
+"""The ID in ``findings`` of the plan's entry for a VM that cannot get the newer QEMU."""
 
 
 class RenewalTargetSearch(TargetSearch):

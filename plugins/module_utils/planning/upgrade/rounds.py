@@ -23,7 +23,7 @@ NO_ROOM = "the other nodes could not take all guests"
 def parse_parallel_nodes(value: object) -> int:
     """Return the option ``parallel_nodes`` as a number.
 
-    :raises Invalid: it is neither a number nor auto.
+    :raises Invalid: the value is neither a number of at least 1 nor ``auto``.
     """
     text = str(value).strip().lower()
     if text == "auto":
@@ -34,14 +34,14 @@ def parse_parallel_nodes(value: object) -> int:
 
 
 def obstacle(state: ClusterState, nodes: Collection[str], policy: UpgradePolicy, *, emptied: bool = True) -> str:
-    """Return why the nodes may not be away together, or an empty string. A single node is for ``cluster_ready``."""
+    """Return why the nodes may not be away together; empty if they may. ``cluster_ready`` judges a single node."""
     return RoundRules(state, Affinity.of(state, policy.judge), policy, emptied=emptied).obstacle(nodes)
 
 
 class RoundRules:
     """Decide which nodes may be out of service at the same time.
 
-    :param emptied: the guests have to leave, because the nodes restart.
+    :param emptied: whether the guests have to leave, because the nodes restart.
     """
 
     def __init__(self, state: ClusterState, affinity: Affinity, policy: UpgradePolicy, *, emptied: bool = True) -> None:
@@ -96,7 +96,7 @@ class RoundRules:
         They are chosen so that those that remain fit into few rounds.
 
         :param refused: nodes that cannot join, with the reason.
-        :param grows: each node that is finished lets later rounds have one more.
+        :param grows: whether each node that is finished lets later rounds have one more.
         """
         order, last = self.policy.order, self.policy.last
         rank = {

@@ -40,7 +40,7 @@ from .renewal import RenewalTargetSearch, nodes_with_older_qemu, renewal_policy
 from .rounds import NO_ROOM, RoundRules
 
 RETRIES = 2
-"""Times that a node is tried again because others had to go first, before its guests are given up."""
+"""How often a node is tried again because others had to go first, before its guests are given up."""
 
 
 @dataclass(slots=True)
@@ -64,7 +64,7 @@ class UpgradeSimulation:
     left: list[SkippedNode] = field(default_factory=list)
     problems: list[str] = field(default_factory=list)
     homes: dict[int, str] = field(default_factory=dict)
-    """vmid → the node that it left first."""
+    """The node that each guest left first, by VMID."""
     time: float = 0.0
     blind_bytes: int = 0
     least: dict[int, Job] = field(default_factory=dict)
@@ -305,7 +305,7 @@ class UpgradeSimulation:
     ) -> TimedMoves:
         """Add the moves of a step, and go on with the cluster as it is after them.
 
-        :param steps: by vmid, if the moves belong to several steps.
+        :param steps: the number of each move's step by VMID, if the moves belong to several steps.
         """
         budgets = budgets_of(self.state.guests, self.policy.max_down)
         found = schedule_moves(
@@ -408,7 +408,7 @@ class UpgradeSimulation:
     def go_home(self, wanted: Mapping[int, str], kept: Mapping[int, PlacementRule] | None = None) -> None:
         """Add a step that brings guests back, with a reason for each one that cannot return.
 
-        :param wanted: vmid → the node where it was.
+        :param wanted: the node to which each guest returns, by VMID.
         :param kept: guests that stay away, each for a rule.
         """
         number = len(self.steps) + 1

@@ -23,7 +23,7 @@ _PARTS = {
     "corosync": "corosync",
     "Ceph": "ceph-common",
 }
-"""Each with the package by whose version people know it."""
+"""The parts of the hypervisor, each with the package by whose version people know it."""
 
 Checked = Mapping[str, Any]
 """A result of ``node_packages``. What the user's own tasks report may lack anything."""
@@ -32,8 +32,8 @@ Checked = Mapping[str, Any]
 def summarize_software(checks: Mapping[str, Checked], progress: UpgradeProgress, *, has_file: bool) -> Software:
     """Summarize which versions the nodes will get and which packages are held back.
 
-    :param checks: of the nodes that get packages.
-    :param has_file: this run was given a file of versions.
+    :param checks: the result of ``node_packages`` for each node that gets packages.
+    :param has_file: whether this run was given a file of versions.
     """
     origin, limit = _origin(progress, has_file)
     reasons = {"hold": "by apt-mark hold", "dependencies": "by missing dependencies", "limit": limit}

@@ -15,7 +15,7 @@ from ...model.quantity import format_duration, format_short_list, parse_seconds
 from ..placement.plan import Step
 
 JUST_PASSED = timedelta(hours=6)
-"""A time of day that passed less than this ago is not tomorrow's: a job that starts late must not work all day."""
+"""A time of day that passed less than this ago means today: a job that starts late must not work all day."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,9 +31,9 @@ class WindowForecast:
 class Window:
     """The limits of one run: how many nodes it may start, and until when.
 
-    :ivar max_nodes: 0 for no limit.
-    :ivar until: Unix time in the cluster, and ``until_text`` for people.
-    :ivar begins: Unix time from which a check counts instead of now, and ``begins_text`` for people.
+    :ivar max_nodes: the most nodes that the run may start; 0 for no limit.
+    :ivar until: the Unix time in the cluster from which no node starts. ``until_text`` has it in words.
+    :ivar begins: the Unix time from which a check counts instead of now. ``begins_text`` has it in words.
     """
 
     max_nodes: int = 0
@@ -90,7 +90,7 @@ class Window:
 def parse_window(max_nodes: int, start_until: str, now: datetime, check_from: str = "") -> Window:
     """Return the maintenance window that the options describe.
 
-    :param now: in the time zone of the cluster.
+    :param now: the present time, in the time zone of the cluster.
     :raises Invalid: a time cannot be understood.
     """
     if not check_from.strip():
@@ -116,7 +116,7 @@ def _parse_time_option(option: str, text: str, now: datetime, passed: timedelta)
     """Parse an option that is a time of day, a date and time, or a duration.
 
     :param passed: how long ago a time of day may be, and still be today's.
-    :raises Invalid: it is none of these.
+    :raises Invalid: the text is none of these.
     """
     with ignoring(ValueError, OverflowError, OSError):
         moment = _parse_time(text, now, passed)
