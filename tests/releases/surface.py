@@ -124,7 +124,7 @@ def _identifiers(checkout: Path) -> Iterator[str]:
     page = _text(checkout / "docs/docsite/rst/findings.rst")
     yield from (f"finding {name}" for name in re.findall(r"^\.\. _\S+\.findings\.(\S+):", page, re.M))
     for text in map(_text, checkout.glob("plugins/**/*.py")):
-        yield from (f"failure {name}" for name in re.findall(r'^    kind = "(\w+)"', text, re.M))
+        yield from (f"failure {name}" for name in re.findall(r'^    kind = "(\w+)"$', text, re.M))
         yield from (f"environment {name}" for name in re.findall(r'"((?:PROXMOX|PVE_MOBILITY)_\w+)"', text))
 
 
