@@ -261,7 +261,7 @@ def test_an_added_disk_is_copied_at_once_and_the_older_copy_still_counts(site):
     site.steps("pve1", 104)
     site.add_disk(104, scsi1="tank:1")
     assert site.audit() == [("vault/offsite", 1, "failing")]
-    assert site.keep("pve1", 104)["steps"] == [{"action": "copy", "vmid": 104, "why": "the last one lacks scsi1"}]
+    assert site.keep("pve1", 104)["steps"] == [{"action": "copy", "vmid": 104, "why": "the last copy lacks scsi1"}]
     assert site.audit() == [("vault/offsite", 1, "ok")]
     assert site.steps("pve1", 104) == []
 

@@ -376,7 +376,7 @@ def _check_replica_lost(move: DiskMove, jobs: Sequence[ReplicationJob]) -> Itera
     listed = ", ".join(names)
     if move.renamed:
         harm = f"the next run of {listed} deletes the replica of {disk.key} of {move.guest.label}"
-        remedy = f"disable {listed} until the ID {old} is removed, as the playbook apply does"
+        remedy = f"disable {listed} until the storage ID {old} is removed, as the playbook apply does"
     else:
         harm = f"{disk.key} of {move.guest.label} has no replica on {move.target.id} ({listed})"
         remedy = None

@@ -119,5 +119,5 @@ def _check_kept_sources(state: ClusterState) -> Iterator[Finding]:
             yield _left_behind_finding(
                 LeftBehind(SOURCE, guest.vmid, guest.node),
                 f"{guest.label} on {guest.node} is off and locked, like the kept source of a move to another cluster",
-                "if it runs there, never unlock it, and delete it with remote_migrate and delete=true",
+                "if the guest runs there, never unlock this copy, and delete it with remote_migrate and delete=true",
             )

@@ -21,7 +21,7 @@ from .scope import Scope
 
 STRICT = Kind("placement-strict", Severity.BLOCK, "choose another node, move the other guests too, or change the rule")
 YIELDS = Kind("placement-preferred", Severity.WARN, "a return, or the end of an upgrade, makes it hold again")
-BROKEN = Kind("placement-broken", Severity.WARN, "make the moves that preflight returns as repair")
+BROKEN = Kind("placement-broken", Severity.WARN, "make the moves that preflight lists in its result under repair")
 GONE = Kind("placement-guest-gone", Severity.WARN, "correct the rule; the playbook export does that with update=true")
 UNKNOWN_TO_HA = Kind("placement-unknown-to-ha", Severity.WARN)
 

@@ -48,14 +48,14 @@ def port_speeds(results: Results) -> dict[str, dict[str, int | None]]:
 def old_code_by_node(results: Results) -> dict[str, OldCode]:
     """Return the outdated code that still runs on each node.
 
-    :raises Invalid: an entry is not a result of ``node_identity``.
+    :raises Invalid: an entry is not a result of ``node_identity_info``.
     """
     try:
         return {
             _node_name(result): deserialize(OldCode, result["old_code"]) for result in results if result.get("old_code")
         }
     except Malformed as problem:
-        raise Invalid(f"host_facts: old_code is not a result of node_identity: {problem}.") from None
+        raise Invalid(f"host_facts: old_code is not a result of node_identity_info: {problem}.") from None
 
 
 def _node_name(result: Mapping[str, Any]) -> str:

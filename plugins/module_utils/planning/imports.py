@@ -104,7 +104,7 @@ def plan_new_vm(vm: ForeignVm, wish: ImportWish, places: Mapping[str, StoragePla
     for key, disk in zip(keys, vm.disks, strict=True):
         storage = wish.storages.get(disk.key) or wish.storages.get("")
         if not storage:
-            raise Invalid(f"storage names none for {disk.key} of {vm.name}.")
+            raise Invalid(f"The option storage has no storage for {disk.key} of {vm.name}.")
         disks.append(NewDisk(key, disk, storage, format=_disk_format(places.get(storage), wish)))
     first_storage = disks[0].storage if disks else wish.storages.get("", "")
     if settings.get("bios") == "ovmf":

@@ -24,8 +24,8 @@ from ..model.release import parse_version
 MONITOR = "VM.Monitor"
 _ASK_AGAIN_S = 60.0
 """Seconds after which a host that was old or silent is asked again, because it may have been upgraded."""
-_LOSS_THROUGH_EIGHT = "a write through Proxmox VE 8 removes privileges of 9, such as VM.Replicate, from your own roles"
-_LOSS_THROUGH_NINE = f"a write through Proxmox VE 9 removes {MONITOR} from your own roles, which the nodes of 8 need"
+_LOSS_THROUGH_EIGHT = "a write through Proxmox VE 8 removes newer privileges, such as VM.Replicate, from your own roles"
+_LOSS_THROUGH_NINE = f"a write through Proxmox VE 9 removes {MONITOR} from your own roles, which nodes with 8 need"
 
 
 @dataclass(frozen=True, slots=True)

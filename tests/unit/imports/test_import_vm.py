@@ -112,7 +112,7 @@ def test_disks_go_to_their_storages_as_qcow2_where_they_are_files() -> None:
     vm = made(source(), storages={"": "tank", "scsi1": "nfs"})
     assert vm.disks[1].value == "nfs:0,format=qcow2,import-from=esx:dc/ds1/dc1/dc1_1.vmdk"
     assert vm.needs() == {"tank": 10, "nfs": 20}
-    with pytest.raises(Invalid, match="storage names none for scsi0 of dc 1"):
+    with pytest.raises(Invalid, match="has no storage for scsi0 of dc 1"):
         made(source(), storages={"scsi1": "nfs"})
 
 

@@ -247,7 +247,7 @@ def _target_warnings(plan: Plan, step: Step, state: ClusterState, placement: Pla
         return []
     targets = {move.target for move in plan.moves_of(step)}
     warnings = [
-        f"{work.subject} gets guests, although it was drained and not restored: they have no target as good."
+        f"{work.subject} gets guests, although it was drained and not restored: no other node suits them as well."
         for work in state.work
         if work.emptied and work.subject in targets
     ]

@@ -118,4 +118,7 @@ def _why_void(debt: RecordedGuest, guest: Guest | None, occupants: Occupants) ->
         return f"{debt.vmid}: that guest was deleted"
     if sameness is Sameness.ANOTHER:
         return f"{guest.label}: it is another guest than the one that had this ID on {debt.node}"
-    return f"{guest.label}: it may be another guest than the one on {debt.node}. If it is the same, do that yourself"
+    return (
+        f"{guest.label}: it may be another guest than the one on {debt.node}. If it is the same, start or move it"
+        " yourself"
+    )

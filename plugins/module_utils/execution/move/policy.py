@@ -69,7 +69,7 @@ PLACEMENT = {"placement": POLICY["placement"].spec}
 WHOLE = {name: option.spec for name, option in POLICY.items()} | {"policy": {"type": "dict"}}
 """The argument spec of all these options, and of ``policy``, in which roles and playbooks hand them on.
 
-See ``surface.with_policy``.
+See ``argument_spec.with_policy``.
 """
 
 

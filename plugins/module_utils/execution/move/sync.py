@@ -47,7 +47,7 @@ def job_to_sync(
     job = next((job for job in jobs if job.target == target and job.removing is None), None)
     if job is None or job.disabled:
         if request.sync_first:
-            what = f"its replication job {job.id} is disabled" if job else "it has no replication job to it"
+            what = f"its replication job {job.id} is disabled" if job else "it has no replication job to that node"
             raise NotFound(f"{guest.label} cannot be synced to {target} first: {what}.")
         return None
     if request.sync_first or not now or now - job.last_sync > request.sync_max_age or job.running:

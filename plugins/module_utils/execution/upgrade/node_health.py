@@ -86,7 +86,9 @@ def require_health_restored(run: UpgradeRun, name: str) -> None:
         nonlocal lost, unused
         keys, *outputs = run.host.run_on(run.session, name, LIST_KEYS, *ALL_COMMANDS)
         if all(output.rc == _SSH_FAILED for output in outputs):
-            raise MobilityError(f"It is unknown whether {name} is as whole as before: {outputs[0].reason}.")
+            raise MobilityError(
+                f"It is unknown whether all links, disk paths and pools of {name} work as before: {outputs[0].reason}."
+            )
         now = HealthReading(outputs)
         lost = find_lost_parts(now.expected(before), now.working(), _peers(run), run.request.accept_checks)
         storages = run.session.retry(lambda: read.storages(run.session)) if lost or unloaded_keys(keys) else []

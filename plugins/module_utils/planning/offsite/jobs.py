@@ -132,11 +132,11 @@ def offsite_job_steps(
     if row is None or not row["last_sync"]:
         yield JobStep("copy", vmid, "there was no copy from this node yet")
     elif row["state"] != "ok":
-        yield JobStep("copy", vmid, f"the state of the last one is {row['state'] or 'unknown'}")
+        yield JobStep("copy", vmid, f"the state of the last copy is {row['state'] or 'unknown'}")
     elif rename or row["prepend_storage_id"] != wanted.by_storage:
         yield JobStep("copy", vmid, "its disks have changed")
     elif layout.uncopied:
-        yield JobStep("copy", vmid, f"the last one lacks {', '.join(layout.uncopied)}")
+        yield JobStep("copy", vmid, f"the last copy lacks {', '.join(layout.uncopied)}")
 
 
 def plan_layout(

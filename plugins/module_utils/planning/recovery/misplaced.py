@@ -127,7 +127,8 @@ def choose_holder(
     if offline and not (best and _is_surely_the_original(best, returned)):
         return blocked(f"its newest disks may be on {join_with_and(offline)} (see {recover_node_command(offline[0])})")
     if best is None:
-        return blocked(f"no node {'of to ' if policy.to else ''}has all its disks (restore it from a backup)")
+        no_node = "no node in the option to" if policy.to else "no node"
+        return blocked(f"{no_node} has all its disks (restore it from a backup)")
     rivals = [holder.node for holder in allowed if rank(holder) == rank(best)]
     if best.has_own_data and len(rivals) > 1:
         return blocked(f"it is unknown whether {' or '.join(rivals)} has its newest disks (name one: to={rivals[0]})")
@@ -140,7 +141,7 @@ def choose_holder(
         return plan
     snapshot = newest_common_snapshot(best.datasets) if best.datasets else None
     if snapshot is None:
-        return blocked(f"its disks on {best.node} are not of one time (restore it from a backup)")
+        return blocked(f"its disks on {best.node} are from different times (restore it from a backup)")
     vmid = item.guest.vmid
     if vmid not in policy.old_copy:
         copy = f"{best.node} only has a copy of {format_utc(snapshot.time)}"

@@ -337,7 +337,7 @@ class RescuePlanner:
         if not node.online:
             return f"{node.name} is {node.status}"
         if self.policy.to and node.name not in self.policy.to:
-            return f"{node.name} is not among the nodes of to"
+            return f"{node.name} is not listed in the option to"
         # The cordon of a recovery protects old disks, and those are copied before they are set back.
         if node.maintenance or node.cordon not in ("", KIND):
             return f"{node.name} is in maintenance (pve.mobility.status shows how to end it)"

@@ -81,7 +81,7 @@ class DiskRollback:
         if needed:
             return (
                 f"{self.disk.name} on {node} cannot be set back, because of its clone {needed[0]}, which may be in use"
-                " (remove that with whatever has made it)"
+                " (remove it with the tool that has made it)"
             )
         first = self.pinned[0]
         what = f"the clone {first.clones[0]}" if first.clones else "a hold"
