@@ -51,7 +51,7 @@ _TYPED: dict[str, Callable[[Any], float]] = {
     **UNITS,
     "rate": parse_rate_mb,
 }
-"""How the value of an option becomes a number, by the name that it has in every module."""
+"""The function that turns an option's value into a number, by the option's name, which is the same in every module."""
 
 FINDINGS: dict[str, dict[str, Any]] = {
     "preflight": {"type": "str", "choices": ["enforce", "warn", "skip"], "default": "enforce"},
@@ -75,7 +75,7 @@ IMPORT: dict[str, dict[str, Any]] = {
     "placement": {"type": "raw"},
     **FINDINGS,
 }
-"""Options that an import has, and all imports of a wave."""
+"""The options of a single import that a wave of imports also takes, for all of its imports."""
 ONE_IMPORT: dict[str, dict[str, Any]] = {
     "source": {"type": "list", "elements": "str", "required": True},
     "name": {"type": "str"},
@@ -135,7 +135,7 @@ def with_policy(spec: Spec, options: dict[str, Any]) -> dict[str, Any]:
 
     The options are changed in place, and returned.
 
-    :raises Invalid: the module has no such option, or a value is of the wrong type.
+    :raises Invalid: the module lacks an option that ``policy`` names, or a value is of the wrong type.
     """
     if "policy" not in spec or not options["policy"]:
         return options
@@ -164,7 +164,7 @@ def normalize_arguments(spec: Spec, arguments: Mapping[str, Any]) -> dict[str, A
 
     That is the form in which Ansible checks them.
 
-    :raises Invalid: see :func:`parse_guests`.
+    :raises Invalid: a selector of guests is empty, or :func:`parse_guests` refuses it.
     """
     found = dict(arguments)
     for name, row in spec.items():

@@ -14,7 +14,7 @@ from .api.writes import Writes
 from .model.errors import Bug, MobilityError
 
 BUGS = (ArithmeticError, AssertionError, AttributeError, LookupError, NameError, RuntimeError, TypeError, ValueError)
-"""What mistakes in the code raise."""
+"""The exceptions that point to a mistake in the collection's code."""
 
 
 def failure_result(error: MobilityError, writes: Writes) -> dict[str, Any]:
@@ -30,7 +30,7 @@ def with_changes(result: dict[str, Any], writes: Writes, *, refusal: bool) -> di
 
     A refusal without a write also says so in its message.
 
-    :param refusal: no work continues without this task.
+    :param refusal: whether the failure is a refusal, after which no work continues without this task.
     """
     if writes.made or result.get("changed"):
         if "changed" in result.get("failure", ()):

@@ -25,7 +25,11 @@ from .module_trace import run_traced
 log = logging.getLogger(__name__)
 
 _READING_ALL = '"$@"; code=$?; cat >/dev/null; exit $code'
-"""Ansible ends the module with "Broken pipe" if a program fails before it has read its input. It undoes nothing."""
+"""A shell script that runs a program, reads the rest of its input, and exits with the program's code.
+
+Without it, Ansible ends the module with "Broken pipe", and undoes nothing, if a program fails before it has read its
+input.
+"""
 
 
 def run_on_host(module: AnsibleModule, work: Callable[[Command], dict[str, Any]]) -> None:

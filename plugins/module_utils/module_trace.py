@@ -16,7 +16,7 @@ from .api.trace import register_secrets, tracing
 from .work.trace_file import with_trace_file
 
 VERBOSITY = 3
-"""From this number of ``-v`` on, the trace is shown."""
+"""The number of ``-v`` from which the trace is shown."""
 
 
 def short_name(module: AnsibleModule) -> str:

@@ -45,8 +45,8 @@ log = logging.getLogger(__name__)
 class Call:
     """One call of a module.
 
-    :ivar params: its options, validated and normalized.
-    :ivar check: check mode, in which nothing may be written.
+    :ivar params: the module's options, validated and normalized.
+    :ivar check: whether this is check mode, in which nothing may be written.
     """
 
     params: Mapping[str, Any]
@@ -79,7 +79,7 @@ def run_module_work(
 
     An error becomes one sentence and its facts.
 
-    :param module: its name, for advice that depends on it.
+    :param module: the name of the module, for the trace and for advice that depends on it.
     """
     try:
         params = with_simulated_connection(normalize_options(with_policy(spec, params), spec))

@@ -42,14 +42,14 @@ _TOKEN = re.compile(r"[A-Za-z][A-Za-z0-9.\-_]+")
 _NAME = re.compile(r"[A-Za-z0-9.\-_]+")
 DEFAULT_PREFIX = "mobility"
 EARLIEST = 10**9
-"""Smaller values of ``expire`` are lifetimes in seconds, not dates."""
+"""The smallest value of ``expire`` that is a Unix time. Smaller ones are lifetimes in seconds."""
 
 
 @dataclass(frozen=True, slots=True)
 class AccessRequest:
     """The options of ``api_access``.
 
-    :ivar secret_file: where the secret of a new token goes, None for nowhere.
+    :ivar secret_file: the file for the secret of a new token; None if none was given.
     """
 
     wanted: Account
@@ -61,7 +61,7 @@ class AccessRequest:
 def from_options(options: Mapping[str, Any]) -> AccessRequest:
     """Validate the options of ``api_access``, and return them as a request.
 
-    :raises Invalid: a value that cannot be right.
+    :raises Invalid: an option has a value that cannot be right.
     """
     user, token, prefix = (str(options.get(name) or "").strip() for name in ("user", "token", "role"))
     if not _USER.fullmatch(user):
@@ -107,7 +107,7 @@ def run(session: Session, request: AccessRequest, check: bool = False) -> dict[s
 
     Requests: 1 for each API host, 5, and 1 for each node; then 1 for each step.
 
-    :raises MobilityError: it cannot be done, or must not be.
+    :raises MobilityError: the account cannot be changed as wanted, or must not be.
     """
     wanted = request.wanted
     host = newest_host(session)
@@ -229,7 +229,7 @@ def _read_access(session: Session, wanted: Account) -> Access:
 def _secret_file(request: AccessRequest) -> Path:
     """Return the file for the secret of a new token, after checking that it can be written.
 
-    :raises Invalid: nobody would have the secret.
+    :raises Invalid: ``secret_file`` is not set or cannot be written, so the secret would be lost.
     """
     file = request.secret_file
     if file is None:
@@ -277,7 +277,7 @@ def _carry_out(session: Session, steps: Sequence[AccessStep], token: str, file: 
 def _create_draft_file(file: Path) -> Path:
     """Create a file beside the wanted one that only its owner can read, with room for a secret.
 
-    :raises Invalid: it cannot be created.
+    :raises Invalid: the file cannot be created.
     """
     draft = file.with_name(f".{file.name}.{os.getpid()}")
     try:

@@ -15,8 +15,8 @@ from ..planning.placement.options import Options
 def refuse_blocking(what: str, findings: Sequence[Finding], accept: frozenset[str], preflight: str) -> None:
     """Refuse a change that has a blocking finding which is not accepted, if ``preflight`` is ``enforce``.
 
-    :param what: says what is not possible.
-    :raises Blocked: by a finding that is not accepted.
+    :param what: the start of the message, which says what is not possible.
+    :raises Blocked: a blocking finding is not accepted.
     """
     found = Options(accept).blocking(findings)
     if not found or preflight != "enforce":

@@ -23,7 +23,7 @@ Request = TypeVar("Request")
 def build_request(of: Callable[..., Request], params: Mapping[str, Any], /, **checked: Any) -> Request:
     """Build a request whose fields take the values of the given options of the same name.
 
-    :param checked: fields that differ from them.
+    :param checked: values for fields that do not take the option of their name as it is.
     """
     given = {name: params[name] for name in inspect.signature(of).parameters if params.get(name) is not None}
     return of(**{**given, **checked})
@@ -38,8 +38,8 @@ def unique_names(value: Iterable[Any] | None) -> tuple[str, ...]:
 def parse_accept(options: Mapping[str, Any], known: Iterable[str]) -> frozenset[str]:
     """Validate the option ``accept``, and return the IDs of the accepted findings.
 
-    :param known: ids of all findings that there can be.
-    :raises Invalid: none of them is called that.
+    :param known: the IDs of all findings that the module can report.
+    :raises Invalid: ``accept`` has an ID that no finding has.
     """
     found = frozenset(str(name).strip() for name in options.get("accept") or ())
     ids = {*known, LIVE_MOVES_KILL, OLDER_RELEASE, *OVERCOMMITS}

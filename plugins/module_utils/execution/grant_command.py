@@ -20,7 +20,7 @@ from .rights import Rights, read_rights
 
 _MISSING = re.compile(r"Permission is missing: ([\w.]+)(?: or [\w.]+)* on (/[^\s,;]*?)\.?(?:[\s,;]|$)")
 _FEATURE_OF_MODULE = {"upgrade_step": "upgrade", "node_packages": "upgrade", "node_restart": "upgrade"}
-"""Modules that only the upgrade calls. Its one feature has everything that they need."""
+"""The feature of each module that only the upgrade calls. That one feature has everything that they need."""
 
 Missing = tuple[str, str]
 """A privilege, and the path on which it is missing."""
@@ -44,7 +44,7 @@ def with_grant_command(result: dict[str, Any], session: Session, module: str) ->
 def _missing_privileges(result: Mapping[str, Any]) -> list[Missing]:
     """Return the privileges and paths that a failed result reports as missing.
 
-    One about several guests has them only in its message.
+    A result about several guests has them only in its message.
     """
     listed = [(row["privilege"], row["path"]) for row in result.get("failure", {}).get("missing", ())]
     return listed or _MISSING.findall(result["msg"])

@@ -25,7 +25,7 @@ _NAMES = {
 def validated_name(kind: str, name: str) -> str:
     """Validate and return a name from the API, which may become part of a path, rule or command.
 
-    :raises Invalid: Proxmox VE has no such names.
+    :raises Invalid: Proxmox VE does not allow this name for a thing of this kind.
     """
     if not _NAMES[kind].fullmatch(name):
         raise Invalid(f"The API returned {name!r} as the name of a {kind}, which is not valid. Check api_host.")
@@ -36,7 +36,7 @@ BOOTED = 180
 """Seconds after the start of a node's kernel in which it may know nothing of the others yet."""
 TRIES = 20
 LIST_LAG_S = 12.0
-"""Until the list of guests shows a new status."""
+"""Seconds until the cluster's list of guests shows a new status."""
 
 
 def read_resources(session: Session, fresh: float = 0.0) -> Resources:
@@ -44,7 +44,7 @@ def read_resources(session: Session, fresh: float = 0.0) -> Resources:
 
     A host that has just booted knows nothing yet, so the next one is asked.
 
-    :param fresh: see :meth:`Session.get`.
+    :param fresh: the age in seconds up to which an earlier answer is used again; see :meth:`Session.get`.
     :raises Invalid: a node has an impossible name.
     """
     for _try in range(TRIES):
@@ -75,9 +75,9 @@ def is_node_offline(session: Session, node: str) -> bool:
 def find_guest(seen: Resources, wanted: str) -> Guest:
     """Find a guest by its VMID, or by a name that is unique.
 
-    :raises NotFound: no such guest, or it may not be seen.
-    :raises Invalid: several have the name, or it is empty.
-    :raises NodeUnreachable: its node may be off, so that its name is unknown.
+    :raises NotFound: the guest does not exist, or the user may not see it.
+    :raises Invalid: several guests have the name, or ``wanted`` is empty or stands for several guests.
+    :raises NodeUnreachable: no guest is known to have the name, but some names are unknown, as on a node that is off.
     """
     if not wanted:
         # This would find a guest whose name is unknown.

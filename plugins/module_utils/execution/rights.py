@@ -27,7 +27,8 @@ _KINDS = ("/vms", "/storage", "/pool", "/nodes", "/sdn/zones", "/mapping")
 class Rights:
     """The privileges of the user, by path.
 
-    ``GET /access/permissions``: privileges by path, 1 where they go down to the paths below.
+    :ivar paths: the answer of ``GET /access/permissions``: the privileges by path, each with 1 if it also holds on the
+        paths below.
     """
 
     paths: Mapping[str, Mapping[str, Any]]
@@ -99,8 +100,8 @@ def require_privileges(rights: Rights, uses: Iterable[str], why: str, **names: I
     Call it before the first write, and in check mode.
 
     :param why: the words after "is needed" in the message.
-    :param names: what the names in braces stand for, such as ``vmid=[100, 101]``.
-    :raises PermissionDenied: names the first that is missing.
+    :param names: the values for each name in braces in a path, such as ``vmid=[100, 101]``.
+    :raises PermissionDenied: a privilege is missing; the message starts with the first one.
     """
     missing = []
     for need in needs_of(uses):

@@ -34,7 +34,7 @@ class Selector:
     def from_options(cls, options: Any) -> Selector:
         """Build a selector from the module's option ``guests``.
 
-        :raises Invalid: an empty list, or something else than a VMID.
+        :raises Invalid: a list is empty, or ``vmids`` has something that is not a VMID.
         """
         given = parse_guests(options)
         if wrong := [number for number in given.get("vmids", ()) if not str(number).isdecimal()]:
@@ -65,8 +65,8 @@ class Selector:
     def resolved(self, guests: Collection[Guest], index: GuestIndex | None = None) -> Selector:
         """Return the selector in the cluster's letter case, and with IDs for ``listed``.
 
-        :param index: of the same guests, if there are many selectors.
-        :raises Invalid: one matches nothing.
+        :param index: an index of the same guests, to save work if there are many selectors.
+        :raises Invalid: an entry of ``listed`` matches no guest.
         """
 
         def known(key: str) -> set[str]:

@@ -69,7 +69,7 @@ from .snapshot.offsite import offsite_places_with_moves
 from .upgrade.homes import left_elsewhere
 
 HostOf = Callable[[Session, str], Host]
-"""Returns the shell of a node, or raises an error."""
+"""A function that returns the shell of a node, or raises an error."""
 OLD_UPGRADE_POOL = "pve-mobility-upgrade"
 LISTED = 12
 _NODE_REMOVED = "its node was removed"
@@ -77,7 +77,7 @@ _PLAYBOOKS = {
     "drain": "evacuate_node -e node={}",
     "upgrade": "rolling_upgrade",
     "recovery": "recover_node -e node={}",
-    # Its debts need no consent. For what else is left, it names the consent that it needs.
+    # The debts of an apply need no consent. For whatever else is left, the playbook names the consent that it needs.
     "apply": "apply -e @FILE",
     "remote": "remote_migrate -e guests=GUESTS -e target_cluster=INVENTORY_HOST",
 }
@@ -106,7 +106,7 @@ _DRAIN_VARIABLES = {
 def run(session: Session, host_of: HostOf | None = None, rules: Sequence[WantedRule] = ()) -> dict[str, Any]:
     """Report unfinished work and what earlier work has left behind, as the module's result.
 
-    :param host_of: to see whether kept datasets still exist.
+    :param host_of: the function that gives the shell of a node, to see whether kept datasets still exist.
     :param rules: the placement rules, to name the guests that are not at home.
     """
     records = Records(session)

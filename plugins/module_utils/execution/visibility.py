@@ -50,7 +50,7 @@ def _pools_in(value: Any) -> Iterator[str]:
             yield from _pools_in(item)
     elif isinstance(value, Mapping):
         for key in SELECTING:
-            # Whoever reads a malformed selector has the better message.
+            # A malformed selector is reported by the code that uses it, with a better message.
             with ignoring(Invalid):
                 yield from parse_guests(value.get(key)).get("pools", ())
         if "pool" in str(value.get("query")):

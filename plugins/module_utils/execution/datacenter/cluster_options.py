@@ -31,7 +31,7 @@ from .network_info import node_networks, with_address_evidence
 from .newest_node import UNPROVEN, NewestHost, newest_host, refuse_if_keys_would_be_lost, refuse_without_quorum
 
 FORGOTTEN = "options-forgotten"
-"""Id of the finding that older nodes will drop what is written."""
+"""The ID of the finding that older nodes will drop what is written."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,7 +50,7 @@ class OptionsRequest:
 def from_options(options: Mapping[str, Any]) -> OptionsRequest:
     """Validate the options of ``cluster_options``, and return them as a request.
 
-    :raises Invalid: what is wanted makes no sense.
+    :raises Invalid: an option is not valid.
     """
     wanted = parse_wanted_options(options, options.get("absent") or ())
     return OptionsRequest(
@@ -61,7 +61,7 @@ def from_options(options: Mapping[str, Any]) -> OptionsRequest:
 def run(session: Session, request: OptionsRequest, check: bool = False) -> dict[str, Any]:
     """Bring datacenter.cfg to the wanted state, and return the module's result.
 
-    :raises MobilityError: it cannot be done, or must not be.
+    :raises MobilityError: datacenter.cfg cannot be changed as wanted, or must not be.
     """
     host = newest_host(session)
     if host.release < (9, 0):
@@ -157,7 +157,7 @@ def _refuse_what_the_host_cannot_see(host: NewestHost, request: OptionsRequest) 
 def _write(host: NewestHost, before: Mapping[str, Any], change: DatacenterChange) -> dict[str, Any]:
     """Write the change, and return what the file contains afterwards.
 
-    :raises Conflict: it is not what was written, because somebody else wrote too.
+    :raises Conflict: the file differs from what was written, because somebody else wrote too.
     """
     params: dict[str, Any] = dict(change.put)
     if change.delete:

@@ -49,9 +49,9 @@ def run(
 ) -> dict[str, Any]:
     """Check the migration networks on every node, and return the module's result.
 
-    :param networks: to prove; those that are set when empty.
+    :param networks: the networks to check; if empty, those that datacenter.cfg sets.
     :param required: the minimum speed and MTU of links.
-    :param speeds: of the nodes whose shell was asked.
+    :param speeds: the speeds of the ports of the nodes whose shell was asked.
     :raises MobilityError: a network makes no sense, or the cluster cannot be read.
     """
     for network in networks:
@@ -99,7 +99,7 @@ def _privilege_uses(wanted: Sequence[str], recent: int) -> list[str]:
 def _transfer_settings(options: ClusterOptions, own: bool) -> dict[str, Any]:
     """Return the settings for migration, replication and bandwidth as the result shows them.
 
-    :param own: datacenter.cfg has settings for replication, which otherwise follows those for migration.
+    :param own: whether datacenter.cfg has settings for replication, which otherwise follows those for migration.
     """
     return {
         "migration": {"type": options.migration_type, "network": options.migration_network},

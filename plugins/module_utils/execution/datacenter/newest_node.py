@@ -37,7 +37,7 @@ UNPROVEN = "release-unproven"
 class NewestHost:
     """A session with the newest API hosts, and their version.
 
-    ``session``: to the API hosts, of those that were given, that know everything that the newest of them knows.
+    :ivar session: a session with those of the given API hosts that know everything that the newest of them knows.
     """
 
     session: Session
@@ -53,7 +53,7 @@ def newest_host(session: Session) -> NewestHost:
 
     Hosts that do not answer are passed over.
 
-    :raises NodeUnreachable: none answers.
+    :raises NodeUnreachable: no API host answers.
     """
     hosts = session.connection.hosts
     if len(hosts) < 2:
@@ -113,7 +113,7 @@ def refuse_if_keys_would_be_lost(
     :param accept: findings that do not stop the write, None if the user cannot accept any.
     :return: versions of the nodes that can be asked.
     :raises Unsupported: the API host would drop from the file what newer nodes have in it.
-    :raises Blocked: it may, because a node cannot be asked for its release.
+    :raises Blocked: the API host may drop settings, because a node cannot be asked for its release.
     """
     known = _node_versions(writer.session)
     versions = {name: version for name, version in known.items() if version}
@@ -151,7 +151,8 @@ def refuse_without_quorum(session: Session) -> None:
 
     The cluster itself only reports that after a write.
 
-    :raises NoQuorum: nothing can be written. Who may not see it learns it from the write.
+    :raises NoQuorum: the cluster has no quorum, so nothing can be written. A user who may not see that learns it from
+        the write.
     """
     with ignoring(PermissionDenied):
         if not has_quorum(session):

@@ -32,7 +32,7 @@ from .run import ALLOWANCES, DONE, FAILED, IMPOSSIBLE, NOT_ALLOWED, PLANNED, App
 from .wanted import Wanted, read_wanted
 
 Confirm = Callable[[str], bool]
-"""Asks a question, and returns whether somebody was there to ask. :raises Invalid: the answer is no."""
+"""A function that asks a question, and returns whether somebody was there to ask. It raises ``Invalid`` on a no."""
 
 
 def run(
@@ -46,7 +46,7 @@ def run(
 ) -> dict[str, Any]:
     """Plan and repair the drift of the cluster, and return the result of ``apply``.
 
-    :raises MobilityError: drift is left; its details are the whole result.
+    :raises MobilityError: drift is left; the details of the error are the whole result.
     """
     wanted = read_wanted(options["wanted"])
     allow = parse_allow(options["allow"])
@@ -83,7 +83,7 @@ def run(
         if not check:
             steps = _confirm_steps(work, steps, plan, confirm)
             if earlier is not None:
-                # Its record goes at the end, also if it owes nothing.
+                # The record of the earlier run is removed at the end, also if it owes nothing.
                 work.own()
             if _carry_out(work, steps):
                 after = list(compared_items(_compare_completely(session, wanted), speeds))
@@ -126,7 +126,7 @@ def _plan_steps(work: ApplyRun, allow: frozenset[str]) -> tuple[list[ApplyStep],
 def _confirm_steps(work: ApplyRun, steps: list[ApplyStep], plan: str, confirm: Confirm | None) -> list[ApplyStep]:
     """Require the user's consent where it is needed, and return the steps to take.
 
-    :raises MobilityError: the user has not agreed to them.
+    :raises MobilityError: the user has not agreed to the steps.
     """
     reviewed = str(work.options.get("plan") or "").strip().lower()
     consent.require_reviewed(work.seen, steps, plan, reviewed)

@@ -12,7 +12,7 @@ from .resolve import Comparison
 from .run import IMPOSSIBLE, NOT_ALLOWED, PLANNED, REMOVALS, STOPS, ApplyStep
 
 MANY_REPLICAS = 5
-"""A run may remove this many, or a third of all, without the ID of its plan."""
+"""The number of replicas that a run may remove without the ID of its plan, unless a third of all is more."""
 
 
 def judge_steps(steps: Sequence[ApplyStep], allow: Collection[str]) -> None:
@@ -40,7 +40,7 @@ def refuse_empty_rules(seen: Comparison) -> None:
 def refuse_contradictions(seen: Comparison) -> None:
     """Refuse a file that wants a replica on a node from which it takes the storage.
 
-    :raises Invalid: names the first such replica.
+    :raises Invalid: the file wants such a replica; the message names the first.
     """
     for contradiction in cut_off_replicas(seen.found, seen.storages, seen.rules):
         raise Invalid(contradiction)

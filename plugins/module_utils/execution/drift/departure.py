@@ -38,19 +38,20 @@ from .resuming import resume_jobs
 from .run import ApplyRun
 
 _FRESH_S = 10.0
-"""While a plan is made, one list of all guests serves for so many seconds."""
+"""Seconds for which one list of all guests is used again while a plan is made."""
 _FILES = {
     "qemu": ("/var/lock/qemu-server/lock-{}.conf", "/etc/pve/nodes/{}/qemu-server/{}.conf"),
     "lxc": ("/run/lock/lxc/pve-config-{}.lock", "/etc/pve/nodes/{}/lxc/{}.conf"),
 }
-"""The lock that Proxmox VE holds while it writes the configuration of a guest, and that configuration."""
+"""By type of guest, the paths of the lock that Proxmox VE holds while it writes a configuration, and of that file."""
 
 
 @dataclass(slots=True)
 class DiskDeparture:
     """Move one guest's disks off a storage, by copying them or changing their storage ID.
 
-    :ivar stops: the guest is shut down for it. Otherwise it is not, even if it was started since the plan.
+    :ivar stops: whether the guest is shut down for the move. If False, it is not, even if it was started since the
+        plan.
     """
 
     run: ApplyRun
@@ -63,7 +64,7 @@ class DiskDeparture:
 
     @property
     def needs_jobs_paused(self) -> bool:
-        """Whether its jobs are disabled until the old ID is gone; see :mod:`debts`."""
+        """Whether the guest's replication jobs are disabled until the old storage ID is gone; see :mod:`debts`."""
         return self.item.renamed and self.is_replicated
 
     def rehearse(self, planned: Mapping[str, Any] | None) -> DiskDecision | None:
@@ -89,7 +90,8 @@ class DiskDeparture:
     def leave(self) -> None:
         """Move the guest's disks off the storage, pausing its jobs and restarting it as needed.
 
-        :raises MobilityError: the guest has not left. If only its ID was to change, it is as it was.
+        :raises MobilityError: the guest has not left the storage. If only the storage ID was to change, the guest is as
+            it was.
         """
         seen = read_resources(self.run.session)
         self._require_as_planned(seen)
@@ -147,7 +149,7 @@ class DiskDeparture:
             self.run.proofs.require_possible([self.item.guest])
 
     def _shell(self) -> Host | None:
-        """Return the shell of its node, if it has volumes that the API cannot reach."""
+        """Return the shell of the guest's node if the guest has volumes that the API cannot reach; otherwise None."""
         run, item, guest = self.run, self.item, self.item.guest
         if not item.rest:
             return None
@@ -210,7 +212,7 @@ class DiskDeparture:
             rewrite()
 
     def _has_old_id(self) -> bool:
-        """Whether no disk has the new ID, so that its jobs can do no harm."""
+        """Whether no disk has the new storage ID, so that the guest's replication jobs can do no harm."""
         disks = read.config(self.run.session, self.item.guest).disks
         return bool(self.item.keys) and all(disk.storage != self.item.target for disk in disks)
 

@@ -207,7 +207,7 @@ def _mountpoint(row: Mapping[str, Any]) -> str:
 def _removal_step(run: ApplyRun, source: str, target: str, same: bool, leaving: Sequence[GuestOnStorage]) -> ApplyStep:
     """Return the checked step that removes a storage ID.
 
-    :param same: the target is another ID of its dataset.
+    :param same: whether ``target`` is another ID of the dataset of ``source``.
     """
     what = f"Remove the storage ID {source}"
     step = ApplyStep(
@@ -229,7 +229,7 @@ def _removal_request(run: ApplyRun, storage: str, target: str, same: bool, *more
     """Return the request with which ``zfs_storage`` removes the storage ID."""
     accept = {*run.seen.wanted.storage_accept, *more}
     if same:
-        # Its volumes stay within reach, and no configuration names them by this ID.
+        # The volumes stay within reach, and no configuration names them by this ID.
         accept |= {"storage-in-use", "storage-holds-copies", "storage-unproven"}
     return zfs_storage.ZfsStorageRequest(
         ZfsDefinition(storage), absent=True, preflight="enforce", accept=frozenset(accept), heir=target
@@ -239,7 +239,7 @@ def _removal_request(run: ApplyRun, storage: str, target: str, same: bool, *more
 def _rehearse_removal(run: ApplyRun, storage: str, target: str, same: bool, leaving: Sequence[GuestOnStorage]) -> None:
     """Check that the storage ID can be removed once the guests have left it.
 
-    :raises MobilityError: it would be refused even then.
+    :raises MobilityError: the removal would be refused even then.
     """
     result = zfs_storage.run(
         run.session, _removal_request(run, storage, target, same, "storage-in-use", NAMED), check=True

@@ -88,7 +88,7 @@ def ha_rule_steps(run: ApplyRun, found: FoundCluster, earlier: Mapping[int, Sequ
 
     They follow our own moves, which are checked, so that the HA manager has nothing left to move.
 
-    :param found: the cluster by then.
+    :param found: the cluster as the earlier steps will leave it.
     :param earlier: the steps that each guest waits for.
     """
     state = found.state

@@ -47,7 +47,7 @@ def ha_steps(run: ApplyRun, judgement: HaJudgement, earlier: Mapping[int, Sequen
 def _restrict_ha_to_holders(run: ApplyRun, holders: Mapping[str, tuple[str, ...]]) -> None:
     """Create the HA rules or groups that keep the resources on the nodes with their data.
 
-    :param holders: the nodes for each resource.
+    :param holders: the nodes that have the data of each HA resource, by service ID.
     """
     state = collect_snapshot(run.session, SnapshotParts(_PARTS))
     for sid, nodes in holders.items():

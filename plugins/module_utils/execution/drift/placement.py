@@ -67,8 +67,8 @@ def placement_steps(
 ) -> PlacementSteps:
     """Plan the step that moves guests for broken placement rules, and impossible steps for the rest.
 
-    :param foresee: returns a cluster after the earlier steps.
-    :param earlier: those that each guest waits for.
+    :param foresee: a function that returns a state of the cluster as the earlier steps will leave it.
+    :param earlier: the earlier steps that each guest waits for, by VMID.
     """
     found = run.seen.found
     waiting, broken = [], []
@@ -171,7 +171,7 @@ def _snapshot(run: ApplyRun) -> ClusterState:
 def _plan(run: ApplyRun, state: ClusterState, *, restarts: bool) -> Plan:
     """Plan the moves that repair the placement rules. Only guests of the rules move.
 
-    :param restarts: running containers too, which stop for a move.
+    :param restarts: whether running containers may move too, which stop for a move.
     """
     vmids = {vmid for rule in run.seen.placement for vmid in rule.guests}
     vmids -= {vmid for rule in run.seen.placement if _why_unmovable(run, rule) for vmid in rule.guests}
@@ -199,7 +199,7 @@ def _repairs_all_rules(run: ApplyRun, state: ClusterState, plan: Plan) -> bool:
 def _replan_reviewed_moves(run: ApplyRun, reviewed: Plan) -> Plan:
     """Plan the same moves for the cluster as it is now.
 
-    :raises Conflict: they would do more than was reviewed.
+    :raises Conflict: the moves would differ from those that were reviewed, or do more.
     """
     state, targets = _snapshot(run), _targets(reviewed)
     for move in reviewed.moves:

@@ -73,9 +73,9 @@ class _Planner:
         self._storages: dict[str, ApplyStep] = {}
         """The step that makes each storage available where it is wanted, or takes the disks off it."""
         self._awaited: dict[int, list[ApplyStep]] = {}
-        """By VMID: the steps that later ones of this guest rest on."""
+        """The steps that the later steps of a guest depend on, by VMID."""
         self._removals: dict[str, list[ApplyStep]] = {}
-        """By node: the steps that remove a replica there."""
+        """The steps that remove a replica from a node, by node."""
 
     def _assume_change(self, change: Callable[[ClusterState], ClusterState]) -> None:
         """Apply a planned change to the projected cluster, and remember it for later projections."""
@@ -114,7 +114,7 @@ class _Planner:
     def add_replicas(self, only: Collection[int] | None) -> None:
         """Add the steps that create, change and remove replication jobs, and their HA rules.
 
-        :param only: VMIDs; None for all.
+        :param only: the VMIDs of the guests to plan for; None for all.
         """
         run, seen = self.run, self.run.seen
         jobs = ReplicaSteps(run, self._found)

@@ -39,8 +39,8 @@ def read_found_cluster(
 ) -> FoundCluster:
     """Read the cluster's state, storage definitions, options, networks and records.
 
-    :param empties: tells by its definition whether a ZFS storage has to be emptied.
-    :raises NoQuorum: what the API host knows may be out of date.
+    :param empties: a function that tells by a ZFS storage's definition whether it has to be emptied.
+    :raises NoQuorum: the API host has no quorum, so what it knows may be out of date.
     """
     # An older node does not show options that it does not know.
     session = newest_host(session).session

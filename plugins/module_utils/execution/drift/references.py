@@ -24,7 +24,7 @@ _BACKUPS = "/cluster/backup"
 def reference_steps(run: ApplyRun, source: str, target: str) -> Iterator[ApplyStep]:
     """Yield a step for each fleecing or vmstatestorage setting that has to name the new storage.
 
-    :param target: empty if there is none.
+    :param target: the storage to use instead of ``source``; empty if there is none.
     """
     for job in _fleecing_jobs(run.session, source):
         what = f"Let the backup job {job['id']} use {target or 'another storage'} for fleecing instead of {source}"
@@ -54,7 +54,7 @@ def reference_steps(run: ApplyRun, source: str, target: str) -> Iterator[ApplySt
 def _check(run: ApplyRun, step: ApplyStep, target: str, uses: Mapping[str, str], *vmids: int) -> None:
     """Mark the step as impossible if there is no target storage, or privileges are missing.
 
-    :param uses: of the table of privileges, each with the storage that it is needed for.
+    :param uses: the uses in the table of privileges, each with the storage that it is needed for.
     """
     if not target:
         step.why = "The file names no storage to use instead. Add move_to, or change the setting yourself."

@@ -23,9 +23,9 @@ from .run import PLANNED, REPAIRS, ApplyRun, ApplyStep
 class RepairSteps:
     """The steps that repair lost replicas, one for each.
 
-    The first that is taken does the work of all, so that jobs run side by side.
+    The first step that is taken does the work of all, so that jobs run side by side.
 
-    :ivar steps: by job ID.
+    :ivar steps: the step that repairs each replica, by job ID.
     """
 
     run: ApplyRun

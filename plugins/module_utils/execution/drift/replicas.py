@@ -47,11 +47,11 @@ _CONSENT = frozenset({REMOVALS})
 class ReplicaSteps:
     """One round of steps that write and remove replication jobs.
 
-    The first that is taken does the work of all, so that copies are made side by side.
+    The first step that is taken does the work of all, so that copies are made side by side.
 
-    :ivar found: the cluster as it will be by then.
+    :ivar found: the cluster as it will be when these steps are taken.
     :ivar additions: the step that creates or changes the jobs of each guest.
-    :ivar removals: the step that removes its other replicas.
+    :ivar removals: the step that removes the other replicas of each guest.
     """
 
     run: ApplyRun
@@ -137,7 +137,7 @@ class ReplicaSteps:
         """Check the privileges and whether the copies fit, and mark the steps that are impossible.
 
         :param storages: the last step that changes each storage.
-        :param future: has the definitions after these.
+        :param future: the cluster with the storage definitions as those steps will leave them.
         """
         possible = [step for step in self.steps if not step.why]
         if not possible:
@@ -284,7 +284,7 @@ def _why_plan_is_outdated(found: FoundCluster, planned: Replicas, now: Replicas,
 def _request(items: Iterable[tuple[Replicas, bool]]) -> PolicyRequest:
     """Return the request for ``replication_policy`` with one rule for each guest.
 
-    :param items: each with whether its other replicas are removed.
+    :param items: the replicas of each guest, with whether its other replicas are removed.
     """
     rules = [
         (Selector(frozenset({item.guest.vmid})), replace(item.rule, removes=removes))
@@ -340,7 +340,7 @@ def _verify_removals(run: ApplyRun, items: Sequence[tuple[Replicas, bool]]) -> d
 def _verify_jobs(run: ApplyRun, items: Sequence[tuple[Replicas, bool]]) -> dict[int, str]:
     """Return a problem, by VMID, for each guest whose jobs are not as wanted.
 
-    Those of a guest that is migrating are left alone.
+    The jobs of a guest that is migrating are left alone.
     """
     removing = {item.guest.vmid: removes for item, removes in items}
     found = run.session.retry(partial(read_found_cluster, run.session))

@@ -45,9 +45,9 @@ class Comparison:
     :ivar rules: the replication rule of each guest.
     :ivar all_rules: the replication rules in the order of the file.
     :ivar placement: the placement rules with their guests.
-    :ivar placement_rules: the same as they are written, but without the guests that are gone.
+    :ivar placement_rules: the placement rules as they are written, but without the guests that are gone.
     :ivar gone: guests that rules name, and that the cluster does not have.
-    :ivar stale: an item for each of them, and for each rule that selects nobody.
+    :ivar stale: an item for each guest that is gone, and for each rule that selects nobody.
     """
 
     wanted: Wanted
@@ -66,7 +66,7 @@ class Comparison:
 def read_comparison(session: Session, wanted: Wanted, *, lenient: bool = False) -> Comparison:
     """Read the cluster, and resolve the guests, nodes and storages that the variables mean in it.
 
-    :param lenient: a rule that selects nobody is an item, and no error.
+    :param lenient: whether a rule that selects nobody is reported as an item instead of an error.
     :raises Invalid: the file is for another cluster, or a rule names a node that is gone or contradicts another.
     """
     found = read_found_cluster(session, partial(_needs_configs, wanted))

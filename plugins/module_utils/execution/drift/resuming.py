@@ -49,7 +49,7 @@ def resume_steps(
 ) -> dict[ApplyStep, list[str]]:
     """Return the steps that enable jobs again, each with its jobs.
 
-    :param planned: the jobs that this run will disable.
+    :param planned: the record's flags for the jobs that this run will disable.
     :param removals: the step that removes each storage ID.
     """
     found = run.seen.found

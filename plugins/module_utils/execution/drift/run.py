@@ -49,13 +49,13 @@ class ApplyStep:
     """A change, as it is listed. A run takes no other steps than those of its plan.
 
     :ivar what: a description for people.
-    :ivar facts: its kind, and all that it changes, before and after. The ID of the plan is made of them.
+    :ivar facts: the kind of the step, and all that it changes, before and after. The ID of the plan is made of these.
     :ivar needs: the words that ``allow`` must have.
-    :ivar why: the reason why it is impossible, or has failed.
-    :ivar after: steps without which it is not taken.
-    :ivar bytes: an estimate of how much it copies.
-    :ivar seconds: an estimate of how long it takes.
-    :ivar replicas: how many replicas it removes.
+    :ivar why: the reason why the step is impossible, or has failed.
+    :ivar after: the steps without which this one is not taken.
+    :ivar bytes: an estimate of the bytes that the step copies.
+    :ivar seconds: an estimate of how long the step takes.
+    :ivar replicas: the number of replicas that the step removes.
     """
 
     area: str
@@ -109,10 +109,11 @@ class ApplyRun(Report):
 
     As a report, it shows the progress of a step and keeps the lease meanwhile.
 
-    :ivar options: of the module.
-    :ivar accept: findings about guests and about disks.
+    :ivar options: the options of the module.
+    :ivar accept: the IDs of the accepted findings about guests and about disks.
     :ivar seen: the cluster when the plan was made.
-    :ivar moved: the guests that steps have moved, or whose disks, as those steps have left them.
+    :ivar moved: the guests that steps have moved, or whose disks they have moved, as those steps have left them, by
+        VMID.
     """
 
     session: Session

@@ -49,11 +49,11 @@ class Update:
         self.notes: list[str] = []
         self._gone = {guest.word for guest in seen.gone}
         self._shapes = {vmid: rule for rule in exported.get("replication_rules", ()) for vmid in rule["guests"]}
-        """By VMID, the replication rule of a fresh export."""
+        """The replication rule that a fresh export gives each guest, by VMID."""
         self._reshaped: dict[int, Rule] = {}
-        """By their numbers, the rules whose guests have all changed alike."""
+        """The exported rule for each rule of the file whose guests have all changed alike, by that rule's number."""
         self._new_rules: dict[tuple[int, str], Rule] = {}
-        """By their place in the list, and their name."""
+        """The replication rules to insert, by their place in the list and their name."""
 
     def run(self) -> dict[str, Any]:
         """Update all parts, and return the variables."""
@@ -185,9 +185,9 @@ class Update:
     # ------------------------------------------------------------ placement
 
     def _update_placement_rules(self) -> None:
-        """Update the placement rules that were made from HA rules to follow these.
+        """Update the placement rules that were made from HA rules, so that they match those HA rules.
 
-        The user's own ones say what should be, and stay.
+        The user's own placement rules say what should be, and stay.
         """
         of_ha = {rule["name"]: rule for rule in self.exported.get("pve_placement", ())}
         resolved = {rule.name: rule for rule in self.seen.placement}
@@ -215,8 +215,8 @@ class Update:
     def _follow_ha_rule(self, rule: Rule, name: str, kept: Sequence[HaRule], now: Rule | None) -> Rule:
         """Return the placement rule, changed to match its HA rule as that is now.
 
-        :param kept: the HA rules that it asks for.
-        :param now: the export of the HA rule of its name.
+        :param kept: the HA rules that the placement rule asks for.
+        :param now: the export of the HA rule that has the placement rule's name; None if there is none.
         """
         if kept and all(has_equivalent_ha_rule(self.seen.found.state, part) for part in kept):
             return rule

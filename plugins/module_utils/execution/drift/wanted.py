@@ -41,7 +41,10 @@ WANTED_OPTIONS: dict[str, dict[str, Any]] = {
     "file": {"type": "path"},
     "host_facts": {"type": "list", "elements": "dict", "default": []},
 }
-"""The action of a module reads ``file``, or else the variables of the host, into ``wanted``."""
+"""The options that say how the cluster should be.
+
+The action of a module reads ``file``, or else the variables of the host, into ``wanted``.
+"""
 NOTHING_WANTED = (
     "No variable says how the cluster should be. Write a file with the playbook pve.mobility.export, and add it with"
     " -e @cluster.yml."
@@ -55,12 +58,12 @@ _JOB_DEFAULTS = {"schedule": DEFAULT, "rate": 0, "comment": "", "skip_freeze": F
 class Wanted:
     """How a cluster should be, by its variables. None stands for a part about which nothing is said.
 
-    :ivar exact: what is left out has to be at its default.
-    :ivar rules: as ``replication_policy`` takes them.
-    :ivar ha: HA rules have to keep guests on the nodes with their data.
-    :ivar links: their minimum speed and MTU.
+    :ivar exact: whether what the variables leave out has to be at its default.
+    :ivar rules: the replication rules, in the form that ``replication_policy`` takes.
+    :ivar ha: whether HA rules have to keep guests on the nodes with their data.
+    :ivar links: the minimum speed and MTU of the network links.
     :ivar cluster: ``name`` and ``ca_fingerprint`` of the cluster that the file is for, as far as it says.
-    :ivar guests: those that existed when the file was written.
+    :ivar guests: the guests that existed when the file was written.
     :ivar absent: storages to remove, each with the target for its disks, which may be empty.
     :ivar blank: variables that are there, but have no content.
     """
@@ -85,7 +88,7 @@ class Wanted:
 def read_wanted(variables: Any) -> Wanted:
     """Parse and validate the variables that say how the cluster should be.
 
-    :raises Invalid: with the name of the variable or the rule.
+    :raises Invalid: nothing is wanted, or a variable or rule is not valid; the message then names it.
     """
     given = options_in(variables or {}, VARIABLES, "wanted")
     exact = yes_or_no(given.get("pve_exact", False), "pve_exact")

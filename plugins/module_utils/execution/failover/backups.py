@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Find the newest backup of each guest. A backup that has its ID may be of an earlier guest."""
+"""Find the newest backup of each guest. A backup with a guest's ID may be of an earlier guest."""
 
 from __future__ import annotations
 
@@ -18,14 +18,14 @@ from ..snapshot.reader import Reader
 
 BACKUP = "backup"
 MOST_OPENED = 3
-"""Backups of one ID whose configuration is read, newest first."""
+"""The most backups of one VMID whose configuration is read, newest first."""
 
 
 @dataclass(frozen=True, slots=True, order=True, kw_only=True)
 class ListedBackup:
     """A backup, and a node that sees it.
 
-    :ivar time: Unix time.
+    :ivar time: the Unix time at which the backup was made.
     """
 
     time: int

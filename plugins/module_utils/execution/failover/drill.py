@@ -39,11 +39,11 @@ class DrillRequest:
     """The options of ``failover_drill``.
 
     :ivar guests: IDs and names, or a selector.
-    :ivar bridge: None for no network.
-    :ivar boot_order: tags.
+    :ivar bridge: the bridge for the temporary guests; None for no network.
+    :ivar boot_order: tags, in the order in which their guests are started.
     :ivar proof: a port, or a command that must succeed in each guest.
     :ivar timeout: seconds for a guest to boot.
-    :ivar first_vmid: plus the ID of a guest, this is the ID of its temporary one.
+    :ivar first_vmid: the number that is added to a guest's VMID to give that of its temporary guest.
     """
 
     guests: Any
@@ -71,7 +71,7 @@ class Drill:
     What an earlier drill has left is removed first. See :class:`Work`.
 
     :ivar free: bytes of memory that temporary guests may take, by node.
-    :ivar left: what could not be removed.
+    :ivar left: sentences on what could not be removed, or does not work again.
     """
 
     parallel: int

@@ -31,11 +31,11 @@ _COLOURS = {"booted": "green", "started": "yellow", "failed": "red"}
 class GuestDrill:
     """The drill of one guest: boot a temporary guest from a clone of its replica, then remove it.
 
-    :ivar row: its result.
-    :ivar known: the result is final.
-    :ivar release: the temporary guest may go.
-    :ivar job: as it was when its copy was cloned.
-    :ivar gone: the temporary guest has been removed.
+    :ivar row: the guest's row in the result.
+    :ivar known: whether the result is final.
+    :ivar release: whether the temporary guest may be removed.
+    :ivar job: the replication job as it was when its copy was cloned.
+    :ivar gone: whether the temporary guest has been removed.
     """
 
     site: Site
@@ -155,7 +155,7 @@ class GuestDrill:
 def job_with_newest_copy(session: Session, guest: Guest, nodes: Collection[str]) -> ReplicationJob:
     """Return the guest's job with the newest copy on any of the nodes.
 
-    :raises NotFound: there is none.
+    :raises NotFound: the guest has no copy on any of the nodes.
     """
     jobs = [job for job in read.replication_jobs(session, guest) if job.last_sync and job.target in nodes]
     if not jobs:

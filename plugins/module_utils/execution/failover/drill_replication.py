@@ -23,8 +23,8 @@ PATIENCE = 600.0
 class CatchUp:
     """The state of a guest's replication after a drill.
 
-    :ivar words: how replication went on.
-    :ivar problem: it does not work, although it did before the drill.
+    :ivar words: a phrase that says how replication went on.
+    :ivar problem: whether replication does not work, although it did before the drill.
     """
 
     words: str
@@ -36,7 +36,7 @@ def catch_up(site: Site, guest: Guest, target: str, before: ReplicationJob | Non
 
     Call this when the clones have gone. Otherwise the job would wait up to 30 minutes after a failure.
 
-    :param before: the job when they were made, None if unknown.
+    :param before: the job as it was when the clones were made; None if that is unknown.
     """
     worked = before is None or not before.fail_count
     try:

@@ -19,14 +19,14 @@ from ..guest.start import POLL
 from ..node.shell import Shell, ssh_command_to_node
 
 PATIENCE = 120.0
-"""Seconds for which removing is tried again. After a stop, a guest may be locked for 30."""
+"""Seconds for which the removal of a temporary guest is tried again. After a stop, a guest may be locked for 30 s."""
 
 
 @dataclass(frozen=True, slots=True)
 class Site(ClusterSteps):
     """The cluster, and a shell on one of its nodes.
 
-    :ivar here: that node.
+    :ivar here: the node on which the shell runs.
     :ivar epoch: Unix time in the cluster when the clock was 0, if known.
     """
 
@@ -41,7 +41,7 @@ class Site(ClusterSteps):
     def run_on(self, node: str, command: str) -> None:
         """Run a command as root on a node.
 
-        :raises MobilityError: it fails.
+        :raises MobilityError: the command fails.
         """
         if node != self.here:
             command = shlex.join(ssh_command_to_node(self.session, node, command))

@@ -48,9 +48,9 @@ from .backups import newest_backups
 class FailoverRequest:
     """The options of ``failover_info``.
 
-    :ivar node: only guests on it.
-    :ivar previous: an earlier ``replication_info``.
-    :ivar node_facts: by node.
+    :ivar node: the node whose guests are judged; None for all nodes.
+    :ivar previous: the result of an earlier run of ``replication_info``.
+    :ivar node_facts: the results of ``zfs_info``, by node.
     """
 
     guests: Selector = field(default_factory=Selector)
@@ -65,7 +65,7 @@ class FailoverRequest:
 def from_options(options: Mapping[str, Any]) -> FailoverRequest:
     """Validate the module's options, and return them as a request.
 
-    :raises Invalid: a value cannot be right.
+    :raises Invalid: an option has a value that cannot be right.
     """
     rpo = options.get("rpo")
     by_tag: dict[str, int] = {}

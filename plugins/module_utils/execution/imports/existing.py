@@ -25,14 +25,17 @@ from .request import ImportRequest
 
 _CREATION_S = 15
 _PAUSE_S = 30
-"""Between two disks of one import. Nobody starts, uses and shuts down the old VM in that time."""
+"""The longest pause in seconds between two disks of one import after which the disks still count as of one time.
+
+Nobody starts, uses and shuts down the old VM in that time.
+"""
 
 
 @dataclass(frozen=True, slots=True)
 class ImportedVm:
     """A VM that an import has created or is creating.
 
-    :ivar name: from its configuration, because the list of guests lags.
+    :ivar name: the name in the VM's configuration, because the list of guests lags.
     """
 
     guest: Guest
@@ -69,7 +72,7 @@ class ImportedVms:
     def namesakes(self, listed: Iterable[Guest], name: str, source: str) -> list[Guest]:
         """Return the guests with this name, except VMs imported from this source.
 
-        :param listed: those that have it in the list of guests, which lags.
+        :param listed: the guests that have the name in the list of guests, which lags.
         """
         imported = [vm.guest for vm in self.found.values() if vm.name == name and vm.note.source != source]
         return [guest for guest in listed if guest.vmid not in self.found] + imported
@@ -77,7 +80,8 @@ class ImportedVms:
     def refresh(self, patience_s: float) -> bool:
         """Read the VMs that are new or incomplete. Return False while one is being created: its notes come last.
 
-        :param patience_s: after which it is taken for something else, such as the restore of a backup.
+        :param patience_s: the seconds after which a VM that is being created is taken for something else, such as the
+            restore of a backup.
         """
         guests = read_resources(self.session).guests
         self._settled &= {guest.vmid for guest in guests}
@@ -148,7 +152,7 @@ def why_disks_may_be_outdated(
 def may_be_used(session: Session, node: str, vmid: int, own: Collection[str]) -> bool:
     """Return whether an incomplete VM may hold data that its source lacks.
 
-    :param own: keys of the disks of the import.
+    :param own: the keys of the disks that the import creates.
     """
     config = session.get(f"/nodes/{node}/qemu/{vmid}/config")
     disks = [*copied_disks(config), *(key for key in config if key.startswith("unused"))]

@@ -56,11 +56,12 @@ _COLOURS = {"boots": "green", "imported": "yellow", "failed": "red"}
 class VmImport:
     """The import of one VM, from its creation to the proof that it boots.
 
-    :ivar row: its result.
-    :ivar copying: it still needs the link to the old host.
-    :ivar known: it has a result.
-    :ivar error: why it failed.
-    :ivar brief: its result is shown later, with those of the others.
+    :ivar row: the VM's row in the result.
+    :ivar copying: whether the import still needs the link to the old host.
+    :ivar known: whether the import has a result.
+    :ivar error: the error with which the import has failed, if any.
+    :ivar brief: whether only the state is printed at the end, because the result is shown later, with those of the
+        others.
     """
 
     cluster: ClusterSteps
@@ -152,7 +153,7 @@ class VmImport:
                 continue
             if not trusted:
                 trusted = True
-                # An older version did not note its own, and chose other keys.
+                # An older version of the collection did not note the version of the source, and chose other keys.
                 own = _disk_keys(vm)
                 if not (note.version or note.live):
                     own |= set(copied_disks(config))
@@ -192,7 +193,7 @@ class VmImport:
     def _finish(self, vm: NewVm, source: ForeignVm, note: ImportNote, config: Mapping[str, Any]) -> Steps:
         """Mark the VM as complete in its notes, and set its boot order.
 
-        :raises Conflict: its files were replaced meanwhile.
+        :raises Conflict: the files of the source were replaced meanwhile.
         """
         session = self.cluster.session
         if not (source.on_esxi or note.live):
@@ -212,7 +213,7 @@ class VmImport:
     def _discard(self, why: str, own: Collection[str]) -> Steps:
         """Destroy the VM with what an earlier run has copied.
 
-        :raises Conflict: it may hold the only copy of some data.
+        :raises Conflict: the VM may hold the only copy of some data.
         """
         if not (yield from self._remove(own)):
             raise Conflict(
@@ -341,7 +342,7 @@ class VmImport:
     def _remove(self, own: Collection[str]) -> Steps:
         """Destroy the VM unless it may have been used, and return whether it is gone.
 
-        :param own: keys of its disks.
+        :param own: the keys of the disks that the import creates.
         """
         if (yield from self.cluster.ask(may_be_used, self.cluster.session, self.plan.node, self.row["vmid"], own)):
             return False
@@ -371,7 +372,8 @@ class VmImport:
     def _live_is_complete(self, vm: NewVm, config: Mapping[str, Any]) -> Steps:
         """Return whether a live import has copied everything, and remove the VM if it has not.
 
-        :raises MobilityError: its lock prevents that, or it is unknown.
+        :raises MobilityError: the VM cannot be removed, because it is locked or may have been used, or it is unknown
+            whether the copy is complete.
         """
         history = yield from self.cluster.ask(guest_history, self.cluster.session, self.row["vmid"], self.plan.node)
         ended = history.of_type("qmcreate").first()

@@ -13,7 +13,7 @@ from ...work.steps import ClusterSteps, Steps
 from ..guest.start import POLL
 
 LOCK_KIND = "import"
-"""Its record only serves as a lock: it never holds anything to finish."""
+"""The kind of the record that only serves as the lock: it never holds anything to finish."""
 _LEASE_S = 120
 _TRIES = 10
 

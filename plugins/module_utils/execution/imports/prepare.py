@@ -40,11 +40,11 @@ from .sources import FRESH, SourceCatalog, source_matches_name, unreadable_disks
 class ImportPlan:
     """What is to be done for one source, with the findings of its checks.
 
-    :ivar vm: what will be created; None if it has been imported before.
-    :ivar note: of the VM that exists already.
+    :ivar vm: the VM that will be created; None if it has been imported before.
+    :ivar note: the import note of the VM that exists already, if there is one.
     :ivar working: storage to which an OVA is extracted, unless it is that of the OVA.
     :ivar original: the source as it was read.
-    :ivar stopped: the VM has proved earlier that it boots, and is off now.
+    :ivar stopped: whether the VM has proved earlier that it boots, and is off now.
     """
 
     request: ImportRequest
@@ -185,7 +185,7 @@ class ImportPlanner:
     def _candidate_nodes(self, request: ImportRequest) -> list[str]:
         """Return the nodes that can import the VM, best first.
 
-        :raises NotFound: there is none.
+        :raises NotFound: the named node or a storage does not exist, or no online node has all the storages.
         """
         if request.node is not None:
             spelled = match_ignoring_case(request.node, [node.name for node in self.seen.nodes])

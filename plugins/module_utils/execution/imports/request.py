@@ -28,10 +28,10 @@ class ImportRequest:
     """The options for the import of one VM.
 
     :ivar source: ``STORAGE:NAME`` or a volume ID; several for disk images.
-    :ivar node: None for the one with the most free memory.
+    :ivar node: the node that imports the VM; None for the one with the most free memory.
     :ivar working: storage to which an OVA is extracted, None to choose one.
-    :ivar live: start the VM while it is copied.
-    :ivar boot_timeout: seconds until it has to prove that it boots.
+    :ivar live: whether to start the VM while it is copied.
+    :ivar boot_timeout: the seconds within which the VM has to prove that it boots.
     """
 
     source: tuple[str, ...]
@@ -66,7 +66,7 @@ class ImportRequest:
 def from_options(options: Mapping[str, Any]) -> ImportRequest:
     """Validate the options of ``import_vm``, and return them as a request.
 
-    :raises Invalid: one is wrong.
+    :raises Invalid: an option is missing or not valid.
     """
     if not options["source"]:
         raise Invalid("source is empty: give a storage and a name, for example esx:web1.")

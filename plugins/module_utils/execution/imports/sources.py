@@ -19,10 +19,10 @@ from ...model.propstring import parse_int
 from ...model.spelling import suggest_name
 
 _SUGGESTIONS = 20
-"""For a whole wave: each compares a name with all others."""
+"""The most suggestions of similar names in a whole wave: each compares a name with all others."""
 _EXTENT = re.compile(r"-(?:[sf]\d{3}|flat)\.vmdk$")
 _DESCRIPTOR_BYTES = 2**16
-"""A VMDK that holds data is never smaller."""
+"""The size below which a VMDK file is only a descriptor. A VMDK that holds data is never smaller."""
 FRESH = 300.0
 """Seconds for which storages and bridges count as known: all imports of a wave are prepared with one look."""
 _DESCRIBED = ("vmx", "ovf", "ova")
@@ -71,8 +71,8 @@ class SourceCatalog:
         """Return a node that sees the source, and its row in the content of the storage.
 
         :param wanted: ``STORAGE:NAME`` or a volume ID.
-        :raises Invalid: the storage cannot be read, or several match.
-        :raises NotFound: no node sees it.
+        :raises Invalid: the storage cannot be read, or several sources match.
+        :raises NotFound: no node sees the source.
         """
         failure: ApiError | None = None
         listed: Mapping[str, list[Mapping[str, Any]]] = {}
@@ -100,7 +100,7 @@ class SourceCatalog:
     def read(self, node: str, rows: list[Mapping[str, Any]]) -> ForeignVm:
         """Return the VM that the metadata describes, or one made of disk images.
 
-        :raises Invalid: it cannot be read.
+        :raises Invalid: the source cannot be read, or a whole VM is combined with other sources.
         """
         volids = [str(row["volid"]) for row in rows]
         storage, _colon, volume = volids[0].partition(":")
@@ -122,7 +122,7 @@ class SourceCatalog:
         return replace(vm, split=split, file_bytes=vm.archive or known_size, version=self.version(node, vm))
 
     def version(self, node: str, vm: ForeignVm) -> str:
-        """Return a digest of its disks, and of the sizes and times of its files. An ESXi host reports no times."""
+        """Return a digest of a VM's disks, and of the sizes and times of its files. An ESXi host reports no times."""
         files = [self._file(node, volid) for volid in (vm.source, *(disk.volid for disk in vm.disks))]
         facts = (
             [(disk.volid, disk.size) for disk in vm.disks],
@@ -135,7 +135,7 @@ class SourceCatalog:
         return self._importable_content(node, volid.partition(":")[0]).get(volid, [{}])[0]
 
     def _is_split(self, node: str, volid: str) -> bool:
-        """Whether it is the descriptor of a VMDK whose data is in other files, or one of those."""
+        """Whether a volume is the descriptor of a VMDK whose data is in other files, or one of those files."""
         descriptor = self._file(node, _EXTENT.sub(".vmdk", volid)) or self._file(node, volid)
         return volid.endswith(".vmdk") and 0 < parse_int(descriptor, "size") < _DESCRIPTOR_BYTES
 

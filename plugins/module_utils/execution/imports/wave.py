@@ -230,7 +230,7 @@ def _row(plan: ImportPlan) -> dict[str, Any]:
 def _require_privileges(session: Session, requests: Sequence[ImportRequest]) -> None:
     """Check that the user has all privileges that the imports need.
 
-    :raises PermissionDenied: one is missing.
+    :raises PermissionDenied: a privilege is missing.
     """
     uses = ["import_vm"]
     if any(item.start or item.live for item in requests):

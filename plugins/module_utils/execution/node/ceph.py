@@ -25,7 +25,10 @@ from ...model.quantity import format_count, format_short_list, join_with_and, si
 from .host import Host, usable_host
 
 CEPH = ("timeout", "60", "ceph", "-c", "/etc/pve/ceph.conf")
-"""Works on nodes without daemons too. Without a manager, some commands wait for ever."""
+"""The start of a ``ceph`` command that also works on nodes without daemons.
+
+It has a time limit: without a manager, some commands wait for ever.
+"""
 _WHILE_AWAY = re.compile(r"MON_DOWN|OSD_(\w+_)?DOWN|PG_DEGRADED|MDS_INSUFFICIENT_STANDBY")
 _REMEDIES = {
     "osd": "give each pool a size above its min_size, with its copies on different nodes (ceph osd pool ls detail)",
@@ -42,7 +45,7 @@ Objection = tuple[str, str]
 class LiveCeph:
     """Ceph as it was just read.
 
-    :ivar path: of the API, on a node that can answer.
+    :ivar path: the API path ``/nodes/NODE/ceph`` of a node that can answer.
     """
 
     session: Session
@@ -105,7 +108,7 @@ class LiveCeph:
     ) -> Iterator[Objection]:
         """Yield the reasons why the daemons of the nodes may not stop together, with remedies.
 
-        Without nodes, those of each node are asked about alone.
+        Without ``nodes``, Ceph is asked about the daemons of each node alone.
         """
         if nodes:
             sets = [sorted(nodes, key=natural_sort_key)]
@@ -166,9 +169,9 @@ def read_ceph(
 
     Return None if the nodes run none.
 
-    :param nodes: all of the cluster.
-    :param away: need not answer.
-    :raises ApiError: it is unknown.
+    :param nodes: the names of all nodes of the cluster.
+    :param away: the nodes that need not answer.
+    :raises ApiError: the state of Ceph cannot be read.
     """
     silence = None
     for name in asked:
@@ -191,7 +194,7 @@ def read_ceph(
 def read_ceph_of(session: Session, nodes: Collection[str]) -> Ceph | None:
     """Return the state of Ceph, or None if none of these nodes has it.
 
-    :raises ApiError: it is unknown.
+    :raises ApiError: the state of Ceph cannot be read.
     """
     live = read_ceph(session, sorted(nodes), [str(row["node"]) for row in session.get("/nodes")])
     return live.state if live else None

@@ -18,7 +18,7 @@ from ...work.record import Records
 from ..locate import find_node, read_resources
 
 FRESH_S = 1.0
-"""Moves that start within this time share one request."""
+"""Seconds within which moves that start share one request for the records."""
 TASKS_FRESH_S = 5.0
 
 

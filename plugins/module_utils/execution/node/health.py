@@ -26,12 +26,12 @@ PORTS = ("ip", "-details", "-json", "link", "show")
 PATHS = ("timeout", "30", "multipathd", "show", "paths", "raw", "format", "%w %d %t %T")
 POOLS = ("timeout", "60", "zpool", "status")
 COMMANDS = {"links": LINKS, "ports": PORTS, "multipath": PATHS, "pools": POOLS}
-"""By the name of their check."""
+"""The command of each check, by the name of the check."""
 
 NOT_FOUND = 127
 _OF_GUESTS = re.compile(r"(tap|veth|fwln|fwbr)\d+i\d+|fw(pr\d+p|ln\d+o)\d+")
 _STAND_INS = re.compile(r"^(?P<group>\t(?P<indent> +)(?:replacing|spare)-\d+ .*\n)(?:\t(?P=indent) .*\n)+", re.M)
-"""A disk and its replacement count as one: the old one leaves the pool when the resilver ends."""
+"""Finds a disk and its replacement in ``zpool status``. They count as one: the old one leaves after the resilver."""
 _UNSAFE = re.compile(r"[^A-Za-z0-9_.:+-]")
 
 
@@ -39,7 +39,7 @@ _UNSAFE = re.compile(r"[^A-Za-z0-9_.:+-]")
 class LostPart:
     """A link, port, path, pool or key of a node that works less than before.
 
-    :ivar part: as ``accept_checks`` takes it.
+    :ivar part: the name of the part, as ``accept_checks`` takes it.
     :ivar see: the command that shows more.
     """
 

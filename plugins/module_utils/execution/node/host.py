@@ -38,7 +38,7 @@ class Output:
 class Host(ABC):
     """A machine on which commands run as root.
 
-    :ivar name: in the inventory.
+    :ivar name: the name of the host in the inventory.
     """
 
     def __init__(self, name: str) -> None:
@@ -49,7 +49,7 @@ class Host(ABC):
     def run(self, *commands: Argv) -> list[Output]:
         """Run the commands one after the other, also after one has failed.
 
-        :raises NodeUnreachable: the connection failed. Some of them may have run.
+        :raises NodeUnreachable: the connection failed. Some of the commands may have run.
         """
 
     @abstractmethod
@@ -62,7 +62,7 @@ class Host(ABC):
     def read(self, *command: str) -> str:
         """Run a command, and return its output.
 
-        :raises MobilityError: it failed.
+        :raises MobilityError: the command has failed.
         """
         output = self.run(command)[0]
         if output.rc:
@@ -82,7 +82,7 @@ class Host(ABC):
     def prove(self, session: Session, node: str | None) -> str:
         """Verify that the host is the given node, or any node of this cluster, and return its node name.
 
-        :raises MobilityError: it is not ``node``, or not of this cluster.
+        :raises MobilityError: the host is not ``node``, or not a node of this cluster.
         """
         if self._node is None or node not in (None, self._node):
             self._node = identify_node(session, self.name, self.run_line(WHO_ARE_YOU).text, node)

@@ -17,7 +17,7 @@ WHO_ARE_YOU = (
     f"uname -n && {_OPENSSL}/pve-root-ca.pem"
     f" && {{ {_OPENSSL}/local/pveproxy-ssl.pem 2>/dev/null || {_OPENSSL}/local/pve-ssl.pem; }}"
 )
-"""For the shell of a node, as root: its name, the fingerprint of the CA, and that of the certificate that it shows."""
+"""A line for root's shell on a node. It prints the node's name, and the fingerprints of the CA and its certificate."""
 
 
 def ca_fingerprint(certificates: Iterable[Mapping[str, Any]] | None) -> str | None:
@@ -28,8 +28,8 @@ def ca_fingerprint(certificates: Iterable[Mapping[str, Any]] | None) -> str | No
 def identify_node(session: Session, host: str, said: str, wanted: str | None) -> str:
     """Return the name of the node that has answered :data:`WHO_ARE_YOU`. Two requests.
 
-    :raises Invalid: it is not a node.
-    :raises Conflict: it is another node than ``wanted``, or of another cluster.
+    :raises Invalid: the host is not a node, or the commands did not run as root.
+    :raises Conflict: the host is another node than ``wanted``, or a node of another cluster.
     """
     name = said.partition("\n")[0].partition(".")[0]
     shown = re.findall("=([0-9A-F:]{95})", said)

@@ -19,8 +19,9 @@ Rows = Iterable[Mapping[str, Any]]
 def sign_of_life(run: Callable[..., list[Output]], node: str, status: Rows, corosync: Rows) -> str:
     """Return a sign that a node is still alive, such as an answer to pings; empty if there is none.
 
-    :param run: runs commands there.
-    :param status, corosync: ``/cluster/status`` and ``/cluster/config/nodes``.
+    :param run: a function that runs commands on the node that looks for the signs.
+    :param status: the rows of ``GET /cluster/status``.
+    :param corosync: the rows of ``GET /cluster/config/nodes``.
     """
     own = next((row for row in status if row["type"] == "node" and row["name"] == node), {})
     if own.get("online"):

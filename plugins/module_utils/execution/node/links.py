@@ -14,7 +14,7 @@ from ...model.network import parse_interfaces
 from .host import Host, ScriptHost
 
 LINK_IS_FULL = 0.9
-"""Share of the speed of a link from which it is the limit: the headers of packets take the rest."""
+"""The share of a link's speed from which the link counts as the limit: the headers of packets take the rest."""
 _SPEED = re.compile(r"Speed: (\d+)Mb/s")
 _COPIED = re.compile(r"^(\d+) bytes .*copied, (\d[\d.]*(?:e[+-]\d+)?) s", re.MULTILINE)
 
@@ -33,7 +33,7 @@ def measure_ssh(host: Host, target: str, address: str, mib: int) -> int:
 
     The receiver takes the time, so that the time to connect does not count.
 
-    :raises NodeUnreachable: not everything arrived.
+    :raises NodeUnreachable: not all of the data has arrived.
     """
     known_hosts = f"/etc/pve/nodes/{target}/ssh_known_hosts /etc/ssh/ssh_known_hosts"
     ssh = ["ssh", "-e", "none"]

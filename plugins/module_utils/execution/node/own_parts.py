@@ -13,10 +13,16 @@ from .health import COMMANDS, Health, parse_health, parse_ip_links
 from .host import Output
 
 INTERFACES = ("timeout", "60", "ifquery", "--all", "--print-dependency", "list")
-"""All that a boot brings up, with their ports and with those of SDN. The API has neither SDN's nor the active file."""
+"""The command that lists all interfaces that a boot brings up, with their ports and with those of SDN.
+
+The API has neither the interfaces of SDN nor the active file.
+"""
 ALL_COMMANDS = (*COMMANDS.values(), INTERFACES)
 ONLY_OWN = "own"
-"""Marks a baseline that has only what the node's configuration brings up. Those of 1.1.0 have all ports."""
+"""The key that marks a baseline as having only what the node's configuration brings up.
+
+Baselines of release 1.1.0 have all ports.
+"""
 _OVS = "ovs-system"
 """The kernel's master of the ports of all bridges of Open vSwitch."""
 _VLAN_BRIDGE = re.compile(r".+v\d+")

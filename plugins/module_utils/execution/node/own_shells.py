@@ -26,7 +26,7 @@ def is_root_on_node() -> bool:
 class NodeShells:
     """Gives the shell of each node of the cluster.
 
-    :param run: on the node that this process runs on.
+    :param run: a function that runs a command on the node of this process.
     """
 
     def __init__(self, run: Runner) -> None:
@@ -36,7 +36,7 @@ class NodeShells:
     def host(self, session: Session, node: str) -> Host:
         """Return the shell of a node.
 
-        :raises MobilityError: it does not answer as that node of this cluster.
+        :raises MobilityError: the shell does not answer as that node of this cluster.
         """
         if (session, node) not in self._proven:
             host = ScriptHost(node, lambda script: self._send(session, node, script))

@@ -47,7 +47,7 @@ def quorum_losses(
     """Return the problems if the quorum would be lost without these nodes, or without any one node.
 
     :param nodes: all nodes, and whether they are online.
-    :param host: any node; on its shell, corosync decides.
+    :param host: the shell of any node; if it can be used, corosync's own count decides.
     """
     if len(nodes) < 2:
         return []

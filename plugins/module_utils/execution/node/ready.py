@@ -40,13 +40,13 @@ from .quorum import has_quorum, quorum_losses
 POLL = 5.0
 CHECKS = ("quorum", "fencing", "nodes", "replication", "backups", "ceph", "groups")
 SPARE = "nodes:"
-"""Accepts that the node whose name follows is off."""
+"""The prefix of an accepted check which says that the node whose name follows may be off."""
 NODE_CHECKS = ("storages", "services")
-"""They always run for the node that has to be back, and can be accepted too."""
+"""The checks that always run for the node that has to be back. They can be accepted too."""
 SERVICES = frozenset(
     ("corosync", "pve-cluster", "pve-ha-crm", "pve-ha-lrm", "pvedaemon", "pveproxy", "pvescheduler", "pvestatd")
 )
-"""Without any of these a node is not back. A node of its own has no corosync, and says so by its unit's state."""
+"""The services without any of which a node is not back. A standalone node has no corosync: its unit's state says so."""
 WAIT_FOR_JOB = "wait for job"
 LATE = 900.0
 """Seconds by which a replication run may be late while no other runs on its node."""
@@ -56,15 +56,15 @@ LATE = 900.0
 class ReadyRequest:
     """What has to be true of the cluster, and of a node that is to be back.
 
-    :ivar node: that has to be back; None to look at the cluster alone.
-    :ivar version: that pve-manager must have at least.
-    :ivar kernel: that must run.
-    :ivar booted_after: Unix time by the cluster.
+    :ivar node: the node that has to be back; None to look at the cluster alone.
+    :ivar version: the lowest version of pve-manager that the node may have.
+    :ivar kernel: the kernel that the node must run.
+    :ivar booted_after: the Unix time in the cluster after which the node must have booted.
     :ivar without: nodes that may be off or in maintenance.
     :ivar accept_ceph: health checks of Ceph to ignore.
     :ivar ignored: names of ``NODE_CHECKS``, and results of :func:`faults_of`.
     :ivar spare: nodes that the user keeps off.
-    :ivar first_runs: the first run of a replication job has to end. A restart would make it begin again.
+    :ivar first_runs: whether the first run of a replication job has to end. A restart would make it begin again.
     :ivar accept_option: how the user accepts a check, for remedies.
     """
 
@@ -86,10 +86,10 @@ class ReadyRequest:
 class Problem:
     """Why the cluster is not ready.
 
-    :ivar check: by which it was found.
-    :ivar remedy: what to do about it.
-    :ivar passes: healthy clusters have it now and then, and it ends by itself.
-    :ivar restarting: it is how a node looks that is restarting.
+    :ivar check: the name of the check that has found the problem.
+    :ivar remedy: what the user can do about the problem.
+    :ivar passes: whether healthy clusters have the problem now and then, and it ends by itself.
+    :ivar restarting: whether the problem is how a node looks while it restarts.
     """
 
     check: str
@@ -111,8 +111,8 @@ class NotYet(Blocked):
 class ClusterStatus:
     """What one check of the cluster has found.
 
-    :ivar time: Unix time in the cluster, 0 when nobody told.
-    :ivar ceph: its health, None without it.
+    :ivar time: the Unix time in the cluster; 0 if it is unknown.
+    :ivar ceph: the health of Ceph; None without Ceph.
     """
 
     problems: list[Problem] = field(default_factory=list)
@@ -127,7 +127,7 @@ class ClusterStatus:
 def from_options(options: Mapping[str, Any]) -> ReadyRequest:
     """Validate the options of ``cluster_ready``, and return them as a request.
 
-    :raises Invalid: a value that cannot be right.
+    :raises Invalid: an option has a value that cannot be right.
     """
     if (options.get("timeout") or 0) < 0:
         raise Invalid("timeout must be at least 0 seconds (0 checks once).")
@@ -163,8 +163,8 @@ def run(session: Session, wanted: ReadyRequest, host: Host | None = None) -> dic
     """Check that the cluster is ready, waiting up to the timeout, and return the module's result.
 
     :param host: any node, on whose shell Ceph is asked about all daemons together.
-    :raises Blocked: something is not as it should be.
-    :raises TimedOut: it still is not when the time is up.
+    :raises Blocked: the cluster is not ready, and there is no ``timeout``.
+    :raises TimedOut: the cluster is still not ready when the time is up.
     """
     began = session.clock.monotonic()
     _require_privileges(session, wanted)
@@ -220,7 +220,7 @@ def fault_problems(node: str, faults: Iterable[str]) -> Iterator[Problem]:
 def _require_privileges(session: Session, wanted: ReadyRequest) -> None:
     """Check the privileges, because what the user cannot see would look fine. Skipped while no host answers.
 
-    :raises PermissionDenied: names what is missing.
+    :raises PermissionDenied: a privilege is missing; the message names it.
     """
     uses = ["cluster_ready"]
     if wanted.node is not None:

@@ -14,7 +14,7 @@ from .processes import LIST_GUESTS, running_guests
 from .shell import fall_back_to_shell
 
 COMMAND = """trap '' HUP; program=$(command -v systemctl) && { (sleep 2; "$program" reboot) >/dev/null 2>&1 & }"""
-"""It returns before the connection ends. nohup could start too late for the hangup.
+"""The shell line that reboots a node. It returns before the connection ends; nohup could start too late for the hangup.
 
 The program is looked up at once: that of a lab can be gone after the pause, and the next on the path is the real one.
 """
@@ -36,7 +36,7 @@ def require_no_guests(session: Session, node: str) -> None:
 def require_no_guest_processes(session: Session, node: str, host: Host) -> None:
     """Refuse to restart a node whose own list of processes shows a running guest.
 
-    :param host: any node.
+    :param host: the shell of any node.
     :raises Blocked: a guest is running there, whoever may see it.
     """
     if running := sorted(running_guests(node, host.run_on(session, node, LIST_GUESTS)[0])):
@@ -48,7 +48,7 @@ def require_no_unlisted_guests(session: Session, node: str, host: Host) -> None:
 
     It predicts :func:`require_no_guest_processes` for a node that is yet to be emptied.
 
-    :param host: any node.
+    :param host: the shell of any node.
     :raises Blocked: a guest runs there that no drain would move.
     """
     output = host.run_on(session, node, LIST_GUESTS)[0]
@@ -82,7 +82,7 @@ def _require_nothing_hidden(session: Session, node: str) -> None:
 def restart_node(session: Session, node: str, host: Host | None = None, check: bool = False) -> None:
     """Check that no guest runs on a node, and request its reboot without waiting for it.
 
-    :param host: of the task; it need not be a node.
+    :param host: the shell of the task's host, which need not be a node.
     :raises Blocked: a guest is running there, or may be.
     """
     rights = read_rights(session)

@@ -11,7 +11,7 @@ from ...api.errors import ApiError, MobilityError, TaskFailed
 from ...api.session import Session
 
 Shell = Callable[[Session, "str | None", str], Any]
-"""Runs a command on the host of the task, which must be the named node, or any node of the cluster."""
+"""A function that runs a command on the task's host, which must be the named node, or with None any of the cluster."""
 
 
 def fall_back_to_shell(
@@ -21,7 +21,7 @@ def fall_back_to_shell(
 
     An empty command only makes sure that the shell is there.
 
-    :raises ApiError: the refusal, when the command cannot be run either.
+    :raises ApiError: the command cannot be run either; the error is ``refusal``.
     :raises TaskFailed: the command has run, and failed.
     """
     if shell is None:

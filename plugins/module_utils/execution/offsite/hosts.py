@@ -28,7 +28,7 @@ from ...planning.offsite.layout import (
 from ...planning.offsite.restore import SavedCopy
 
 Command = Callable[..., tuple[int, str, str]]
-"""Runs a list of words, with the keyword ``data`` as their input: exit code, output, errors."""
+"""A function that runs a list of words, with ``data`` as their input, and returns exit code, output and errors."""
 
 UNREACHABLE = r"ssh: .*|Connection (?:closed|reset|timed out) .*|Timeout, server .*"
 REFUSED = r"Host key verification failed|Permission denied \(.*|The key of this node is restricted .*(?=\.)"
@@ -47,7 +47,7 @@ _FORMATS = {
 def validate_option(option: str, value: str) -> str:
     """Return the value of an option if it has the format that the option needs.
 
-    :raises Invalid: pve-zsync, cron or a shell would misunderstand it.
+    :raises Invalid: pve-zsync, cron or a shell would misunderstand the value.
     """
     pattern, example = _FORMATS[option]
     if not re.fullmatch(pattern, value, re.ASCII):
@@ -78,8 +78,8 @@ class ZfsHost:
     def run(self, *words: str, absent: str = "") -> str:
         """Run a command on this host, and return its output.
 
-        :param absent: text of an error that means no output.
-        :raises MobilityError: any other error.
+        :param absent: the text of an error that counts as empty output, such as "No such file".
+        :raises MobilityError: the command has failed with any other error.
         """
         code, output, errors = self.command(self.words(words))
         if code and not (absent and absent in output + errors):

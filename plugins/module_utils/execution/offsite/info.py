@@ -66,7 +66,7 @@ class ListedCopies:
 def from_result(result: Mapping[str, Any]) -> ListedCopies:
     """Parse a result of ``offsite_info``.
 
-    :raises Invalid: it is not what :func:`run` returns.
+    :raises Invalid: ``result`` is not what :func:`run` returns.
     """
     try:
         datasets = {

@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""``offsite_jobs``: the jobs of pve-zsync on a node, by its own commands. Only the schedule has none."""
+"""``offsite_jobs``: changes the jobs of pve-zsync on a node with its own commands. Only the schedule has no command."""
 
 from __future__ import annotations
 
@@ -61,13 +61,13 @@ _CAUSES = (
         "a disk is not on a ZFS storage ({0}). Set backup=0 to leave it out",
     ),
 )
-"""Kind of failure, what pve-zsync prints, and what that means."""
+"""The known failures, each with its kind, a pattern for what pve-zsync prints, and what that means."""
 
 
 def from_options(options: Mapping[str, Any]) -> OffsiteJob:
     """Validate the module's options, and return the wanted job.
 
-    :raises Invalid: a value that pve-zsync or cron would misunderstand.
+    :raises Invalid: an option has a value that pve-zsync or cron would misunderstand.
     """
     schedule = " ".join(str(options["schedule"]).split())
     try:
@@ -169,8 +169,8 @@ def _plan_layouts(
 class NodeJobs:
     """Change the pve-zsync jobs of a node, and note the outcome.
 
-    :ivar lines: of the cron file by guest, for the diff.
-    :ivar wrote: a command has run, even if only half way.
+    :ivar lines: the line of the cron file for each guest, by VMID, for the diff.
+    :ivar wrote: whether a command has run, even if only half way.
     """
 
     node: ZfsHost
@@ -221,7 +221,7 @@ class NodeJobs:
     def repair(self, vmid: int, row: Mapping[str, Any] | None, layout: CopyLayout) -> None:
         """Give a guest its job and a copy, or note why it cannot be copied.
 
-        :param row: the job that it has.
+        :param row: the job that the guest has; None if it has none.
         """
         if (obstacle := layout.obstacle) is not None:
             self._note_copy_failure(vmid, obstacle.kind, f"{obstacle.cause}.")
@@ -256,7 +256,7 @@ class NodeJobs:
     def _is_encrypted(self, address: str, dataset: str) -> bool | None:
         """Return whether ZFS encrypts a dataset; None if that is unknown.
 
-        :param address: of the server; empty for the node.
+        :param address: the address of the server; empty for the node.
         """
         if address not in self._encryption:
             # The key of a node may only list its own dataset on the server.

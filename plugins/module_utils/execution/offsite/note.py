@@ -18,7 +18,7 @@ from ..snapshot.offsite import offsite_places_with_moves
 from .hosts import validate_option
 
 MOST = 2000
-"""Guests that fit into the record beside other work."""
+"""The most guests that fit into the record beside other work."""
 
 
 def run(
@@ -32,9 +32,10 @@ def run(
 ) -> dict[str, Any]:
     """Save in the cluster which guests each node copies offsite, and return the module's result.
 
-    :param guests: the IDs for each node. Other nodes keep their entries.
-    :param copied: these jobs work, so disks that were moved until now have ended none of them.
-    :param unchecked: guests of which that is not known.
+    :param guests: the VMIDs that each node copies, by node. Other nodes keep their entries.
+    :param copied: whether these jobs are known to work, so that disks that were moved until now have ended none of
+        them.
+    :param unchecked: the VMIDs of the guests whose jobs are not known to work, despite ``copied``.
     """
     job = validate_option("name", job)
     records = Records(session)

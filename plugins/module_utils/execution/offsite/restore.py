@@ -50,9 +50,9 @@ _TIME = re.compile(r"\d{4}-\d\d-\d\d(?:_\d\d(?::\d\d){0,2})?")
 class Outcome:
     """What became of one guest in a restore.
 
-    :ivar state: as in the module's result.
-    :ivar skipped: newer but incomplete copies.
-    :ivar against: names of the placement rules that yield.
+    :ivar state: the guest's ``state`` in the module's result.
+    :ivar skipped: the copies that are newer than the restored one, but incomplete.
+    :ivar against: the names of the placement rules that the guest breaks on this node.
     """
 
     vmid: int
@@ -80,10 +80,11 @@ class Outcome:
 class SiteRestore:
     """Select, plan, restore and start guests from their offsite copies on this node.
 
-    :ivar listed: where the copies are looked up.
-    :ivar alone: one guest was named, so its error is the task's.
-    :ivar need: of the guests that are planned so far.
-    :ivar strict: strict placement rules are kept.
+    :ivar listed: the listing in which the copies are looked up: the server's, or in check mode that of
+        ``server_facts``.
+    :ivar alone: whether only one guest was named, so that its error is the task's.
+    :ivar need: the space that the guests planned so far need.
+    :ivar strict: whether strict placement rules are enforced.
     """
 
     target: Target
@@ -197,7 +198,7 @@ class SiteRestore:
     def _broken_rules(self, outcome: Outcome) -> tuple[str, ...]:
         """Return the names of the placement rules that the guest would break on this node.
 
-        :raises Blocked: one of them is strict.
+        :raises Blocked: a rule that would be broken is strict, and strict rules are enforced.
         """
         target, vmid = self.target, outcome.vmid
         broken = [
@@ -214,7 +215,7 @@ class SiteRestore:
     def _note_existing(self, outcome: Outcome, row: Mapping[str, Any]) -> None:
         """Mark a guest that exists as left alone, or as restored if an interrupted run has done that.
 
-        :raises Conflict: it is another guest.
+        :raises Conflict: the guest in the cluster is, or may be, another one than that of the copy.
         """
         saved = next((copy for copy in self._found.get(outcome.vmid, ()) if copy.volumes), None)
         if saved is not None:

@@ -95,7 +95,7 @@ class Target:
     def require_same_guest(self, vmid: int, copy: SavedCopy) -> None:
         """Check that the copy is of the guest that has its ID in the cluster.
 
-        :raises Conflict: it is, or may be, of another one.
+        :raises Conflict: the copy is, or may be, of another guest.
         """
         row = self.guests[vmid]
         path = config_path(row["node"], row["type"], vmid)
@@ -183,7 +183,7 @@ class Target:
     def require_storage(self, *guest_types: str) -> None:
         """Check that the node has the storage, and that it takes the disks of these types of guests.
 
-        :raises Invalid: it does not.
+        :raises Invalid: the node lacks the storage, or the storage does not take such disks.
         """
         allowed = accepted_disk_content(parse_list(self.definition.get("content")) or DISKS)
         refused = {DISK_CONTENT[kind] for kind in guest_types} - allowed
@@ -197,9 +197,9 @@ class Restore:
     """The restore of one guest from one offsite copy.
 
     :ivar there: the datasets of the server.
-    :ivar lost: the configuration of the guest on a dead node.
+    :ivar lost: the path of the guest's configuration on a dead node; empty if there is none.
     :ivar created: datasets to remove if the guest cannot be created.
-    :ivar notes: what differs from the original.
+    :ivar notes: sentences on what differs from the original guest.
     """
 
     target: Target
@@ -260,8 +260,9 @@ class Restore:
     def create(self, now: Target, *, reserve: bool) -> None:
         """Copy the disks, and write the configuration.
 
-        :param now: the same target, of which nothing is read yet.
-        :param reserve: reserve the space of the disks before the guest exists.
+        :param now: a copy of ``target`` that has read nothing yet, and so sees the cluster as it is after the disks
+            have arrived.
+        :param reserve: whether to reserve the space of the disks before the guest exists.
         """
         saved = self.server.config(self.vmid, self.copy.type, self.copy.time)
         if not saved:
@@ -341,7 +342,7 @@ class Restore:
             raise host.error(f"Writing {path}", output + errors)
 
     def reserve(self) -> bool:
-        """Make the volumes thick if the storage is, and return whether one has changed. One may not fit."""
+        """Make the volumes thick if the storage is, and return whether one has changed. A reservation may not fit."""
         host = self.target.host
         changed = False
         for item in self.plan.disks:

@@ -80,7 +80,7 @@ class StartRequest:
 class RestoredStarts:
     """Start restored guests in their order, and collect whether they boot. See :class:`Work`.
 
-    :ivar results: by VMID, of the guests that were to be started.
+    :ivar results: the outcome of the boot, or the error, of each guest that was to be started, by VMID.
     """
 
     target: Target

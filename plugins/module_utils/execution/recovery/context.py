@@ -102,7 +102,7 @@ class Recovery(Report):
 
         Call this before each action.
 
-        :raises Conflict: another run is at work, or was since the plan was made.
+        :raises Conflict: another run is at work, or has changed the record since the plan was made.
         """
         if self.lease is None:
             lease = self.records.acquire(KIND, self.node, take_over=self.request.take_over)

@@ -15,11 +15,11 @@ from ..zfs.output import parse_holds
 from .shell import ClusterShell
 
 DIFF_S = 20
-"""A filesystem counts as changed if it takes longer to compare."""
+"""Seconds that a comparison of two ZFS states may take. If it takes longer, the data counts as changed."""
 FEW_BLOCKS = 2**17
-"""Bytes. A volume to which more was written has changed."""
+"""The most bytes written to a volume for which it is still compared. With more, the volume counts as changed."""
 EMPTY_STREAM = "624"
-"""Bytes of a stream that has only its first and its last record."""
+"""The bytes of a ZFS stream that has only its first and its last record, as ``wc -c`` prints them."""
 _AT_A_TIME = 200
 
 
@@ -56,8 +56,8 @@ def with_details(shell: ClusterShell, node: str, datasets: NodeDatasets, vmids: 
 class _Comparison(NamedTuple):
     """A shell command that tells whether a snapshot or disk differs from the state before it.
 
-    :ivar end: the snapshot or disk.
-    :ivar if_same: what the line prints if the data is the same.
+    :ivar end: the name of the snapshot or disk that is compared with the state before it.
+    :ivar if_same: the output of the command if the data is the same.
     """
 
     end: str

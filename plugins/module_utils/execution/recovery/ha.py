@@ -23,9 +23,9 @@ from ..locate import read_resources
 from .context import Recovery
 
 RECOVERY_S = 600.0
-"""The HA manager needs two or three minutes."""
+"""Seconds to wait for HA to recover guests. The HA manager needs two or three minutes."""
 LET_GO_S = 420.0
-"""A start waits 300 s for a missing disk, if it cannot be cancelled."""
+"""Seconds to wait for HA to let go of guests. A start that cannot be cancelled waits 300 s for a missing disk."""
 POLL = 3.0
 
 

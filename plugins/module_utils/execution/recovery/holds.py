@@ -25,7 +25,7 @@ from .finder import DiskFinder
 from .old_disks import NodeDisks, require_current_disks, set_old_disks_aside
 
 Hold = tuple[ReplicationJob, str]
-"""A job, and the node on which it would overwrite data."""
+"""A replication job, and the node on which it would overwrite data."""
 
 
 def jobs_of(run: Recovery, guest: Guest) -> list[ReplicationJob]:
@@ -64,7 +64,7 @@ def holds_for(run: Recovery, rescue: Rescue) -> list[Hold]:
 def holds_for_others(run: Recovery) -> list[Hold]:
     """Return the jobs to disable for guests that HA or an operator has taken from the dead node.
 
-    What that node has is no copy of theirs.
+    What that node has of these guests is not a replica.
     """
     state = run.state
     if not state.quorate:
@@ -80,7 +80,7 @@ def holds_for_others(run: Recovery) -> list[Hold]:
 
 
 def hold_jobs(run: Recovery, holds: Collection[Hold]) -> None:
-    """Record the holds, and disable the jobs. One that the operator has disabled is never enabled by a recovery."""
+    """Record the holds, and disable the jobs. A job that the operator has disabled is never enabled by a recovery."""
     enabled = [job for job, _node in holds if not job.disabled]
     run.save(
         held=held_jobs(run.record) | {job.id for job in enabled},

@@ -128,7 +128,7 @@ def _should_start(run: Recovery, item: Casualty, ha_state: str) -> bool:
         return False
     if item.config.onboot or any(debt.vmid == guest.vmid for debt in run.record.stopped):
         return True
-    # Somebody has tried, such as HA before the operator took the guest out of it.
+    # Somebody has tried to start the guest, such as HA before the operator took the guest out of HA.
     history = run.session.retry(partial(guest_history, run.session, guest.vmid, guest.node))
     last_start = history.of_type(*STARTS).first()
     return last_start is not None and not last_start.good
@@ -172,7 +172,7 @@ def move_back_to_dead_node(run: Recovery, misplaced: Sequence[Misplaced], before
 
     That undoes what HA has done, so that they are recovered like all others.
 
-    :param before: the cluster with their jobs as they are.
+    :param before: the state of the cluster with the replication jobs of these guests as they really are.
     """
     free = take_from_ha(run, misplaced)
     failed = {one.guest.vmid for one in misplaced} - {one.guest.vmid for one in free}

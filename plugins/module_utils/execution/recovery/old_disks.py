@@ -31,7 +31,7 @@ from .finder import DiskFinder
 class NodeDisks:
     """The datasets of a node, read when they are first needed.
 
-    :ivar unsaved: guests that have old disks there.
+    :ivar unsaved: the VMIDs of the guests that have old disks on the node.
     """
 
     run: Recovery
@@ -68,7 +68,8 @@ class NodeDisks:
 def require_current_disks(run: Recovery, finder: DiskFinder, guest: Guest, old_node: str) -> None:
     """Check that the guest's present node has all its disks and can open them.
 
-    :raises Lost, TaskFailed: that is not proven, so the old disks may be the current ones.
+    :raises Lost, TaskFailed: the guest's node is not proven to have and open them, so the old disks may be the current
+        ones.
     """
     if guest.vmid in run.unmoved:
         # Its move is only planned, and the plan has found its disks.
@@ -92,8 +93,8 @@ def set_old_disks_aside(
 ) -> None:
     """Set the old disks of a guest aside, if the node can then take its replicas.
 
-    :param replicated: a job leads to the node.
-    :raises Lost, TaskFailed: that is not possible.
+    :param replicated: whether a replication job of the guest leads to the node of ``old``.
+    :raises Lost, TaskFailed: the disks cannot be set aside, or the node could not take the replicas.
     """
     if guest.lock == "migrate" or guest.hastate in MOVING:
         raise TaskFailed("It is migrating, perhaps onto these disks. Run this again afterwards.")
@@ -119,7 +120,7 @@ def _require_space(
 ) -> list[SpaceNeed]:
     """Check that the next replication fits on the node, and return the space taken and freed.
 
-    :raises TaskFailed: it does not fit.
+    :raises TaskFailed: the node lacks the space for the next replication.
     """
     freed = [(plan.dataset, -plan.freed) for plan in plans]
     freed += [(item.name, -item.unused_reservation) for item in old.kept_of(guest.vmid)]

@@ -17,7 +17,7 @@ from ..node.quorum import has_quorum
 from .context import Recovery
 
 WITNESSES = 2
-"""Nodes that look for signs of life. Each takes some seconds to find none."""
+"""The number of nodes that look for signs of life. Each takes some seconds to find none."""
 
 
 def require_off(run: Recovery) -> None:
@@ -25,7 +25,7 @@ def require_off(run: Recovery) -> None:
 
     Check mode needs no statement.
 
-    :raises Blocked: nobody has said that the node is off, or it is not.
+    :raises Blocked: nobody has said that the node is off, or the node shows a sign of life.
     """
     node, session = run.node, run.session
     how = f"cut its power and set powered_off={node}, or give the playbook tasks that do it with fence=FILE"
@@ -54,7 +54,7 @@ def require_off(run: Recovery) -> None:
 def require_quorum(run: Recovery) -> None:
     """Require a quorum, lowering the expected votes if that is needed and allowed.
 
-    :raises NoQuorum: /etc/pve cannot be written.
+    :raises NoQuorum: there is no quorum, so /etc/pve cannot be written.
     """
     state, session, votes = run.state, run.session, run.state.voting
     if state.quorate is not False:
@@ -107,7 +107,7 @@ def _reason_not_to_lower_votes(run: Recovery) -> str:
 def require_fit_to_fence(run: Recovery, targets: Iterable[str]) -> None:
     """Check, just before the power is cut, that the node is still gone and the targets are reachable.
 
-    :raises Blocked: the recovery could not follow, or is not needed.
+    :raises Blocked: the recovery could not go on after the power is cut, or the node is back.
     """
     node = run.node
     if run.shell.entry == node:

@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Ending the receivers that a dead node has left on the others.
 
-One waits until TCP gives up, for up to two hours. Proxmox VE then rolls its disk back, also under a running guest.
+A receiver waits until TCP gives up, for up to two hours. Proxmox VE then rolls its disk back, also under a running
+guest.
 """
 
 from __future__ import annotations
@@ -26,14 +27,14 @@ from ...work.engine import wait
 from .context import Recovery
 
 END_S = 120.0
-"""Time for ZFS to throw away what has arrived."""
+"""Seconds to wait for killed receivers to end: ZFS has to throw away what has arrived."""
 
 
 class WaitingReceivers:
     """Find and end the receiving processes of replication that still wait for the dead node.
 
-    :ivar found: by node.
-    :ivar unsafe: why no guest may start from the replicas of a node.
+    :ivar found: the receivers that wait without a sender, by node.
+    :ivar unsafe: the reason why no guest may start from the replicas of a node, by node.
     """
 
     def __init__(self, run: Recovery, also: Collection[int] = ()) -> None:
@@ -96,7 +97,7 @@ class WaitingReceivers:
         if guest.node == node and guest.lock == "create":
             return True
         if guest.node in self._run.state.offline:
-            # Of another node that is offline, it is not known that it is off.
+            # Another node that is offline is not known to be off, so it may still send.
             return guest.node != self._run.node
         return has_sender(item, processes(guest.node))
 
@@ -129,7 +130,7 @@ class WaitingReceivers:
     def _kill_on(self, node: str, waiting: list[StreamReceiver]) -> list[StreamReceiver]:
         """Kill these receivers on the node, and return those that were still there.
 
-        :raises Lost: one has not gone.
+        :raises Lost: a receiver has not ended in time, or the node's processes cannot be read.
         """
         run = self._run
         # The plan has taken its time: the IDs of processes are read again.

@@ -46,7 +46,7 @@ from .starts import Starter, owed_starts, unsettled_starts
 from .takeover import takeover_command
 
 COPY_LEASE_S = 6 * 3600
-"""The lease cannot be renewed while a command copies a disk."""
+"""Seconds of the lease during a copy. The lease cannot be renewed while a command copies a disk."""
 
 
 def recover(run: Recovery) -> None:
@@ -147,14 +147,14 @@ def _rescue(
     """Plan the guests' recovery, prove that the node is off, then move and start them. Return the plans.
 
     :param misplaced: guests that HA has put on nodes without their disks.
-    :param again: this run has tried the recorded starts already.
+    :param again: whether this run has tried the recorded starts already.
     """
     node, before = run.node, run.state
     movable = {one.guest.vmid: one for one in misplaced if not one.obstacle}
     run.remember_places(one.guest for one in movable.values())
     run.state = with_guests_on(before, list(movable.values()), node)
     items = [*items, *(one.as_if_on(node) for one in movable.values())]
-    # HA has fenced the node before it took them.
+    # HA has fenced the node before it took these guests.
     fenced = {vmid for vmid, one in movable.items() if one.ha_state}
     tried = run.chosen() if again else {*run.result.guests, *(one.guest.vmid for one in misplaced)}
     receivers = WaitingReceivers(run)
@@ -207,7 +207,7 @@ def _describe_misplaced(run: Recovery, misplaced: Sequence[Misplaced]) -> None:
 def _require_off_and_quorum(run: Recovery, rescues: Sequence[Rescue], owed: Sequence[Casualty]) -> None:
     """Require that the node is off and that there is a quorum, if the plan needs that.
 
-    :raises MobilityError: one of them is not proven.
+    :raises MobilityError: the node is not proven to be off, or there is no quorum.
     """
     planned = [rescue for rescue in rescues if rescue.state == "planned"]
     # Without a quorum, the HA manager waits too.

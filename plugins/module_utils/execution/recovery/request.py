@@ -52,7 +52,7 @@ class RecoveryRequest:
 def from_options(options: Mapping[str, Any]) -> RecoveryRequest:
     """Validate the module's options, and return them as a request.
 
-    :raises Invalid: a value cannot be right.
+    :raises Invalid: an option has a value that cannot be right.
     """
     check_minimum(options, parallel=1, boot_timeout=0, timeout=0)
     node = str(options["node"]).strip()

@@ -90,8 +90,8 @@ class GuestOutcome:
 class RecoveryResult:
     """What a run of ``recover_node`` has done and found so far.
 
-    :ivar notes: what was done besides, and what to do next.
-    :ivar failures: problems that are not a guest's.
+    :ivar notes: sentences on what else was done, and on what to do next.
+    :ivar failures: sentences on the problems that do not belong to the row of one guest.
     """
 
     changed: bool = False

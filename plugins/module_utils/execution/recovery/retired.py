@@ -26,7 +26,7 @@ from .redundancy import restore_redundancy
 from .starts import Starter, owed_starts, unsettled_starts
 
 REMOVAL_S = 300.0
-"""Time for the nodes to remove jobs, which they do at a full minute."""
+"""Seconds to wait for the nodes to remove jobs, which they do at a full minute."""
 
 
 def retire_node(run: Recovery) -> None:

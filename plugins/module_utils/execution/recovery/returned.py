@@ -36,7 +36,8 @@ _ENDED_BY_RELEASE = frozenset(kind.id for kind in (HELD, CLOUDINIT_NAME))
 def reintegrate_node(run: Recovery) -> None:
     """Keep what the returned node wrote last, resume replication, and move its guests home.
 
-    :raises Blocked: that is not possible yet.
+    :raises Blocked: the node is not back, the record of its recovery cannot be seen, or a recovered guest still runs on
+        the node too.
     """
     node, chosen = run.node, run.chosen()
     online = {item.name for item in run.state.nodes if item.online}
@@ -143,7 +144,7 @@ def _move_home(run: Recovery, guests: Sequence[Guest]) -> None:
         return
     request = replace(run.request.move, targets=(run.node,), timeout=run.request.timeout)
     request = replace(request, proofs=replace(request.proofs, inside=partial(run_inside, run)))
-    # The cordon of this recovery is for the guests whose old disks are still in the way, and those are not among these.
+    # The cordon of this recovery only protects guests whose old disks are still in the way, and none of those moves.
     accept = frozenset() if run.node in cordoned_nodes(run.other_records()) else frozenset({CORDONED.id})
     request = replace(request, accept=accept | _ENDED_BY_RELEASE if run.check else accept)
     if not run.check:

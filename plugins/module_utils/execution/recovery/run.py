@@ -43,7 +43,7 @@ def run(
 ) -> dict[str, Any]:
     """Run ``recover_node``, and return its result, also if some guests have failed.
 
-    :param host: any surviving node.
+    :param host: the shell of any surviving node.
     """
     if host is None:
         raise Invalid("recover_node needs api_host (or PROXMOX_HOST), also when it runs on a node.")
@@ -139,7 +139,7 @@ def _run_recovery(
 def _check_guests_at_end(recovery: Recovery, ran: Container[int]) -> None:
     """Check once more the guests that this run has started or moved, and fail those that are down.
 
-    :param ran: those that ran before it.
+    :param ran: the VMIDs of the guests that ran before this run.
     """
     rows = {}
     for row in recovery.result.guests.values():

@@ -21,7 +21,7 @@ from ..node.processes import LIST_GUESTS, running_guests
 from ..node.shell import ssh_command_to_node
 
 BATCH = 20
-"""Commands in one round trip. A script has to fit into one argument."""
+"""The most commands in one round trip. A script has to fit into one argument."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,7 +79,7 @@ class ClusterShell:
     def datasets(self, state: ClusterState, node: str) -> dict[str, Dataset]:
         """Return the datasets of the node's ZFS storages, without pools that it lacks.
 
-        :raises Lost: no answer.
+        :raises Lost: the datasets cannot be listed, as when the node does not answer.
         """
         pools = sorted({item.where for item in state.storages if item.type == ZFS and item.where and item.on(node)})
         outputs = self.run(node, *map(list_datasets_command, pools))

@@ -31,7 +31,7 @@ from .context import Recovery
 class GuestLanes:
     """Run the steps of many guests, ``parallel`` at a time.
 
-    One that fails does not stop the others. See :class:`Work`.
+    A guest that fails does not stop the others. See :class:`Work`.
     """
 
     run: Recovery
@@ -71,7 +71,7 @@ class GuestLanes:
 class Starter:
     """Start recovered guests, and check that they boot.
 
-    :ivar started: guests whose boot has not been judged yet, with the clock at their start.
+    :ivar started: the guests whose boot has not been judged yet, by VMID, each with the monotonic time of its start.
     """
 
     run: Recovery
@@ -149,7 +149,7 @@ class Starter:
     def _give_back(self, guest: Guest) -> bool:
         """Move a guest's configuration back to its old node, and return whether that worked.
 
-        The node has returned and started the guest just before it was taken. That one has the newer data.
+        The node has returned and started the guest just before it was taken, so that node has the newer data.
         """
         run, row = self.run, self.run.result.of(guest)
         run.own()
@@ -203,7 +203,7 @@ class Starter:
 def run_inside(run: Recovery, guest: Guest, command: str) -> None:
     """Run a command in a container.
 
-    :raises TaskFailed: it fails.
+    :raises TaskFailed: the command fails.
     """
     output = run.shell.run(guest.node, container_command(guest.vmid, command))[0]
     if output.rc:
@@ -242,7 +242,7 @@ def owed_starts(run: Recovery, chosen: frozenset[int]) -> list[Casualty]:
 def _is_left_off(run: Recovery, guest: Guest) -> bool:
     """Return whether the guest is stopped, and is neither a template nor locked for a migration.
 
-    One that is locked may run in another cluster.
+    A guest that is locked for a migration may run in another cluster.
     """
     status = run.session.retry(partial(read.current_status, run.session, guest))
     return status.get("status") == "stopped" and status.get("lock") != "migrate" and not status.get("template")

@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Which API hosts are believed. One that is cut off reports itself as online and all others as dead."""
+"""Chooses the API hosts to believe. A host that is cut off reports itself as online and all others as dead."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from ..node.quorum import has_quorum
 class Viewpoint:
     """The quorum and the members that one API host sees.
 
-    :ivar node: the node that it is.
+    :ivar node: the name of the node that answers at ``address``.
     """
 
     address: str
@@ -27,8 +27,9 @@ class Viewpoint:
 def with_trusted_hosts(session: Session, node: str, *, said_dead: bool) -> Session:
     """Return a session with the hosts that have a quorum, or else those of the largest partition.
 
-    :param said_dead: the node is not asked about itself.
-    :raises Blocked: no other host can say that it is dead.
+    :param said_dead: whether the user says that ``node`` is dead; what that node reports itself is then not believed.
+    :raises Blocked: only the node itself has a quorum, or only it answers and has none, so that no other host can say
+        that it is dead.
     """
     views = _viewpoints(session)
     of_dead_node = [view for view in views if said_dead and view.node.lower() == node.lower()]
@@ -57,7 +58,7 @@ def _with_hosts(session: Session, hosts: tuple[str, ...]) -> Session:
 def _viewpoints(session: Session) -> list[Viewpoint]:
     """Ask each API host by itself what it sees of the cluster.
 
-    :raises ApiError: none answers.
+    :raises ApiError: no API host answers.
     """
     hosts = session.connection.hosts
     if len(hosts) == 1:

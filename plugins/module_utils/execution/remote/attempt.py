@@ -91,7 +91,7 @@ class Attempt:
 
     @property
     def originals(self) -> list[str]:
-        """The volumes of the source that it has copied."""
+        """The volumes of the source that the task has copied."""
         return [match[1] for match in self._matches(_ORIGINAL)]
 
     @property
@@ -129,7 +129,7 @@ class Reception:
     Its exit status proves nothing: it is OK after an orderly abort too.
 
     :ivar later: types of newer tasks that may have created, removed or locked a guest with that number.
-    :ivar started: a task has started or resumed that guest since, or is doing so.
+    :ivar started: whether a task has started or resumed that guest since, or is doing so.
     """
 
     upid: Upid

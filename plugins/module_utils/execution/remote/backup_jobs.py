@@ -17,15 +17,18 @@ from .side import Side
 
 BACKUPS = "/cluster/backup"
 _NOT_SETTINGS = ("all", "digest", "dow", "exclude", "next-run", "node", "pool", "starttime", "type", "vmid")
-"""The choice of guests, and what the API adds to its answer. All else is copied: a missing ``remove=0`` would prune."""
+"""The keys of a backup job that are not copied: its choice of guests, and what the API adds to its answer.
+
+All else is copied: a missing ``remove=0`` would prune.
+"""
 _ROOT_ONLY = ("dumpdir", "job-id", "script", "tmpdir")
-"""pve-manager, API2/Backup.pm, ``assert_param_permission_common``."""
+"""Settings that only root@pam may set: see pve-manager, API2/Backup.pm, ``assert_param_permission_common``."""
 
 
 def join(side: Side, guest: Guest, name: str, pool: str | None, source: Side, notes: list[str]) -> None:
     """Add the guest to a backup job, which is copied from the source if it is missing.
 
-    :param notes: gets the settings that were not copied.
+    :param notes: a list that gets a sentence for each setting that was not copied.
     """
     job = parse_backup_job(_read_job(side, name))
     if job.covers(guest.vmid, guest.node, pool):
@@ -49,7 +52,7 @@ def join(side: Side, guest: Guest, name: str, pool: str | None, source: Side, no
 def leave(side: Side, guest: Guest, name: str, notes: list[str]) -> None:
     """Take the guest out of a backup job, so that the job does not fail on the locked source.
 
-    :param notes: gets changes that outlast the guest.
+    :param notes: a list that gets a sentence for each change that outlasts the guest.
     """
     job = parse_backup_job(_read_job(side, name))
     path = f"{BACKUPS}/{name}"

@@ -30,7 +30,7 @@ from . import backup_jobs
 from .side import Side
 
 DETACH_S = 1800.0
-"""A removal waits for the other replication jobs of its node."""
+"""Seconds to wait for each step of detaching. The removal of a replication job waits for the other jobs of its node."""
 
 _Change = tuple[str, Callable[..., object], Sequence[Any]]
 
@@ -64,8 +64,8 @@ def _wait_until(side: Side, done: Callable[[], bool], every: float, problem: str
 def attach(side: Side, guest: Guest, wanted: Belongings, source: Side, notes: list[str]) -> Steps:
     """Give the guest its replication, HA, pool and backup jobs; return what worked, and why not the rest.
 
-    :param source: has the backup jobs to copy.
-    :param notes: gets sentences for the user.
+    :param source: the cluster from which missing backup jobs are copied.
+    :param notes: a list that gets sentences for the user.
     """
 
     def changes() -> Iterator[_Change]:
@@ -85,7 +85,10 @@ def attach(side: Side, guest: Guest, wanted: Belongings, source: Side, notes: li
 
 
 def retire(side: Side, guest: Guest, had: Belongings, notes: list[str]) -> Steps:
-    """Take the kept source out of its pool and its backup jobs, which fail on a locked guest. Returns as ``attach``."""
+    """Take the kept source out of its pool and its backup jobs, which fail on a locked guest.
+
+    Return the names of the changes that were made, and the errors of the others by name.
+    """
     changes: list[_Change] = [(f"backup job {name}", backup_jobs.leave, [name, notes]) for name in had.backups]
     if had.pool:
         changes.append((f"pool {had.pool}", _leave_pool, [had.pool]))
@@ -93,7 +96,10 @@ def retire(side: Side, guest: Guest, had: Belongings, notes: list[str]) -> Steps
 
 
 def forget(side: Side, guest: Guest, jobs: Iterable[BackupJob]) -> Steps:
-    """Remove the exclusions of a deleted source from the backup jobs. Returns as ``attach``."""
+    """Remove the exclusions of a deleted source from the backup jobs.
+
+    Return the names of the changes that were made, and the errors of the others by name.
+    """
     names = [job.id for job in jobs if job.everything and guest.vmid in job.exclude]
     return _apply(side, guest, [(f"backup job {name}", backup_jobs.end_exclusion, [name]) for name in names])
 
@@ -228,7 +234,7 @@ def _pool_writer(side: Side) -> Session:
 def _join_pool(side: Side, guest: Guest, pool: str) -> bool:
     """Add the guest to a pool, creating it if needed. Return True if it stays in another pool.
 
-    Somebody has chosen that one meanwhile.
+    Somebody has chosen that other pool meanwhile.
     """
     with _ignoring_refusal("already a pool member"):
         try:

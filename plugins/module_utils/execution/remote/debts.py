@@ -22,7 +22,7 @@ from .request import RemoteRequest
 KIND = "remote"
 LEASE_S = 600
 CHECK_S = 5.0
-"""Changes within this time share one check of the ownership."""
+"""Seconds within which changes share one check that this run still owns the record."""
 _NAME = re.compile(r"\w[\w.:-]*")
 
 
@@ -30,8 +30,8 @@ _NAME = re.compile(r"\w[\w.:-]*")
 class RecordedTransfers:
     """The unfinished moves to another cluster, as the record stores them.
 
-    :ivar ca: fingerprint of the target.
-    :ivar rules: resource affinities, before any of their guests left.
+    :ivar ca: the fingerprint of the target cluster's CA.
+    :ivar rules: the HA rules of resource affinity, as they were before any of their guests left.
     """
 
     target: str = ""
@@ -45,7 +45,7 @@ class TransferRecord:
 
     The record is only acquired before the first change.
 
-    :param stack: releases it.
+    :param stack: the exit stack that releases the record.
     """
 
     def __init__(self, session: Session, request: RemoteRequest, stack: ExitStack) -> None:
@@ -100,7 +100,7 @@ class TransferRecord:
     def guard(self) -> None:
         """Check, at most every few seconds, that this run still owns the record.
 
-        :raises NotOwner: the record was lost.
+        :raises NotOwner: this run no longer owns the record.
         """
         now = self._records.session.clock.monotonic()
         if now - self._checked > CHECK_S:
@@ -132,7 +132,7 @@ class TransferRecord:
 def _validate(transfer: Transfer) -> None:
     """Check the values of a recorded move, because its names become parts of API paths.
 
-    :raises Malformed: the record was edited.
+    :raises Malformed: the move has a value that is not valid, so the record was edited.
     """
     names = [transfer.source, transfer.target]
     valid = transfer.type in ("qemu", "lxc")

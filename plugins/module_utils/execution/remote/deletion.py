@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The proof that the source of a move may be deleted. A name or a UUID is none: a restored backup has them too."""
+"""The proof that the source of a move may be deleted. A name or a UUID is no proof: a restored backup has them too."""
 
 from __future__ import annotations
 

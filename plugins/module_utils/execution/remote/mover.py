@@ -31,8 +31,8 @@ SHORTEST_POLL_S, LONGEST_POLL_S = 10.0, 60.0
 class RemoteMover(StepRunner):
     """Carry out or resume the move of one guest to another cluster.
 
-    :param departure: None to resume an earlier move.
-    :param check: only find out how that stands.
+    :param departure: the facts about the guest for a new move; None to resume an earlier move.
+    :param check: whether to only find out how an earlier move stands, as in check mode.
     """
 
     def __init__(
@@ -143,7 +143,7 @@ class RemoteMover(StepRunner):
     def _find_task(self, patiently: bool = False) -> Steps:
         """Return the task of this move, or None if it has not started.
 
-        :param patiently: a request without an answer may yet start it.
+        :param patiently: whether to look again for 50 s, because a request without an answer may yet start the task.
         """
         pauses = [5.0, 15.0, 30.0, 0.0] if patiently else [0.0]
         for pause in pauses:

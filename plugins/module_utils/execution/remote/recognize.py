@@ -31,7 +31,8 @@ from .survey import Survey
 def select(survey: Survey, thorough: bool) -> tuple[list[Guest], dict[Guest, Guest]]:
     """Return the selected guests of the source, and the moved ones without a source with their copies.
 
-    :param thorough: look for the latter even if all that was typed selects guests of the source.
+    :param thorough: whether to look for moved guests without a source even if all that was typed selects guests of the
+        source.
     """
     request, here, there = survey.request, survey.here.state, survey.there.state
 

@@ -57,7 +57,7 @@ def mapped(mapping: Mapping[str, str], name: str) -> str:
 def from_options(options: Mapping[str, Any]) -> RemoteRequest:
     """Validate the module's options, and return them as a request.
 
-    :raises Invalid: with the name of the option.
+    :raises Invalid: an option is missing or not valid; the message names it.
     """
     check_minimum(options, parallel=1)
     abandon = options.get("state") == "abandoned"

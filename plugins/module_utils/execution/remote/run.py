@@ -36,7 +36,7 @@ from .side import Side
 from .survey import Survey
 
 MOST_LINES = 40
-"""Of the message of a failure. The result and the report have everything."""
+"""The most lines in the message of a failure. The result and the report have everything."""
 
 
 def remote_migrate(
@@ -61,7 +61,7 @@ def remote_migrate(
 class RemoteMoves:
     """Plan and run the moves of all selected guests to another cluster.
 
-    One guest that fails does not stop the others. See :class:`Work`.
+    A guest that fails does not stop the others. See :class:`Work`.
     """
 
     def __init__(

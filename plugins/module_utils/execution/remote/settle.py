@@ -29,11 +29,12 @@ from .side import Side
 class Settlement:
     """Find out where a guest is after its migration task, and complete or undo the move.
 
-    :ivar old, new: the guest in the source and in the target.
-    :ivar stub: an empty guest with its number there.
+    :ivar old: the guest in the source cluster, if it is there.
+    :ivar new: the guest in the target cluster, if it is there.
+    :ivar stub: the guest that has the wanted VMID in the target, if it is still empty and locked for its creation.
     :ivar received: the target's task; only read if the move went wrong.
-    :ivar owed: it has to stay in the record.
-    :ivar backup_jobs: of the source, as this run found them.
+    :ivar owed: whether the move has to stay in the record.
+    :ivar backup_jobs: the backup jobs of the source cluster, as this run found them.
     """
 
     source: Side
@@ -125,7 +126,7 @@ class Settlement:
             )
 
     def _is_settled_long_ago(self) -> bool:
-        """Whether it is a kept source whose task is forgotten. Then nothing is started, stopped or deleted."""
+        """Whether the guest is a kept source whose task is forgotten. Then nothing is started, stopped or deleted."""
         forgotten = self.attempt is None or self.attempt.tunnel is None
         return forgotten and not self.transfer.status and self.old is not None and not self.old.guest.running
 
@@ -174,7 +175,7 @@ class Settlement:
         result, old, guest = self.result, self.old, new.guest
         result.target = guest.node
         if old is not None and old.guest.running:
-            # It is frozen since the switch, and must never be resumed.
+            # The source is frozen since the switch, and must never be resumed.
             stop = f"qm stop {old.guest.vmid} --skiplock 1"
             if self._run_or_suggest(self.source, old.guest.node, stop, "end the frozen process of the source"):
                 old = replace(old, guest=replace(old.guest, status="stopped"))

@@ -27,7 +27,7 @@ from ..replication.writes import Raced
 class Side:
     """The API and the shells of one of the two clusters of a move.
 
-    :ivar guard: called before each change; fails if this run may not change anything any more.
+    :ivar guard: a function that is called before each change, and fails if this run may not change anything any more.
     """
 
     session: Session

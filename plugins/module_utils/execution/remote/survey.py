@@ -34,7 +34,10 @@ from .request import RemoteRequest, mapped
 from .side import Side
 
 MOST_FAILED_PROBES = 3
-"""Each can take half a minute, so the other pairs of nodes are not tried if all of these fail."""
+"""The number of failed connection tests after which, if none has worked, the other pairs of nodes are not tried.
+
+Each test can take half a minute.
+"""
 _ESSENTIAL = ("cluster", "cluster.ca_fingerprint", "storages", "replication", "ha", "backup", "tasks", "network")
 
 
@@ -73,7 +76,7 @@ def read_cluster(side: Side, role: str) -> ClusterFacts:
 def _with_bridges(side: Side, cluster: ClusterFacts, names: set[str], anywhere: bool = False) -> ClusterFacts:
     """Return the cluster with the bridges that its nodes have although the API does not list them.
 
-    :param anywhere: one node that has a bridge is enough.
+    :param anywhere: whether it is enough that one node has a bridge.
     """
     if anywhere:
         names = names.difference(*cluster.state.bridges.values())
@@ -91,7 +94,7 @@ def _require_known(option: str, names: Iterable[str], known: Collection[str], si
 class Survey:
     """The facts about both clusters at one moment.
 
-    :param rules: resource affinities as they were before guests left them.
+    :param rules: the HA rules of resource affinity by ID, as they were before guests left them.
     """
 
     def __init__(self, source: Side, target: Side, request: RemoteRequest, rules: Mapping[str, HaRule]) -> None:

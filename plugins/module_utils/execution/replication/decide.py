@@ -51,7 +51,7 @@ from .writes import refuse_enabling_held_jobs
 def decide_jobs(session: Session, request: ReplicationRequest) -> GuestPlan:
     """Read the guest and its replication jobs, and return the checked plan of changes.
 
-    :raises MobilityError: it cannot be done, or must not.
+    :raises MobilityError: the jobs cannot be changed as wanted, or must not be.
     """
     resources = read_resources(session)
     nodes = {node.name: node for node in resources.nodes}
@@ -119,7 +119,7 @@ def _add_copy_verdicts(
 def _current_replica_nodes(guest: Guest, jobs: Mapping[str, ReplicationJob]) -> tuple[str, ...]:
     """Return the node of a guest and the targets of its enabled jobs.
 
-    :raises Invalid: it has no such job.
+    :raises Invalid: the guest has no enabled job.
     """
     targets = [
         job.target for job in jobs.values() if job.removing is None and (holding_recovery_node(job) or not job.disabled)
@@ -144,7 +144,7 @@ def _validate_discard(guest: Guest, request: ReplicationRequest) -> None:
 def _resolve_guest(session: Session, resources: Resources, request: ReplicationRequest) -> Guest:
     """Return the guest; without a node if it no longer exists and its jobs are to be removed.
 
-    :raises PermissionDenied: it may exist, but the user cannot see it.
+    :raises PermissionDenied: the guest may exist, but the user cannot see it.
     """
     try:
         return find_guest(resources, request.guest)
@@ -178,7 +178,7 @@ def _resolve_target(session: Session, guest: Guest, target: str, jobs: Mapping[s
 def _refuse_impossible(session: Session, state: ClusterState, todo: GuestPlan, request: ReplicationRequest) -> None:
     """Refuse new jobs that could not work.
 
-    :raises Unsupported: Proxmox VE refuses any job of it.
+    :raises Unsupported: Proxmox VE refuses any job of this guest.
     :raises Blocked: a target lacks a storage or space.
     """
     targets = [job.target for job in todo.created]

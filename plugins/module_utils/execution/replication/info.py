@@ -41,7 +41,7 @@ from ..snapshot.replicas import read_logs, with_replica_evidence
 from .read import job_row, longest_schedule_gaps, read_time_and_utc_offset
 
 PATIENCE, PAUSE = 30.0, 2.0
-"""Seconds that runs in progress are waited for, and between two looks."""
+"""Seconds for which runs in progress are waited for, and seconds between two reads of their logs."""
 _ESTIMATE = re.compile(r"total estimated size is (\S+)")
 
 
@@ -49,9 +49,9 @@ _ESTIMATE = re.compile(r"total estimated size is (\S+)")
 class InfoRequest:
     """The options of ``replication_info``.
 
-    :ivar previous: result of an earlier look.
-    :ivar bytes: read the log of each job too.
-    :ivar offsite: by host.
+    :ivar previous: the result of an earlier run of the module.
+    :ivar bytes: whether to read the log of each job too, for the bytes that it has sent.
+    :ivar offsite: the results of ``zfs_info`` on the offsite servers, by host.
     :ivar shells: the nodes that may be asked by SSH, None for all.
     """
 
@@ -67,10 +67,10 @@ class InfoRequest:
 class ReplicationReading:
     """The guests, replication jobs and time that were read from the cluster.
 
-    :ivar state: with the configurations of the chosen guests, but the jobs of all.
+    :ivar state: a snapshot with the configurations of the chosen guests, and the jobs of all guests.
     :ivar now: Unix time in the cluster.
-    :ivar offset: seconds by which its local time is ahead of UTC.
-    :ivar deltas: bytes that the last run of a job had to send.
+    :ivar offset: seconds by which the local time of the cluster is ahead of UTC.
+    :ivar deltas: the bytes that the last run of each job had to send, by job ID.
     """
 
     resources: Resources
@@ -93,7 +93,7 @@ class ReplicationReading:
 def from_options(options: Mapping[str, Any]) -> InfoRequest:
     """Validate the options of ``replication_info``, and return them as a request.
 
-    :raises Invalid: limits that contradict each other.
+    :raises Invalid: an age limit is not positive, the limits contradict each other, or another option is not valid.
     """
     warn, crit = options.get("warn_after"), options.get("crit_after")
     for name, value in (("warn_after", warn), ("crit_after", crit)):
@@ -211,7 +211,7 @@ def read_replication(
     All jobs are read because they delay each other.
 
     :param shells: the nodes that may be asked by SSH, None for all.
-    :param copied: only read guests with jobs closely, and those in ``also``.
+    :param copied: whether to read in detail only the guests that have jobs, and those in ``also``.
     :param more: parts of the cluster to read as well.
     """
     resources = read_resources(session)
@@ -340,7 +340,7 @@ def _node_load_rows(found: Iterable[Freshness]) -> list[dict[str, Any]]:
 def parse_previous_jobs(result: Mapping[str, Any]) -> dict[tuple[int, str], tuple[int, list[Run]]]:
     """Return the copies and runs of an earlier result of this module, by guest and target.
 
-    :raises Invalid: it is not such a result.
+    :raises Invalid: ``result`` is not a result of ``replication_info``.
     """
     jobs = {}
     try:

@@ -52,7 +52,7 @@ RACES = 4
 def run(session: Session, request: ReplicationRequest, report: Report = SILENT, check: bool = False) -> dict[str, Any]:
     """Bring the replication jobs of one guest to the wanted state, and return the module's result.
 
-    :param check: write nothing.
+    :param check: whether this is check mode, in which nothing is written.
     """
     todo = decide_jobs(session, request)
     if todo.changes:
@@ -99,7 +99,7 @@ def _apply_repairs(
 ) -> list[ReplicaRepair]:
     """Get the old volumes out of the way, and return the repairs.
 
-    :raises Blocked: that cannot be done safely.
+    :raises Blocked: a repair cannot be done safely.
     """
     for repair in repairs:
         if repair.refusal:
@@ -143,7 +143,7 @@ def _result(
 ) -> dict[str, Any]:
     """Return the result of ``replication_job``.
 
-    :param more: warnings.
+    :param more: further warnings for the result.
     """
     guest, ids = todo.guest, job_ids_by_change(done)
     now = cluster_time(session, guest.node if todo.online(guest.node) else None)
@@ -208,7 +208,7 @@ def _replan_after_migration(session: Session, request: ReplicationRequest, todo:
 
     A migration to a replica reverses the job.
 
-    :raises Locked: it did not arrive in time.
+    :raises Locked: the guest did not arrive in time.
     """
 
     def must_wait(todo: GuestPlan) -> bool:

@@ -55,15 +55,15 @@ HA_USES: dict[str, tuple[str, ...]] = {
     "propose": ("replication_policy.ha",),
     "create": ("replication_policy.ha", "replication_policy.ha_create"),
 }
-"""What each value of ``ha`` needs, in the table of privileges."""
+"""The uses in the table of privileges that each value of ``ha`` needs."""
 
 
 @dataclass(frozen=True, slots=True)
 class PolicyPlan:
     """The plans of all guests that have a rule.
 
-    :ivar rules: by VMID.
-    :ivar cannot: why guests are not replicated.
+    :ivar rules: the rule of the policy that applies to each guest, by VMID.
+    :ivar cannot: the findings that say why guests are not replicated.
     """
 
     resources: Resources

@@ -28,8 +28,8 @@ from .runs import run_jobs, why_not_repaired
 class PolicyRepairs:
     """The repairs of one run.
 
-    :ivar done: those that were started or, in check mode, would be.
-    :ivar refused: those that cannot be done.
+    :ivar done: the repairs that were started or, in check mode, would be.
+    :ivar refused: the repairs that cannot be done.
     """
 
     session: Session

@@ -37,7 +37,7 @@ class PolicyRequest:
     def by_guest(self, guests: Collection[Guest], *, lenient: bool = False) -> dict[int, PolicyRule | None]:
         """Return the first rule that matches each guest; None if that depends on its name, which is unknown.
 
-        :param lenient: a listed guest may be missing.
+        :param lenient: whether a listed guest may be missing.
         :raises Invalid: a listed guest is missing; the message names the rule.
         """
         index = GuestIndex(guests, lenient=lenient)
@@ -62,7 +62,7 @@ class PolicyRequest:
 def from_options(options: Mapping[str, Any]) -> PolicyRequest:
     """Validate the options of ``replication_policy``, and return them as a request.
 
-    :raises Invalid: a rule that makes no sense.
+    :raises Invalid: there is no rule, or a rule or ``discard`` is not valid.
     """
     rows = options.get("rules") or []
     if not rows:

@@ -41,7 +41,7 @@ from ..snapshot.collect import SnapshotParts, collect_snapshot
 from ..snapshot.replicas import with_replica_evidence
 
 PARTS = frozenset({"nodes", "guests", "guest_configs", "storages"})
-"""What decides whether a guest can be replicated."""
+"""The parts of a snapshot that decide whether a guest can be replicated."""
 
 
 def read_jobs(session: Session, guest: Guest, online: bool) -> dict[str, ReplicationJob]:
@@ -49,8 +49,8 @@ def read_jobs(session: Session, guest: Guest, online: bool) -> dict[str, Replica
 
     The guest's node is asked first, because this reverses the jobs of a guest that the HA manager has recovered there.
 
-    :param online: whether that node can be asked.
-    :raises NoQuorum: it cannot read its jobs without quorum.
+    :param online: whether the guest's node can be asked.
+    :raises NoQuorum: the guest's node has no quorum, and so cannot read its jobs.
     """
     state: dict[str, ReplicationJob] = {}
     if online:
@@ -106,7 +106,7 @@ def check_rights(session: Session, guests: list[Guest]) -> None:
 def check_schedule(session: Session, schedule: str) -> None:
     """Have Proxmox VE validate a replication schedule.
 
-    :raises Invalid: Proxmox VE cannot read it, or it never runs.
+    :raises Invalid: Proxmox VE cannot parse the schedule, or the schedule never runs.
     """
     try:
         rows = session.get(ANALYZE, {"schedule": schedule, "iterations": 1})
@@ -148,7 +148,7 @@ def read_replicas(session: Session, vmids: Collection[int]) -> ClusterState:
 def with_copy_verdicts(session: Session, state: ClusterState, plans: Sequence[GuestPlan]) -> list[GuestPlan]:
     """Return the plans with the verdict on the copy of each job that they keep or create.
 
-    :param state: from :func:`read_disks`.
+    :param state: the snapshot that :func:`read_disks` has returned.
     """
     state = with_replica_evidence(session, state, [job for plan in plans for job in plan.wanted])
     return [replace(plan, copies={job.id: judge_replica(state, job) for job in plan.wanted}) for plan in plans]
@@ -184,7 +184,7 @@ def lack_of_space_findings(
 ) -> list[Finding]:
     """Return findings for targets that certainly cannot take the data of a guest.
 
-    One that has kept an old replica may only need the changes.
+    A target that has kept an old replica may only need the changes.
     """
     found = (item for target in targets for item in check_first_copy_space(state, guest, target, {}))
     return [item for item in found if item.evidence.get("certain") and not _may_have_replica(session, item)]
@@ -195,7 +195,7 @@ def missing_base_findings(
 ) -> list[Finding]:
     """Return findings for targets that lack the base of a linked clone, and will not get it.
 
-    Other guests cost no request.
+    Guests that are not linked clones cost no request.
 
     :param planned: jobs that the same work creates.
     """
@@ -238,7 +238,7 @@ def with_gap_warnings(
 ) -> list[GuestPlan]:
     """Return the plans with warnings about disks that their new jobs will not copy, or that may not fit.
 
-    :param jobs: of the cluster.
+    :param jobs: the replication jobs of the whole cluster.
     """
     taken: dict[tuple[str, str], SpaceNeed] = {}
     warned = []
@@ -253,7 +253,7 @@ def with_gap_warnings(
 
 
 MOST = 100
-"""Times that one request can return."""
+"""The most run times of a schedule that one request can return."""
 
 
 def longest_schedule_gaps(session: Session, schedules: set[str], now: int | None, offset: int) -> dict[str, int | None]:

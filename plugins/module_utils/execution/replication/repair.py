@@ -48,7 +48,7 @@ def plan_repairs(
     """Read the guests and both nodes of these jobs again, and return the repair of each. A job need not exist yet.
 
     :param discard: guests whose old volumes are deleted instead of set aside.
-    :param just_failed: the jobs have run a moment ago, so their errors are current.
+    :param just_failed: whether the jobs have run a moment ago, so that their errors are current.
     """
     if not jobs:
         return []
@@ -86,7 +86,7 @@ def clear_old_volumes(
 ) -> None:
     """Print repairs that were planned a moment ago, and set aside or delete their old volumes.
 
-    :raises TaskFailed: a command failed. The volumes before it are out of the way.
+    :raises TaskFailed: a command failed. The volumes that were handled before stay set aside or deleted.
     """
     verb = "would repair" if check else "repair"
     for repair in repairs:

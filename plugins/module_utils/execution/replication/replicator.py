@@ -30,7 +30,10 @@ from .runs import POLL, AwaitedRun, RunOutcome
 from .writes import Raced, write_job_change
 
 MOST_RUNS = 3
-"""Runs of one job. The one in progress may have started before a disk was added, and a repair may follow the next."""
+"""The most runs of one job that are waited for.
+
+The run in progress may have started before a disk was added, and a repair may follow the next.
+"""
 
 
 def awaited_targets(plan: GuestPlan, request: ReplicationRequest) -> list[str]:
@@ -49,9 +52,9 @@ class Replicator:
     """Waits until the jobs of a plan have done what is needed, and removes jobs that another copy replaces.
 
     :ivar done: changes that were written.
-    :ivar seen: jobs at the last look, by ID.
-    :ivar runs: that are waited for, by target.
-    :ivar repair: gets the volumes out of the way on which a run has failed; None if that is not wanted.
+    :ivar seen: the jobs as they were last read, by ID.
+    :ivar runs: the runs that are waited for, by target.
+    :ivar repair: a function that clears away the volumes on which a run has failed; None if no repair is wanted.
     """
 
     def __init__(self, session: Session, request: ReplicationRequest, plan: GuestPlan, done: list[JobChange]) -> None:

@@ -13,7 +13,7 @@ from ...planning.replication.replica_set import Settings
 from ..common_options import build_request
 
 LEAST_RATE = 1.0
-"""MB/s; Proxmox VE takes nothing below."""
+"""The lowest rate limit that Proxmox VE accepts, in MB/s."""
 LONGEST_COMMENT = 4096
 LONGEST_SCHEDULE = 128
 
@@ -24,7 +24,7 @@ class ReplicationRequest:
 
     :ivar nodes: the nodes that have the guest's data, including its own; for removal, the targets whose jobs are
         removed, None for all. With ``present``, None means the enabled jobs that the guest has.
-    :ivar single: only the job to the one node given is meant.
+    :ivar single: whether only the job to the one node in ``nodes`` is meant.
     :ivar discard: IDs or names of guests whose old volumes a repair deletes.
     """
 
@@ -49,7 +49,7 @@ class ReplicationRequest:
 def from_options(options: Mapping[str, Any]) -> ReplicationRequest:
     """Validate the options of ``replication_job``, and return them as a request.
 
-    :raises Invalid: they make no sense.
+    :raises Invalid: the options contradict each other, or one is missing or not valid.
     """
     present = options.get("state", "present") == "present"
     replicas, target = options.get("replicas"), str(options.get("target") or "").strip()
@@ -85,7 +85,7 @@ def from_options(options: Mapping[str, Any]) -> ReplicationRequest:
 def discarded_guests(options: Mapping[str, Any]) -> tuple[str, ...]:
     """Return the guests that ``discard`` names.
 
-    :raises Invalid: it is set without ``repair``.
+    :raises Invalid: ``discard`` is set without ``repair``.
     """
     names = tuple(str(name).strip() for name in options.get("discard") or () if str(name).strip())
     if names and not options.get("repair"):
@@ -98,7 +98,7 @@ def parse_job_settings(options: Mapping[str, Any]) -> Settings:
 
     They include ``schedule``, ``rate``, ``comment`` and ``enabled``.
 
-    :raises Invalid: a value that Proxmox VE would refuse.
+    :raises Invalid: Proxmox VE would refuse one of the values.
     """
     rate = options.get("rate")
     if rate is not None and rate != 0 and rate < LEAST_RATE:

@@ -25,7 +25,7 @@ from .read import read_replicas
 from .writes import run_soon
 
 POLL = 5.0
-"""Runs start at full minutes, so polling more often is useless."""
+"""Seconds between polls. Runs start at full minutes, so polling more often is useless."""
 
 
 class RunOutcome(enum.Enum):
@@ -40,9 +40,9 @@ class RunOutcome(enum.Enum):
 class AwaitedRun:
     """A run of a job that is waited for.
 
-    :ivar after: Unix time that its copy must exceed.
-    :ivar fails: the failures of the job that do not count.
-    :ivar ask: the run still has to be requested.
+    :ivar after: the Unix time that the job's ``last_sync`` must exceed for the run to count as a success.
+    :ivar fails: the ``fail_count`` that the job must exceed for the run to count as failed.
+    :ivar ask: whether the run still has to be requested.
     """
 
     after: int
@@ -53,7 +53,7 @@ class AwaitedRun:
     def next_of(cls, job: ReplicationJob, *, new_snapshot: bool = False) -> AwaitedRun:
         """Return the state for awaiting the next successful run of a job.
 
-        One that is in progress counts, unless a ``new_snapshot`` is wanted.
+        A run that is in progress counts, unless a ``new_snapshot`` is wanted.
 
         A job that has never run is due anyway. A failing job that is running may have started before its repair.
         """

@@ -31,7 +31,7 @@ class Raced(MobilityError):
 def write_job_change(session: Session, change: JobChange, cleanup: str = "full") -> None:
     """Create, change or remove a job; try again while it is locked.
 
-    :param cleanup: of a removed job: ``full``, ``keep`` or ``force``.
+    :param cleanup: how a job is removed: ``full``, ``keep`` or ``force``.
     :raises Raced: another user has changed the job, or the request was lost.
     """
     for attempt in range(1, TRIES + 1):

@@ -52,7 +52,7 @@ FRESH = 30.0
 LONG = 90.0
 """Maximum pause in seconds between polls of a long copy."""
 _WARNINGS = (OFFSITE_LOST.id, UNHEALTHY.id, HEADROOM.id)
-"""The findings that the result repeats."""
+"""The IDs of the findings that the result repeats as warnings."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,7 +72,7 @@ class StorageDrainRequest:
 def from_options(options: Mapping[str, Any]) -> StorageDrainRequest:
     """Validate the options of ``drain_storage``, and return them as a request.
 
-    :raises Invalid: a value that cannot be right.
+    :raises Invalid: an option has a value that cannot be right.
     """
     storage = str(options.get("storage") or "").strip()
     if not storage:
@@ -101,7 +101,7 @@ def run(
 ) -> dict[str, Any]:
     """Move all disks off a storage, and return the module's result.
 
-    :param check: plan only.
+    :param check: whether this is check mode, in which the moves are only planned.
     :raises TaskFailed: some guests could not be moved; the others were.
     """
     if request.exclude:
@@ -222,10 +222,10 @@ def _plan_pending_restarts(
 class StorageDrain:
     """Carries out the plan that empties a storage; see :class:`Work`.
 
-    :ivar reading: on which the plan is based.
+    :ivar reading: the state of the cluster and of the storage on which the plan is based.
     :ivar queue: moves that have not started.
     :ivar left: the plan for what is on the storage after the last move.
-    :ivar done: results by guest.
+    :ivar done: the result row of each guest whose move has ended.
     """
 
     session: Session

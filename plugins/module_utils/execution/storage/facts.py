@@ -176,8 +176,8 @@ def with_encryption(session: Session, move: DiskMove) -> DiskMove:
 def _find_target_storage(guest: Guest, request: DiskRequest, known: Mapping[str, StoragePlace]) -> StoragePlace:
     """Return the target storage as the guest's node sees it.
 
-    :raises NotFound: no such storage.
-    :raises Unsupported: it cannot hold the format.
+    :raises NotFound: the node has no such storage, or the user may not see it.
+    :raises Unsupported: the storage cannot hold the wanted format.
     """
     target = known.get(request.storage)
     if target is None:
@@ -199,7 +199,7 @@ def _find_target_storage(guest: Guest, request: DiskRequest, known: Mapping[str,
 def _list_source_volumes(session: Session, guest: Guest, storage: str, with_clones: bool) -> list[StoredVolume]:
     """Return the guest's volumes on a source.
 
-    :param with_clones: also those of all other guests, which may be linked clones of a template.
+    :param with_clones: whether to list the volumes of all other guests too, which may be linked clones of a template.
     """
     try:
         listed = read.volumes(session, guest.node, storage, None if with_clones else guest.vmid)

@@ -31,7 +31,7 @@ from ..move.start import is_own_task
 from .work import DiskWork
 
 ASIDE = (BACKUP, "vncproxy")
-"""Backups and consoles leave a guest on or off as it was."""
+"""The types of tasks that leave a guest on or off as it was: backups and consoles."""
 
 
 def find_running_disk_move(session: Session, guest: Guest) -> tuple[TaskList, Upid | None]:
@@ -60,7 +60,7 @@ def find_running_shutdown(session: Session, history: TaskList) -> str | None:
 def ha_will_start(current: Mapping[str, Any]) -> bool:
     """Whether the guest is only off for the moment, because HA is moving or starting it.
 
-    :param current: its status.
+    :param current: the guest's answer to ``GET …/status/current``.
     """
     state = (current.get("ha") or {}).get("state")
     return current.get("status") != "running" and state in MAY_START
@@ -82,7 +82,7 @@ def adopt_or_await_task(session: Session, work: DiskWork, upid: Upid) -> None:
 
     The task locks the configuration.
 
-    :raises Conflict: it moves one of the disks to another storage.
+    :raises Conflict: the task moves a wanted disk to another storage than the wanted one.
     """
     volid, storage = parse_copied_volume(tasks.TaskLog(upid).read_on(session)[:20])
     step = next((item for item in work.steps if item.disk.volid == volid), None)
@@ -122,7 +122,7 @@ def was_stopped_by_earlier_run(session: Session, guest: Guest, history: TaskList
     That is so if the stop is noted, and this user stopped the guest and moved a disk.
 
     :param history: the tasks of the guest on its node, newest first.
-    :param unmoved: volumes have yet to move, so a recent stop without a move after it counts too.
+    :param unmoved: whether volumes have yet to move; a recent stop without a move after it then counts too.
     """
     if guest.managed:
         history = _add_tasks_of_other_nodes(session, guest, history)

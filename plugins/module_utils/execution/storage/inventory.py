@@ -53,8 +53,8 @@ class StorageReading:
 def read_storage(session: Session, storage: str) -> StorageReading:
     """Read the cluster state, and the volumes of one storage on all its nodes.
 
-    :raises NotFound: no such storage.
-    :raises NodeUnreachable: no node can say what lies on it.
+    :raises NotFound: the storage does not exist, or the user may not see it.
+    :raises NodeUnreachable: no node can list the volumes on the storage.
     """
     definitions = session.get("/storage", fresh=60.0) or ()
     defined = {str(row["storage"]): storage_of(row) for row in definitions}

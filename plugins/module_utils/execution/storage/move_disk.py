@@ -51,9 +51,10 @@ def run(
 ) -> dict[str, Any]:
     """Move disks of one guest to a storage, and return the module's result.
 
-    :param check: send no write.
-    :param wait: until all disks have moved; otherwise only start the first move.
-    :param afterwards: see :class:`DiskWork`.
+    :param check: whether this is check mode, in which no write is sent.
+    :param wait: whether to wait until all disks have moved; otherwise only the first move is started.
+    :param afterwards: a function that completes a change of the storage ID while the guest is off; see
+        :class:`DiskWork`.
     """
     seen = read_resources(session)
     with closing(Claims(session.clock, (node.name for node in seen.nodes))) as claims:
@@ -157,7 +158,8 @@ def check_rights(session: Session, work: DiskWork) -> None:
 def finished_values(mover: DiskMover, fresh: float = 0.0, others: ClusterState | None = None) -> dict[str, Any]:
     """Return what finished work adds to the result.
 
-    :param fresh, others: see :func:`find_orphans`.
+    :param fresh: the age in seconds up to which lists of whole storages are used again, in the search for orphans.
+    :param others: a snapshot with the other guests, for that search; see :func:`find_orphans`.
     """
     work = mover.work
     config = mover.last_config()
@@ -211,7 +213,7 @@ def _initial_result(decision: DiskDecision) -> dict[str, Any]:
 def _handle_timeout(mover: DiskMover) -> None:
     """Raise the error for work that has run out of time, after cancelling the move if wanted.
 
-    :raises TimedOut: unless all disks have arrived meanwhile.
+    :raises TimedOut: some disks have not arrived, even after the attempt to cancel.
     """
     work, request, step = mover.work, mover.work.request, mover.work.step
     task = step.task if step is not None else None

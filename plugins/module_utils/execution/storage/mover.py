@@ -53,7 +53,7 @@ QUIET = 20
 TRIES = 3
 """How often another change of the guest may come first."""
 WRITES = TRIES + 2
-"""Writes for each disk that gets a new storage ID, at most."""
+"""The most writes that are sent for each disk that gets a new storage ID."""
 SHORT, POLL = 1.0, 2.0
 """Shortest pause between polls, and the pause when it is unknown how long the copy will take."""
 
@@ -64,7 +64,7 @@ _DOING = {"look": "waiting", "foreign": "waiting", "stop": "shutting down", "sta
 class DiskMover:
     """Moves the disks of one guest, one step at each poll; see :class:`Work`.
 
-    :ivar progress: of the current disk.
+    :ivar progress: the progress of the copy of the current disk.
     :ivar longest: maximum pause in seconds while it is known how long the copy will take.
     """
 
@@ -123,7 +123,7 @@ class DiskMover:
     def poll(self) -> None:
         """Do the next step of the current phase.
 
-        :raises MobilityError: something failed for good, with where the disks are now.
+        :raises MobilityError: a step has failed for good; the error says where the disks are now.
         """
         match self.work.phase:
             case "look":

@@ -31,7 +31,7 @@ class Orphans:
     """Volumes that their guest does not use, and that no other guest is known to use.
 
     :ivar unseen: storages that could not be looked at.
-    :ivar verdicts: whether each may be deleted, by volume ID.
+    :ivar verdicts: the verdict on whether each volume may be deleted, by volume ID.
     """
 
     volumes: tuple[StoredVolume, ...] = ()
@@ -56,7 +56,8 @@ def find_orphans(
 ) -> Orphans:
     """Return the guest's volumes on the given storages of its node that nothing is known to use.
 
-    :param fresh: if set, use lists of whole storages that are at most this many seconds old, which serve many guests.
+    :param fresh: the age in seconds up to which lists of whole storages are used again, which serve many guests; 0 to
+        list only this guest's volumes.
     :param others: a snapshot with the other guests. Without it, they are read if a volume is found.
     """
     known = volids(config)
@@ -73,7 +74,7 @@ def find_orphans(
     left: list[StoredVolume] = []
     if found:
         known.update(*map(volids, snapshot_configs(session, guest).values()))
-        # By another ID of the same storage, a volume may be in use, or found already.
+        # Under another ID of the same storage, a volume may be in use, or may have been found already.
         definitions = read.storages(session)
         for item in found:
             if not any(may_be_same_volume(definitions, item.volid, other) for other in known):

@@ -62,7 +62,7 @@ def planned_row(step: DiskStep, storage: str) -> dict[str, Any]:
 def move_row(step: DiskStep, disk: Disk, config: GuestConfig, progress: Progress, now: float) -> dict[str, Any]:
     """Return a row of ``moves`` for what was done.
 
-    :param disk: as it is now.
+    :param disk: the disk as it is after the move.
     """
     watched = step.asked_at > 0
     copied_bytes = progress.carried if watched and not step.renamed else None

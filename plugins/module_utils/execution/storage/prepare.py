@@ -64,7 +64,7 @@ class DiskDecision:
     """The decision about the selected disks of one guest.
 
     :ivar there: disks that need no move.
-    :ivar work: what has to be done, None if nothing.
+    :ivar work: the work that has to be done; None if there is none.
     :ivar moves: the facts by which the disks were judged.
     """
 
@@ -89,9 +89,9 @@ def decide_disks(
     """Decide which disks of a guest have to move, and check that they can. Send no write.
 
     :param seen: the list of guests, if it was read just now.
-    :param reading: of the storage that is being emptied.
+    :param reading: the state and content of the storage that is being emptied, if they were read already.
     :param others: moves in progress, which may take space on the target.
-    :raises MobilityError: when it cannot or must not happen, with what is known of the guest.
+    :raises MobilityError: the disks cannot or must not move; the error has what is known of the guest.
     """
     seen = seen or read_resources(session)
     guest = find_guest(seen, request.guest)

@@ -25,10 +25,10 @@ _KEY = re.compile(r"^(?:(?:ide|sata|scsi|virtio|unused)\d+|efidisk0|tpmstate0|ro
 class DiskRequest:
     """The options of ``move_disk``; units as in the module's documentation.
 
-    :ivar disks: keys; empty for all that are part of the guest.
-    :ivar timeout: in seconds, 0 for none.
-    :ivar only_new_id: nothing may be copied, even if the two IDs would store new volumes differently.
-    :ivar planned: for a check: the definition of the ZFS target as it will be, in the form of ``GET /storage``.
+    :ivar disks: the keys of the disks, such as ``scsi0``; empty for all that are part of the guest.
+    :ivar timeout: the time limit in seconds; 0 for none.
+    :ivar only_new_id: whether nothing may be copied, even if the two IDs would store new volumes differently.
+    :ivar planned: the definition that the ZFS target will have, in the form of ``GET /storage``; only for a check.
     """
 
     guest: str
@@ -59,7 +59,7 @@ class DiskRequest:
 def from_options(options: Mapping[str, Any]) -> DiskRequest:
     """Validate the options of ``move_disk``, and return them as a request.
 
-    :raises Invalid: a value that cannot be right.
+    :raises Invalid: an option has a value that cannot be right.
     """
     keys = unique_names([key.lower() for key in unique_names(options.get("disk"))])
     storage = str(options.get("storage") or "").strip()
@@ -100,8 +100,8 @@ def wanted_disks(guest: Guest, config: GuestConfig, request: DiskRequest) -> tup
     ``all`` leaves out media, devices and paths of the node, and unused volumes: moving these too would add another
     unused volume for each source that is kept.
 
-    :raises NotFound: a disk that the guest does not have.
-    :raises Invalid: one that cannot move.
+    :raises NotFound: the guest lacks a disk that is named.
+    :raises Invalid: a disk that is named cannot move.
     """
     if not request.disks:
         return tuple(

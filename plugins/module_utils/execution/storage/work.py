@@ -19,11 +19,11 @@ from .request import DiskRequest
 class DiskStep:
     """One disk to move.
 
-    :ivar disk: as it was before.
-    :ivar format: the new one, None for containers, where Proxmox VE decides.
-    :ivar renamed: only the storage ID changes, and nothing is copied.
-    :ivar task: UPID of the task that moves it.
-    :ivar asked_at: clock when it was asked for.
+    :ivar disk: the disk as it was before the move.
+    :ivar format: the format after the move; None for containers, where Proxmox VE decides.
+    :ivar renamed: whether only the storage ID changes, and nothing is copied.
+    :ivar task: the UPID of the task that moves the disk.
+    :ivar asked_at: the time on the monotonic clock when the move was requested.
     :ivar tries: how often another change of the guest came first.
     """
 
@@ -41,19 +41,20 @@ class DiskWork:
     """The disks of one guest that have to move, and how far that work is.
 
     :ivar steps: disks that have yet to move, the current one first.
-    :ivar moves: results of those that have moved.
-    :ivar digest: of the configuration that was checked.
+    :ivar moves: the result rows of the disks that have moved.
+    :ivar digest: the digest of the configuration that was checked.
     :ivar known: UPIDs of the guest's newest tasks before a write.
     :ivar phase: ``look`` for moves by others, wait for the ``foreign`` task, ``stop`` the guest, ``move`` its disks one
         by one, ``undo`` new storage IDs after a failure, ``start`` the guest again, ``over``.
     :ivar foreign: UPID of a task that locks the configuration of the guest, and does not say what it moves.
-    :ivar restart: the guest was running and is started at the end.
+    :ivar restart: whether the guest was running, and is started again at the end.
     :ivar power_task: UPID of the shutdown.
     :ivar trouble: a failure to report when the guest is running again.
-    :ivar calm_since: clock when a task ended well without the expected change.
+    :ivar calm_since: the time on the monotonic clock when a task ended well without the expected change.
     :ivar new_ids: the changes of storage IDs that have started, to undo them all if one fails.
-    :ivar writes: how many were sent for the current one.
-    :ivar afterwards: completes the change of the ID while the guest is off. If it fails, that is a failure too.
+    :ivar writes: the number of writes that were sent for the current change of a storage ID, or to undo all.
+    :ivar afterwards: a function that completes the change of the storage ID while the guest is off. If it fails, the
+        work fails too.
     """
 
     guest: Guest

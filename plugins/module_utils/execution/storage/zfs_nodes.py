@@ -31,8 +31,8 @@ _PARTS = {"storages": ("storage", "storage"), "pools": ("disks/zfs", "name"), "d
 class NodeZfs:
     """The storages, pools and datasets that one node has reported.
 
-    :ivar rows: by part and name, without the parts that could not be read.
-    :ivar why: the reasons for these.
+    :ivar rows: the rows that the node has returned, by part and name, without the parts that could not be read.
+    :ivar why: the reason for each part that could not be read.
     """
 
     rows: dict[str, dict[str, Mapping[str, Any]]] = field(default_factory=dict)

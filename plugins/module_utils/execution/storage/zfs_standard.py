@@ -47,7 +47,7 @@ def parse_standards(options: Mapping[str, Any], option: str = "storages") -> tup
 
     Two IDs of one dataset are a finding, not an error.
 
-    :raises Invalid: it makes no sense.
+    :raises Invalid: no storage is named, or the options of one are not valid.
     """
     if not options:
         raise Invalid(f"{option}: name at least one storage with its dataset, such as {{tank: {{pool: tank/vm}}}}.")
@@ -59,7 +59,7 @@ def parse_standards(options: Mapping[str, Any], option: str = "storages") -> tup
 def absent_storages(options: Mapping[str, Any], option: str) -> dict[str, str]:
     """Return the IDs with ``state: absent``, each with its ``move_to``, which may be empty. ``apply`` removes them.
 
-    :raises Invalid: it makes no sense.
+    :raises Invalid: an option of a storage is unknown, or its ``state`` or ``move_to`` is not valid.
     """
     found = {}
     for name, typed in options.items():
@@ -108,8 +108,8 @@ def run(
     """Audit the ZFS storages against the wanted definitions, and return the module's result.
 
     :param facts: results of ``zfs_info`` by node, which know how much of a volume is really used.
-    :param creating: properties of datasets, if the caller will create the missing ones on the nodes of ``facts``. They
-        then count as created, and the result has the ``commands`` for them.
+    :param creating: the properties of new datasets, if the caller will create the missing ones on the nodes of
+        ``facts``. These then count as created, and the result has the ``commands`` for them.
     """
     facts = facts or {}
     session = newest_host(session).session

@@ -34,7 +34,7 @@ from .orphans import snapshot_configs, volids
 from .zfs_nodes import VOLUMES, read_configs, read_nodes, read_volumes, refuse_unknown_nodes, storage_on_nodes
 
 Volumes = Mapping[str, list[StoredVolume]]
-"""By node."""
+"""The volumes of a storage, by node."""
 DIGEST_OF_DELETE = (9, 3)
 """The first release that refuses to remove a storage if the file has changed."""
 ATTEMPTS = 2
@@ -46,7 +46,7 @@ class ZfsStorageRequest:
     """The options of ``zfs_storage``.
 
     :ivar preflight: ``enforce``, ``warn`` or ``skip``.
-    :ivar accept: findings that do not stop it.
+    :ivar accept: the IDs of the findings that do not stop the change.
     """
 
     want: ZfsDefinition
@@ -54,13 +54,13 @@ class ZfsStorageRequest:
     preflight: str
     accept: frozenset[str]
     heir: str = ""
-    """The storage that takes its place. By default, any other ID of its dataset does."""
+    """The storage that takes the place of a removed one. By default, any other ID of the same dataset does."""
 
 
 def from_options(options: Mapping[str, Any]) -> ZfsStorageRequest:
     """Validate the options of ``zfs_storage``, and return them as a request.
 
-    :raises Invalid: what is wanted makes no sense.
+    :raises Invalid: the options are not a valid definition of a ZFS storage.
     """
     want = parse_zfs_definition(options)
     return ZfsStorageRequest(
@@ -74,7 +74,7 @@ def from_options(options: Mapping[str, Any]) -> ZfsStorageRequest:
 def run(session: Session, request: ZfsStorageRequest, check: bool = False) -> dict[str, Any]:
     """Create, change or remove a ZFS storage, and return the module's result.
 
-    :raises MobilityError: it cannot be done, or must not be.
+    :raises MobilityError: the storage cannot be changed as wanted, or must not be.
     """
     host = newest_host(session)
     resources = read_resources(host.session)
@@ -130,7 +130,8 @@ def _require_privileges(
 ) -> None:
     """Require the privileges for checking and writing the change.
 
-    :raises PermissionDenied: to write, or to see pools of added nodes or guests of nodes that lose something.
+    :raises PermissionDenied: the user may not write the storage, see the pools of nodes that gain it, or see the guests
+        of nodes that lose something.
     """
     names = [node.name for node in resources.nodes]
     uses = ["zfs_storage"]
@@ -169,7 +170,7 @@ def _check_change(
 ) -> list[Finding]:
     """Run the checks on a change of the storage, and return their findings.
 
-    :raises Blocked: by what was found and not accepted.
+    :raises Blocked: a blocking finding is not accepted, and ``preflight`` is ``enforce``.
     """
     if request.preflight == "skip":
         return []
@@ -196,7 +197,7 @@ def _read_loss(
 ) -> StorageLoss:
     """Read the volumes, guests and backup jobs that depend on what the change takes away.
 
-    :param ids: all storage IDs of its dataset.
+    :param ids: all storage IDs of the storage's dataset.
     :raises PermissionDenied: some of what depends on the storage may be hidden.
     """
     lost = lost_content_by_node(change, [item.node for item in states])
@@ -252,7 +253,7 @@ def _unlisted_nodes(reader: Reader, change: StorageChange, losing: Iterable[Stor
 def _write(host: NewestHost, change: StorageChange) -> None:
     """Send the request that creates, changes or removes the storage.
 
-    :raises Modified: the file has changed since it was read.
+    :raises Modified: ``storage.cfg`` has changed since it was read.
     """
     try:
         if change.creates:

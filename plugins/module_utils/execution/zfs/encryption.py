@@ -22,8 +22,8 @@ def is_encrypted(session: Session, node: str, dataset: str, volid: str | None) -
 
     Each node is asked once.
 
-    :param dataset: of the storage.
-    :param volid: None for a new volume, which inherits from the dataset.
+    :param dataset: the dataset of the storage.
+    :param volid: the ID of the volume; None for a new one, which inherits from the dataset.
     """
     if node not in session.encryption:
         session.encryption[node] = _read_encryption(session, node)

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Turn the output of ``zpool`` and ``zfs`` into the rows that ``zfs_info`` returns (docs/proxmox-ve.md §13).
 
-It was printed with ``-H``, with exact numbers (``-p``) or rounded ones.
+The output was printed with ``-H``, with exact numbers (``-p``) or rounded ones.
 """
 
 from __future__ import annotations

@@ -36,9 +36,12 @@ from .other_tools import (
 )
 
 Run = Callable[[Sequence[str]], tuple[int, str, str]]
-"""Runs a command: exit code, output, errors."""
+"""A function that runs a command, and returns its exit code, output and errors."""
 Files = Callable[[Sequence[str], str], dict[str, str]]
-"""Takes patterns below the root, and the first character of the lines that matter, if any. Returns texts by path."""
+"""A function that returns the texts of files by path.
+
+It takes patterns below the root, and the first character of the lines that matter, if any.
+"""
 NO_ZFS = {
     "available": False,
     **dict.fromkeys(("pools", "datasets", "snapshots", "tools", "pve_zsync_jobs", "receivers"), ()),
@@ -54,7 +57,7 @@ _SNAPSHOTS = (*_LIST, "snapshot", "-s", "creation", "-o", ",".join(zfs_output.SN
 _DATASETS = (*_LIST, "filesystem,volume", "-o", ",".join(_ALL_COLUMNS))
 USUAL_COMMANDS = (_POOLS, _STATUS, _PROPERTIES, _BOOKMARKS, _SNAPSHOTS, _DATASETS, LIST_STREAMS)
 _TOOL_FILES = ((*FILES, ZSYNC_CRON, ZSYNC_STATE), "")
-# Those of all nodes, because replicas belong to guests that are elsewhere.
+# The files of all nodes, because replicas belong to guests that are elsewhere.
 _GUEST_FILES = (("etc/pve/nodes/*/qemu-server/*.conf", "etc/pve/nodes/*/lxc/*.conf"), "[")
 USUAL_FILES = (_TOOL_FILES, _GUEST_FILES)
 
@@ -70,8 +73,8 @@ _KEPT = re.compile(
 def read_zfs(run: Run, root: Path | Files, pools: Sequence[str] = (), listed: str = "foreign") -> dict[str, Any]:
     """Read pools, datasets, snapshots and traces of other tools, as the result of ``zfs_info``.
 
-    :param pools: only these; all for none.
-    :param root: where ``etc`` and ``var`` are, or how to read them.
+    :param pools: the pools to read; empty for all.
+    :param root: the folder that has ``etc`` and ``var``, or a function that reads files below it.
     :param listed: snapshots to list: ``foreign``, ``all`` or ``none``.
     :raises Invalid: a command of ZFS fails, or a pool does not exist.
     """
@@ -181,7 +184,7 @@ def read_guests(root: Path, nodes: Sequence[str]) -> list[dict[str, Any]]:
     Every node has the configurations of all nodes, including offline ones. Only lines that say where a guest can start
     are kept: others may hold passwords.
 
-    :raises Invalid: not the name of a node.
+    :raises Invalid: an entry of ``nodes`` is not the name of a node.
     """
     found = []
     for node in nodes:
