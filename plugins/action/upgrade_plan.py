@@ -21,7 +21,7 @@ from ..module_utils.model.ignoring import log_ignored
 from ..module_utils.model.state import ClusterState
 from ..module_utils.planning.placement.home import terraform_warnings
 from ..module_utils.planning.placement.plan import Plan, parse_plan
-from ..module_utils.planning.placement.refusal import refusal_of
+from ..module_utils.planning.placement.refusal import plan_refusal_message
 from ..module_utils.planning.upgrade.planner import plan_upgrade
 from ..plugin_utils.action import failed
 from ..plugin_utils.judging import JudgingAction
@@ -60,7 +60,7 @@ class ActionModule(JudgingAction):
         if plan.problems and options["fail_on"] == "problems":
             # It was shown above; in the result of a failure Ansible would print all of it once more.
             del result["plan"]
-            result |= failed(Blocked(f"{result['title']}: {refusal_of(plan)}"))
+            result |= failed(Blocked(f"{result['title']}: {plan_refusal_message(plan)}"))
         return result
 
     def _saved(self, path: str, plan: Plan) -> dict[str, Any]:

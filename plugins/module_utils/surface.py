@@ -89,7 +89,7 @@ def run_module_work(
     log.info("%s%s with %s", module, " in check mode" if check else "", _describe_options(params))
     session.clock.announce = report.say
     session.typed_names = typed_guest_names(params)
-    report.watch_off(session.written.off)
+    report.watch_stopped_guests(session.written.off)
     result = _result_of_work(spec, work, Call(params=params, check=check, session=session, report=report))
     if is_tracing() and needs_trace(result) and result.get("failure", {}).get("kind") != "node_unreachable":
         with ignoring(MobilityError):

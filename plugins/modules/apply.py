@@ -19,7 +19,7 @@ description:
     the end finds no drift.
   - A storage is only emptied and removed if it has C(state=absent), and its disks only go to its C(move_to). The
     exception is an ID whose dataset has another ID in the variables. Nothing is copied then, replicas included. Guests
-    are shut down for a moment, and their replication rests until the old ID is gone. Snapshots need the node in the
+    are shut down for a moment, and their replication is paused until the old ID is gone. Snapshots need the node in the
     inventory, with SSH as root.
   - No replica is removed while the node of its guest is offline.
   - After an interruption, run it again. Guests that it has shut down and jobs that it has disabled are recorded.

@@ -50,10 +50,10 @@ def _requests() -> dict[str, float]:
     polls = 0
 
     class Counting(LabSession):
-        def _on_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
+        def _send_to_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
             nonlocal polls
             polls += "/tasks/" in path
-            return super()._on_any_host(method, path, params)
+            return super()._send_to_any_host(method, path, params)
 
     session = Counting(lab)
     run(session, request)

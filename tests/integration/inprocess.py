@@ -144,7 +144,7 @@ class LabSession(Session):
         self._turn = threading.Lock()
         self.last = ""
 
-    def _on_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
+    def _send_to_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
         with self._turn:
             self.sent += 1
             self.last = f"{method} {path}"

@@ -130,13 +130,13 @@ def test_a_move_reads_of_other_nodes_and_guests_only_what_it_needs() -> None:
     lab = stage({"disk": DISK})
     asked: list[str] = []
     session = LabSession(lab)
-    original = session._on_any_host
+    original = session._send_to_any_host
 
     def ask(method: str, path: str, params: dict[str, Any]) -> Any:
         asked.append(path)
         return original(method, path, params)
 
-    session._on_any_host = ask  # type: ignore[method-assign]
+    session._send_to_any_host = ask  # type: ignore[method-assign]
     request = MoveRequest("100", ("pve2",), timeout=0.0)
     with reading(session):
         run(session, request, check=True)

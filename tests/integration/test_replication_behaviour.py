@@ -143,9 +143,9 @@ def test_the_only_copy_stays_until_the_new_one_is_complete(lab: Lab) -> None:
     complete: list[set[str]] = []
 
     class Watching(LabSession):
-        def _on_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
+        def _send_to_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
             complete.append({name for name, when in synced(lab).items() if when} & set(jobs(lab)))
-            return super()._on_any_host(method, path, params)
+            return super()._send_to_any_host(method, path, params)
 
     result = declare(lab, session=Watching(lab), replicas=["pve1", "pve3"])
     assert (result["created"], result["removed"]) == (["100-1"], ["100-0"])
@@ -171,10 +171,10 @@ def test_a_copy_on_a_node_that_is_off_is_no_reason_to_give_up_another(lab: Lab) 
     usable: list[set[str]] = []
 
     class Watching(LabSession):
-        def _on_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
+        def _send_to_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
             held = {name for name, row in jobs(lab).items() if "remove_job" not in row}
             usable.append({name for name, when in synced(lab).items() if when} & held - {"pve3"})
-            return super()._on_any_host(method, path, params)
+            return super()._send_to_any_host(method, path, params)
 
     result = declare(lab, session=Watching(lab), replicas=["pve1", "pve3", "pve4"])
     assert (result["created"], result["removed"]) == (["100-2"], ["100-0"])
@@ -292,10 +292,10 @@ def test_a_job_of_somebody_else_is_taken_over(lab: Lab) -> None:
 
 def test_somebody_else_makes_the_same_job_at_the_same_moment(lab: Lab) -> None:
     class Second(LabSession):
-        def _on_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
+        def _send_to_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
             if method == "POST" and not jobs(lab):
                 lab.post("/cluster/replication", {"id": "100-0", "type": "local", "target": "pve2"})
-            return super()._on_any_host(method, path, params)
+            return super()._send_to_any_host(method, path, params)
 
     result = declare(lab, session=Second(lab), replicas=["pve1", "pve2"], schedule="*/5")
     assert set(jobs(lab)) == {"pve2"}
@@ -305,8 +305,8 @@ def test_somebody_else_makes_the_same_job_at_the_same_moment(lab: Lab) -> None:
 
 def test_an_answer_that_is_lost_is_no_second_job(lab: Lab) -> None:
     class Lossy(LabSession):
-        def _on_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
-            answer = super()._on_any_host(method, path, params)
+        def _send_to_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
+            answer = super()._send_to_any_host(method, path, params)
             if method == "POST" and len(jobs(lab)) == 1:
                 raise MaybeSent("no answer")
             return answer
@@ -318,11 +318,11 @@ def test_an_answer_that_is_lost_is_no_second_job(lab: Lab) -> None:
 
 def test_it_gives_up_when_somebody_else_always_comes_first(lab: Lab) -> None:
     class Rival(LabSession):
-        def _on_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
+        def _send_to_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
             if method == "PUT":
                 lab.delete(path, {"force": 1})
                 lab.post("/cluster/replication", {"id": f"100-{self.sent}", "type": "local", "target": "pve2"})
-            return super()._on_any_host(method, path, params)
+            return super()._send_to_any_host(method, path, params)
 
     declare(lab, replicas=["pve1", "pve2"])
     with pytest.raises(Conflict, match="100 db"):

@@ -117,9 +117,9 @@ def test_the_pause_of_a_weekend_is_asked_of_the_api() -> None:
     asked: list[str] = []
 
     class Watching(LabSession):
-        def _on_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
+        def _send_to_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
             asked.append(str(params.get("schedule")))
-            return super()._on_any_host(method, path, params)
+            return super()._send_to_any_host(method, path, params)
 
     lab = start()
     row = by_guest(look(lab, Watching(lab)))[105]
@@ -130,12 +130,12 @@ def test_the_pause_of_a_weekend_is_asked_of_the_api() -> None:
 
 def test_a_run_that_starts_during_the_audit_makes_no_copy_unknown():
     class Overtaken(LabSession):
-        def _on_any_host(self, method, path, params):
+        def _send_to_any_host(self, method, path, params):
             if path.endswith("/log") and not asked:
                 asked.append(path)
                 while "pid" not in self.get(path.replace("/log", "/status")):
                     lab.advance(0.1)
-            return super()._on_any_host(method, path, params)
+            return super()._send_to_any_host(method, path, params)
 
     lab, asked = start(guests={100: GUESTS[100]}), []
     row = by_guest(look(lab, Overtaken(lab)))[100]

@@ -238,11 +238,11 @@ def test_somebody_else_makes_jobs_at_the_same_time() -> None:
     made: list[str] = []
 
     class Rival(LabSession):
-        def _on_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
+        def _send_to_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
             if method == "POST" and not made:
                 made.append(params["id"])
                 lab.post("/cluster/replication", {"id": params["id"], "type": "local", "target": params["target"]})
-            return super()._on_any_host(method, path, params)
+            return super()._send_to_any_host(method, path, params)
 
     session = Rival(lab)
     with reading(session):
@@ -259,11 +259,11 @@ def test_a_guest_moves_or_goes_before_its_jobs_are_written(gone: bool, left: set
     first = iter([True])
 
     class Rival(LabSession):
-        def _on_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
+        def _send_to_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
             if method == "POST" and next(first, False):
                 task = lab.delete(guest) if gone else lab.post(f"{guest}/migrate", {"target": "pve2"})
                 assert lab.wait_task(task) == "OK"
-            return super()._on_any_host(method, path, params)
+            return super()._send_to_any_host(method, path, params)
 
     session = Rival(lab)
     with reading(session):
@@ -276,11 +276,11 @@ def test_a_job_that_fails_is_listed_once_although_others_are_tried_again() -> No
     lab = start(12)
 
     class Rival(LabSession):
-        def _on_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
+        def _send_to_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
             if method == "POST" and params["id"] in ("100-0", "104-0"):
                 reason = "no" if params["id"] == "104-0" else "replication job '100-0' already exists"
                 raise ApiError(f"Proxmox VE said: {reason}.", reason=reason)
-            return super()._on_any_host(method, path, params)
+            return super()._send_to_any_host(method, path, params)
 
     session = Rival(lab)
     with reading(session), pytest.raises(MobilityError) as caught:
@@ -293,10 +293,10 @@ def test_one_job_that_cannot_be_written_does_not_stop_the_others() -> None:
     lab = start()
 
     class Broken(LabSession):
-        def _on_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
+        def _send_to_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
             if params.get("id") == "104-0":
                 raise ApiError("Proxmox VE said: no.", reason="no")
-            return super()._on_any_host(method, path, params)
+            return super()._send_to_any_host(method, path, params)
 
     session = Broken(lab)
     with reading(session), pytest.raises(MobilityError, match="1 replication job could not") as caught:

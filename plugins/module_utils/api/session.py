@@ -164,7 +164,7 @@ class Session:
         began = self.clock.monotonic()
         while True:
             try:
-                answer = self._on_any_host(method, path, params)
+                answer = self._send_to_any_host(method, path, params)
             except NodeUnreachable as silence:
                 if silence.details.get("node") is not None:
                     raise
@@ -180,7 +180,7 @@ class Session:
                 self._answered = True
                 return answer
 
-    def _on_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
+    def _send_to_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
         """Try the API hosts in turn; a write goes to the next one only if it was not carried out."""
         params = {name: _form_value(value) for name, value in params.items() if value is not None}
         silent: list[str] = []

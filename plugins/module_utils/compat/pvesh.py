@@ -25,7 +25,7 @@ class PveshSession(Session):
         super().__init__(Connection((host,), "root@pam"))
         self._run = run
 
-    def _on_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
+    def _send_to_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
         """Run a GET request with ``pvesh``, and refuse all other methods."""
         if method != "GET":
             raise NotImplementedByRelease("api_host is not set.")

@@ -95,7 +95,7 @@ class StoragePlace:
         """
         return form in self.formats if self.formats else form == self.default
 
-    def becomes(self, current: str | None, wanted: str | None) -> str:
+    def resulting_format(self, current: str | None, wanted: str | None) -> str:
         """Return the new format of a disk: the wanted one, else its own if the storage supports it (§3.1)."""
         hint = wanted or current
         return hint if hint is not None and self.holds(hint) else self.default

@@ -70,7 +70,7 @@ def _known_storages(state: ClusterState, names: Iterable[str | None]) -> Iterato
     return filter(None, map(state.storage, filter(None, names)))
 
 
-def depends_on_node(state: ClusterState) -> bool:
+def moves_can_lose_backups(state: ClusterState) -> bool:
     """Return whether a move can cost a guest its backups."""
     storages = _known_storages(state, (name for job in state.backup_jobs for name in (job.storage, job.fleecing)))
     return any(job.node for job in state.backup_jobs) or any(item.nodes is not None for item in storages)
@@ -102,7 +102,7 @@ def protection_losses(state: ClusterState, before: Guest, after: Guest) -> list[
 
 def lost_by_move(state: ClusterState, guest: Guest, source: str, target: str) -> list[Loss]:
     """Return the backups and offsite copies that a guest loses by a successful move."""
-    if not state.offsite_of(guest.vmid) and not depends_on_node(state):
+    if not state.offsite_of(guest.vmid) and not moves_can_lose_backups(state):
         return []
     return protection_losses(state, replace(guest, node=source), replace(guest, node=target))
 

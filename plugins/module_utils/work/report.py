@@ -50,7 +50,7 @@ class Report:
     def show(self, rows: Iterable[Row]) -> None:
         """Print the rows that say something new."""
 
-    def watch_off(self, off: Mapping[str, tuple[int, ...]]) -> None:
+    def watch_stopped_guests(self, off: Mapping[str, tuple[int, ...]]) -> None:
         """Remember where to find the guests that stay shut down, for the case of an interruption."""
 
 

@@ -69,7 +69,7 @@ class Terminal(Report):
         if self.afterwards is not None:
             self.afterwards()
 
-    def watch_off(self, off: Mapping[str, tuple[int, ...]]) -> None:
+    def watch_stopped_guests(self, off: Mapping[str, tuple[int, ...]]) -> None:
         self.off = off
 
     def plan(self, plan: Mapping[str, Any], step: int | None = None) -> None:

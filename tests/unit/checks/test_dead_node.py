@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from ansible_collections.pve.mobility.plugins.module_utils.model.replication import ReplicationJob
 from ansible_collections.pve.mobility.plugins.module_utils.model.votes import QDevice, Votes
-from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.refusal import refusal_of
+from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.refusal import plan_refusal_message
 from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_cluster, check_drain
 
 from .fixtures import Fixture
@@ -39,5 +39,5 @@ def test_a_dead_node_blocks_the_audit_but_not_the_work_on_other_nodes():
     (finding,) = filter(verdict.blocks, verdict.findings)
     assert finding.message == "pve1 is offline, with 1 guest"
     assert "recover_node -e node=pve1" in finding.remedy
-    assert "recover_node -e node=pve1" in refusal_of(check_drain(state, "pve1").plan)
+    assert "recover_node -e node=pve1" in plan_refusal_message(check_drain(state, "pve1").plan)
     assert check_drain(state, "pve2").ok

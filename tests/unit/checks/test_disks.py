@@ -224,9 +224,9 @@ def test_formats_as_releases_say_them() -> None:
 
 def test_the_format_that_a_disk_will_have() -> None:
     # As recorded: without a format qcow2 stays qcow2 on a directory and becomes raw on ZFS.
-    assert NFS.becomes("qcow2", None) == "qcow2"
-    assert TANK.becomes("qcow2", None) == "raw"
-    assert NFS.becomes("raw", "qcow2") == "qcow2"
+    assert NFS.resulting_format("qcow2", None) == "qcow2"
+    assert TANK.resulting_format("qcow2", None) == "raw"
+    assert NFS.resulting_format("raw", "qcow2") == "qcow2"
 
 
 @pytest.mark.parametrize(

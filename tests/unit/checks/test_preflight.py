@@ -20,7 +20,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.state import Cl
 from ansible_collections.pve.mobility.plugins.module_utils.model.storage import Storage
 from ansible_collections.pve.mobility.plugins.module_utils.model.thresholds import Thresholds
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.options import Options
-from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.refusal import refusal_of
+from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.refusal import plan_refusal_message
 from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import (
     PreflightVerdict,
     check_cluster,
@@ -159,7 +159,7 @@ def test_without_quorum_not_even_a_node_without_guests_is_known_to_be_empty() ->
     verdict = check_drain(cluster(quorate=False), "pve1")
     assert verdict.plan is not None
     assert [item.id for item in verdict.findings if verdict.blocks(item)] == ["quorum-lost"]
-    assert "(quorum-lost); bring back a majority of the nodes" in refusal_of(verdict.plan)
+    assert "(quorum-lost); bring back a majority of the nodes" in plan_refusal_message(verdict.plan)
 
 
 def test_a_drain_says_who_stays_behind() -> None:

@@ -124,7 +124,7 @@ class DrainRun:
         same_work = self._is_same_work(state)
         if self.interrupted and not check:
             # From here on, the earlier run starts nothing more. It may have written to the journal until now.
-            work.own()
+            work.require_lease()
             state = work.resumable(self.path)
         if self.interrupted and work.found is not None:
             self.report.say(f"Resuming the {work.found.title}, which {work.found.who} left unfinished")
@@ -132,7 +132,7 @@ class DrainRun:
             self.report.plan(state.plan.as_dict(), state.step)
             if check:
                 return check_mode_result(state.plan, state.current_step, self.path) | {"changed": True, "resumed": True}
-            work.own().save(safeguards=self._safeguards_to_record())
+            work.require_lease().save(safeguards=self._safeguards_to_record())
             state.note("resume")
             return self._carry_out(state, [])
         if not check:
@@ -227,7 +227,7 @@ class DrainRun:
         if self.nodes and all(map(self.view.seen().node, self.nodes)):
             await_earlier_moves(work, quiet, self.request.timeout)
         if work.record.ran:
-            restart_containers(self.session, work.own(), self.report)
+            restart_containers(self.session, work.require_lease(), self.report)
 
     def _balancer_warnings(self, state: ClusterState, result: dict[str, Any]) -> list[str]:
         """Return a warning if HA's balancer may fill the emptied node again.
@@ -275,7 +275,7 @@ class DrainRun:
         What will have to be undone is recorded before it is done.
         """
         work, moves = self.work, prepared.plan.moves_of(prepared.step)
-        lease = work.own()
+        lease = work.require_lease()
         state = RunState(Journal(self.path, []))
         state.journal.renew()
         state.begin(prepared.plan, prepared.step.number, self.nodes, self.request.binding_options)
@@ -349,7 +349,7 @@ class DrainRun:
         elif any(entry.move.relaxes for entry in state.entries.values()):
             # If the guests that were to share a node have not moved, their rule need not wait for the return.
             with ignoring(MobilityError):
-                enable_rules(self.session, self.work.record, self.work.own, self.report)
+                enable_rules(self.session, self.work.record, self.work.require_lease, self.report)
         return self._repair(check=False, but=state.failed_guests)
 
     def _repair(self, *, check: bool, but: Collection[int] = ()) -> Repairs:
@@ -370,7 +370,7 @@ class DrainRun:
         repairs.changed = True
         self._started |= due
         try:
-            for row in start_stopped(self.session, work.own(), but=owed - due, proofs=work.proofs):
+            for row in start_stopped(self.session, work.require_lease(), but=owed - due, proofs=work.proofs):
                 self.report.say(f"  {label_of(row)}  is running again; a failed move had left it off")
         except TaskFailed as error:
             repairs.warnings.append(f"{error.message} state=returned brings it home and starts it there.")
@@ -421,7 +421,7 @@ class DrainRun:
 
     def _record_verdict(self, verdict: DrainVerdict, flags: list[RecordFlag]) -> None:
         """Write the outcome of the drain or return, with its flags and safeguards, to the record."""
-        lease = self.work.own()
+        lease = self.work.require_lease()
         safeguards = lease.record.safeguards if verdict.failure else ()
         if self.work.borrowed:
             lease.save(ran=())

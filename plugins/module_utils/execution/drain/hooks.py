@@ -101,7 +101,7 @@ def wait_for_moves(session: Session, request: DrainRequest, report: Report, *, r
         if not returning:
             if work.record.data:
                 # From here on, the earlier run starts nothing more.
-                work.own()
+                work.require_lease()
             DrainRun(work, request, work.path, report=report).wait_for_moves_in_progress()
         elif not work.record.cordoned and not work.record.settled:
             wait_for_returning(work, request, report)

@@ -108,7 +108,7 @@ class DrainRecord(ExitStack):
             return list(self._notes)
         return [*self._notes, *self.lease.warnings]
 
-    def own(self) -> Lease:
+    def require_lease(self) -> Lease:
         """Return the lease, acquiring it on the first call.
 
         That call also moves the debts of an old journal into the record.
@@ -148,7 +148,7 @@ class DrainRecord(ExitStack):
 
         The HA manager brings back what it moves by itself.
         """
-        return debts_for_departures(self.records, self.own().record, _first_sources(moves), snapshot.config)
+        return debts_for_departures(self.records, self.require_lease().record, _first_sources(moves), snapshot.config)
 
     def running(self, moves: Iterable[Move], snapshot: ClusterState) -> tuple[int, ...]:
         """Return the VMIDs that the record lists as having run, plus the running guests of these moves."""

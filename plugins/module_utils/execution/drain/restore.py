@@ -132,10 +132,10 @@ def abandon(session: Session, request: DrainRequest, report: Report = SILENT, *,
         try:
             result["started"] = _start_stopped_guests(work, seen, report, check)
             if not check:
-                restart_containers(session, work.own(), report)
+                restart_containers(session, work.require_lease(), report)
         except TaskFailed as error:
             warnings.append(error.message)
-        enable_rules(session, record, None if check else work.own, report)
+        enable_rules(session, record, None if check else work.require_lease, report)
         warnings += still_disabled_warnings(session, record, giving_up=True)
         seen = read_resources(session)
         if record.problem:
@@ -147,7 +147,7 @@ def abandon(session: Session, request: DrainRequest, report: Report = SILENT, *,
             result["left"].append({"vmid": guest.vmid, "name": guest.name, "why": why, "remedy": remedy})
             report.say(f"  {guest.label}  is not brought back: {why}")
         if not check:
-            work.own().close()
+            work.require_lease().close()
             Journal(work.path, []).renew()
         verb = "will be" if check else "was"
         report.say(f"The drain of {work.subject} {verb} given up, and its record removed")
@@ -165,13 +165,13 @@ def _return_to_service(
     # A guest that did not start on another node is brought home first.
     later = [] if step == RESTORED or check else [guest.vmid for guest, _home in _guests_away(record, seen)]
     started = _start_stopped_guests(work, seen, report, check, but=later)
-    enabled = enable_rules(work.session, record, None if check else work.own, report)
+    enabled = enable_rules(work.session, record, None if check else work.require_lease, report)
     modes = _maintenance_in_force(record, seen)
     flags = (*modes, *(flag for flag in work.record.flags if flag.kind == RULE_DISABLED))
     step = record.step if record.data else step
     is_outdated = (flags, step) != (record.flags, record.step) or record.settled
     if not check and (work.found or started) and is_outdated:
-        work.own().save(flags=flags, step=step)
+        work.require_lease().save(flags=flags, step=step)
     warnings = list(work.warnings)
     if not check:
         warnings += map(_maintenance_warning, modes)
@@ -195,7 +195,7 @@ def _start_stopped_guests(
     if check or not work.record.stopped:
         rows = [guest_row(guest, "stopped") for item in work.record.stopped if (guest := seen.guest(item.vmid))]
     else:
-        rows = start_stopped(work.session, work.own(), but=but, proofs=work.proofs)
+        rows = start_stopped(work.session, work.require_lease(), but=but, proofs=work.proofs)
         if work.journal.journal.events:
             for row in work.journal.off:
                 work.journal.note("started", vmid=row["vmid"])
@@ -224,7 +224,7 @@ def _move_back(
 
     def last_writes() -> list[int]:
         so_far["started"] += _start_stopped_guests(work, session.retry(lambda: read_resources(session)), report, check)
-        so_far["changed"] |= enable_rules(session, work.record, work.own, report) or bool(so_far["started"])
+        so_far["changed"] |= enable_rules(session, work.record, work.require_lease, report) or bool(so_far["started"])
         return [row["vmid"] for row in so_far["started"]]
 
     result: dict[str, Any] = {"changed": False, "warnings": []}
@@ -247,7 +247,7 @@ def _move_back(
         ]
         owed = tuple(item for item in work.record.away if item.vmid in vmids)
         if owed != work.record.away or work.record.data:
-            end = work.own().save if work.record.stopped else work.own().release
+            end = work.require_lease().save if work.record.stopped else work.require_lease().release
             end(away=owed, data={}, ran=())
     warnings = list(dict.fromkeys([*so_far["warnings"], *result["warnings"]]))
     return (
@@ -270,7 +270,7 @@ def _plan_return(work: DrainRecord, request: DrainRequest) -> Plan:
 
 def wait_for_returning(work: DrainRecord, request: DrainRequest, report: Report) -> None:
     """Take an interrupted return over, and let its moves end: guests that are locked cannot be planned for."""
-    lease = work.own() if work.record.data else work.lease
+    lease = work.require_lease() if work.record.data else work.lease
     arrivals = Arrivals(ClusterView(work.session, request.policy, work.records), (work.subject,))
     await_earlier_moves(work, arrivals.settled, request.timeout)
     if lease is not None:

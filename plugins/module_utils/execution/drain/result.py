@@ -16,7 +16,7 @@ from ...model.quantity import format_count, format_duration, format_short_list
 from ...planning.guest_actions import guest_actions_of_step, guest_rows
 from ...planning.placement.plan import Move, Plan, Step, parse_plan
 from ...planning.placement.progress import DONE, FAILED, MAINTENANCE, SYNCING, cause
-from ...planning.placement.refusal import refusal_of
+from ...planning.placement.refusal import plan_refusal_message
 from ...planning.placement.verdict import DrainVerdict
 from ...work.report import Report, Row, label_of
 from ..executor.moves import StepMoves
@@ -154,7 +154,7 @@ def explain_refusal(plan: Plan, step: int, report: Report, *, in_upgrade: bool =
     stays = tuple(item for item in plan.stays if item not in alike)
     if plan.moves or stays or others:
         report.plan(replace(plan, problems=tuple(others), stays=stays).as_dict(), step)
-    return refusal_of(replace(plan, problems=(first, *others)), in_upgrade=in_upgrade)
+    return plan_refusal_message(replace(plan, problems=(first, *others)), in_upgrade=in_upgrade)
 
 
 # ---------------------------------------------------------------- while it runs

@@ -54,7 +54,7 @@ class DrainStep:
     ) -> None:
         self.work, self.request, self.state, self.view = work, request, state, view
         self.session = work.session
-        self.lease = work.own()
+        self.lease = work.require_lease()
         self.started = self.session.clock.monotonic()
         view.nodes = tuple(sorted({entry.move.source for entry in state.entries.values()} | set(state.nodes)))
         if state.plan is not None and state.nodes:

@@ -84,7 +84,7 @@ def run(
             steps = _confirm_steps(work, steps, plan, confirm)
             if earlier is not None:
                 # The record of the earlier run is removed at the end, also if it owes nothing.
-                work.own()
+                work.require_lease()
             if _carry_out(work, steps):
                 after = list(compared_items(_compare_completely(session, wanted), speeds))
     # Later steps may have taken hours since a guest was moved.

@@ -167,7 +167,7 @@ class DiskDeparture:
     def _disable_jobs(self) -> list[RecordFlag]:
         """Record and disable the guest's replication jobs, and return their flags."""
         session, item = self.run.session, self.item
-        lease = self.run.own()
+        lease = self.run.require_lease()
         jobs = [job for job in read.replication_jobs(session) if job.guest == item.guest.vmid and not job.disabled]
         flags = [pause_flag(job, item.source) for job in jobs]
         all_flags = tuple(dict.fromkeys([*lease.record.flags, *flags]))
@@ -179,7 +179,7 @@ class DiskDeparture:
     def _await_quiet_jobs(self) -> None:
         """Wait until none of the guest's paused replication jobs is running."""
         session, guest = self.run.session, self.item.guest
-        lease = self.run.own()
+        lease = self.run.require_lease()
 
         def no_job_is_running() -> bool:
             lease.keep_alive()
@@ -195,7 +195,7 @@ class DiskDeparture:
     def _move(self, host: Host | None) -> None:
         """Move the disks, and rewrite the storage ID of the volumes that the API cannot reach."""
         run, item, guest = self.run, self.item, self.item.guest
-        lease = run.own()
+        lease = run.require_lease()
         if self.stops:
             debt = make_debt(guest.vmid, guest.node, run.seen.found.state.config(guest.vmid))
             lease.save(step=f"moving disks of {guest.vmid}", stopped=tuple({*lease.record.stopped, debt}))
@@ -217,7 +217,7 @@ class DiskDeparture:
         return bool(self.item.keys) and all(disk.storage != self.item.target for disk in disks)
 
     def _start_again(self) -> None:
-        lease = self.run.own()
+        lease = self.run.require_lease()
         others = [other.vmid for other in lease.record.stopped if other.vmid != self.item.guest.vmid]
         start_stopped(self.run.session, lease, but=others, proofs=self.run.proofs)
 

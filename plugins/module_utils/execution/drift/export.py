@@ -63,6 +63,6 @@ def _require_settled(found: FoundCluster) -> None:
         if why:
             raise PermissionDenied(f"The export would be incomplete. {why}")
     for owed in owed_settings(found.records):
-        raise Conflict(f"The file would take a temporary change for your wish. {owed.refusal}")
+        raise Conflict(f"The file would keep a change that is only temporary. {owed.refusal}")
     if any(map(holding_recovery_node, found.state.replication_jobs)):
         raise Conflict("Unfinished work keeps replication jobs disabled. Finish it first: see pve.mobility.status.")

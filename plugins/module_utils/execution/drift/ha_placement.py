@@ -54,7 +54,7 @@ def disabling_step(run: ApplyRun, rule: HaRule) -> ApplyStep:
     """Return the step that disables an HA rule until its guests have moved."""
 
     def action() -> None:
-        disable_rules(run.session, run.own(), [rule.id])
+        disable_rules(run.session, run.require_lease(), [rule.id])
 
     step = ApplyStep(
         PLACEMENT, f"Disable the HA rule {rule.id} until its guests have moved", action, facts=("disable rule", rule)
@@ -76,7 +76,7 @@ def enabling_steps(run: ApplyRun) -> Iterator[ApplyStep]:
 
 def _enable(run: ApplyRun, name: str) -> None:
     """Enable an HA rule that the record lists as disabled, and take it out of the record."""
-    lease = run.own()
+    lease = run.require_lease()
     for rule in rules_to_reenable(run.session, lease.record):
         if rule.id == name:
             switch_rule(run.session, rule, disabled=False)
@@ -161,7 +161,7 @@ def _require_possible(run: ApplyRun, found: FoundCluster, rule: PlacementRule) -
     """
     _require_ha_rule_support(run)
     if not rule_holds_now(found, rule):
-        raise Blocked(f"The guests of '{rule.name}' have to be where it says first.")
+        raise Blocked(f"The guests of '{rule.name}' first have to be on the nodes that the rule allows.")
 
 
 def _write_ha_rule(run: ApplyRun, rule: PlacementRule, wanted: HaRule) -> None:
@@ -187,4 +187,4 @@ def _write_ha_rule(run: ApplyRun, rule: PlacementRule, wanted: HaRule) -> None:
     if not has_equivalent_ha_rule(state, wanted):
         raise TaskFailed(f"The HA rule {wanted.id} is {describe_ha_rule(find_ha_rule(state, wanted))}. Run this again.")
     if wanted.id in apply_record_of(found).disabled_rules:
-        forget_rules(run.own(), [wanted.id])
+        forget_rules(run.require_lease(), [wanted.id])

@@ -24,7 +24,7 @@ from ...planning.drift.ha_placement import describe_ha_rule, ha_rules_concerning
 from ...planning.drift.placement import rule_holds
 from ...planning.placement.moves import MoveBuilder
 from ...planning.placement.plan import Plan
-from ...planning.placement.refusal import refusal_of
+from ...planning.placement.refusal import plan_refusal_message
 from ...planning.upgrade.planner import plan_repair, plan_return
 from ...work.engine import wait
 from ..drain import drain
@@ -147,7 +147,7 @@ def _move_step(run: ApplyRun, plan: Plan) -> ApplyStep:
         partial(_move, run, plan),
         facts=("move guests", routes, run.policy.judge.storage_map),
         needs=frozenset({MOVES, STOPS} if restarted else {MOVES}),
-        why=refusal_of(plan) if plan.problems else "",
+        why=plan_refusal_message(plan) if plan.problems else "",
         warnings=[
             f"Moving {move.label} warns of {join_with_and(move.warnings)}." for move in plan.moves if move.warnings
         ],
@@ -206,11 +206,11 @@ def _replan_reviewed_moves(run: ApplyRun, reviewed: Plan) -> Plan:
         guest = state.guest(move.guest)
         if guest is None or guest.label != move.label:
             raise Conflict(f"{move.label} is gone since the plan was made. Run this again.")
-        if move.guest in paused_guests(run.own().record):
+        if move.guest in paused_guests(run.require_lease().record):
             raise Conflict(f"A migration of {move.label} would delete its replica while the old storage ID exists.")
     plan = plan_return(state, targets, resolve_placement(run.policy, state.guests, state.nodes))
     if plan.problems:
-        raise Blocked(refusal_of(plan))
+        raise Blocked(plan_refusal_message(plan))
     where = {guest.vmid: guest.node for guest in state.guests if guest.vmid in targets} | _targets(plan)
     if where != targets:
         raise Conflict("The guests can no longer go to the nodes of the plan. Run this again.")
@@ -230,7 +230,7 @@ def _move(run: ApplyRun, reviewed: Plan) -> dict[str, Any]:
     journal = default_journal(run.session, request).with_name("apply-moves.jsonl")
     # The lease is this run's, and the plan of an interrupted one is out of date.
     request = replace(request, policy=run.policy, plan=plan, journal=journal, take_over=True)
-    result = drain.run(run.session, request, run, lease=run.own())
+    result = drain.run(run.session, request, run, lease=run.require_lease())
     for row in result["moves"]:
         guest = Guest(row["vmid"], row["type"], row["source"], name=row["name"])
         run.moved[guest.vmid] = GuestStart(guest, ran=row["status"] == "running")

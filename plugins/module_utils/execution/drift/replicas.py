@@ -212,7 +212,7 @@ class ReplicaSteps:
             if vmid in self.additions and not adds:
                 problems[vmid] = "Its other jobs have to change first."
             elif vmid in paused:
-                problems[vmid] = "Its replication rests until the old storage ID is gone."
+                problems[vmid] = "Its replication is paused until the old storage ID is gone."
             elif problem := _why_plan_is_outdated(found, planned, item, removes):
                 problems[vmid] = problem
             elif item.rule is not None:

@@ -30,7 +30,10 @@ def record_steps(run: ApplyRun) -> Iterator[ApplyStep]:
     record = apply_record_of(found)
     if record.problem:
         yield ApplyStep(
-            STORAGES, "Discard the record of an earlier apply, which cannot be read", run.own, facts=("discard record",)
+            STORAGES,
+            "Discard the record of an earlier apply, which cannot be read",
+            run.require_lease,
+            facts=("discard record",),
         )
     if record.stopped:
         guests = [found.state.guest(item.vmid) or Guest(item.vmid, "", item.node) for item in record.stopped]
@@ -41,7 +44,7 @@ def record_steps(run: ApplyRun) -> Iterator[ApplyStep]:
 
 
 def _start_stopped_guests(run: ApplyRun) -> None:
-    start_stopped(run.session, run.own(), proofs=run.proofs)
+    start_stopped(run.session, run.require_lease(), proofs=run.proofs)
 
 
 def resume_steps(
@@ -93,7 +96,7 @@ def _require_one_id(run: ApplyRun, storage: str, jobs: Iterable[str]) -> None:
 
 def resume_jobs(run: ApplyRun, flags: Collection[RecordFlag]) -> None:
     """Enable the jobs, unless they also wait for another storage ID to go, and take them out of the record."""
-    lease = run.own()
+    lease = run.require_lease()
     paused = paused_jobs(lease.record)
     due = {job for flag, (job, _storage) in paused.items() if flag in flags}
     due -= {job for flag, (job, _storage) in paused.items() if flag not in flags}

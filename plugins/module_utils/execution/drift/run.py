@@ -136,7 +136,7 @@ class ApplyRun(Report):
         """The clock time at which a step that starts now times out; None without a timeout."""
         return self.session.clock.monotonic() + self.options["timeout"] if self.options["timeout"] else None
 
-    def own(self) -> Lease:
+    def require_lease(self) -> Lease:
         """Acquire the record if needed, check that this run still owns it, and return its lease.
 
         Only a run that moves something needs a record.

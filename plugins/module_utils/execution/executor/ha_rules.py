@@ -53,12 +53,14 @@ def rules_to_reenable(session: Session, record: WorkRecord) -> list[HaRule]:
     return [rule for rule in rules if rule.disabled and rule.id in record.disabled_rules]
 
 
-def enable_rules(session: Session, record: WorkRecord, own: Callable[[], Lease] | None, report: Report) -> bool:
+def enable_rules(
+    session: Session, record: WorkRecord, require_lease: Callable[[], Lease] | None, report: Report
+) -> bool:
     """Enable each rule that the work has disabled once its guests are apart; return whether any was.
 
     While they share a node, an enabled rule would make the HA manager move them itself, without any check.
 
-    :param own: the function that returns the lease of the record; None in check mode.
+    :param require_lease: the function that returns the lease of the record; None in check mode.
     """
     if not record.disabled_rules:
         return False
@@ -66,14 +68,14 @@ def enable_rules(session: Session, record: WorkRecord, own: Callable[[], Lease] 
     guests = session.retry(lambda: read_resources(session)).guests
     due = [rule for rule in owed if not members_sharing_a_node(rule, guests)]
     for rule in due:
-        if own is not None:
-            own().check()
+        if require_lease is not None:
+            require_lease().check()
             switch_rule(session, rule, disabled=False)
-        verb = "will be" if own is None else "is"
+        verb = "will be" if require_lease is None else "is"
         report.say(f"  The HA rule {rule.id} {verb} enabled again")
     settled = set(record.disabled_rules) - {rule.id for rule in owed if rule not in due}
-    if own is not None and settled:
-        forget_rules(own(), settled)
+    if require_lease is not None and settled:
+        forget_rules(require_lease(), settled)
     return bool(due)
 
 

@@ -268,7 +268,7 @@ class MoveQueue:
         left = {Phase.FINISHING: 0.0, last: progress.eta}.get(progress.phase)
         ago = self.session.clock.monotonic() - follower.read_at
         self.rates = self.rates or Rates.of(self.view.cached_state(), self.view.policy.judge.thresholds)
-        return left is not None and left + self.rates.beside(move.mode, move.replica) - ago <= seconds
+        return left is not None and left + self.rates.overhead_seconds(move.mode, move.replica) - ago <= seconds
 
     def _read_rounds(self, now: float) -> None:
         """Update the known times of the HA rounds, at most twice a minute."""

@@ -237,7 +237,7 @@ class StepMoves:
 
     def _record_arrival(self, entry: DrainMove, row: Mapping[str, Any]) -> None:
         self.view.forget()
-        row = {**entry.base(), **row, "attempts": len(entry.failed) + 1}
+        row = {**entry.common_row_fields(), **row, "attempts": len(entry.failed) + 1}
         self.state.change(entry, stage=DONE, row=row, handle=None, target=row["target"])
         self._news.append({**row, "state": "there" if row["state"] == "there" else "done"})
 
@@ -288,7 +288,9 @@ class StepMoves:
         if error.details.get("died"):
             self.state.change(entry, row={"harm": f"{entry.move.label} died of its live move to {entry.target}"})
             self._limit_harm(entry)
-        self._news.append({**entry.base(), "state": "missed", "target": failed_targets[0], "msg": cause(error.message)})
+        self._news.append(
+            {**entry.common_row_fields(), "state": "missed", "target": failed_targets[0], "msg": cause(error.message)}
+        )
         # Nobody has started it again, or it has left its node and the one that it is on does not answer.
         lost = (ran and status == "stopped") or (status == "unknown" and node != entry.move.source)
         lost |= status == "paused" and node != entry.move.source
@@ -322,7 +324,7 @@ class StepMoves:
 
     def _give_up(self, entry: DrainMove, why: str) -> None:
         """Mark a move as failed for good, and report it."""
-        row = {**entry.base(), "state": "failed", "msg": why, "tried": dict(entry.failed)}
+        row = {**entry.common_row_fields(), "state": "failed", "msg": why, "tried": dict(entry.failed)}
         if entry.harm and entry.error is not None:
             row |= {"harm": entry.harm, "task": entry.error.details.get("task")}
         self.state.change(entry, stage=FAILED, row=row, handle=None)

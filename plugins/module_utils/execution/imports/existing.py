@@ -42,7 +42,7 @@ class ImportedVm:
     name: str
     note: ImportNote
 
-    def answers(self, request: ImportRequest) -> bool:
+    def matches_request(self, request: ImportRequest) -> bool:
         """Whether a request for its source means this VM, which may have been renamed since."""
         if request.vmid:
             return request.vmid == self.guest.vmid

@@ -230,7 +230,7 @@ class VmImport:
             if lock is not None:
                 yield from self.cluster.ask(lock.keep_alive)
             yield POLL
-        found = (vm.guest for vm in self.imported.made_from(self.plan.source) if vm.answers(request))
+        found = (vm.guest for vm in self.imported.made_from(self.plan.source) if vm.matches_request(request))
         return next((guest for guest in found if guest.vmid != self.row["vmid"]), None)
 
     def _config(self) -> Steps:

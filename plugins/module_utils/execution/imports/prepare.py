@@ -98,14 +98,14 @@ class ImportPlanner:
             # The old host may be gone for good.
             wanted = ", ".join(request.source)
             for _vmid, vm in sorted(self.imported.found.items()):
-                if vm.note.vmid is None and vm.answers(request) and source_matches_name(vm.note.source, wanted):
+                if vm.note.vmid is None and vm.matches_request(request) and source_matches_name(vm.note.source, wanted):
                     return self._plan_for_imported_vm(request, vm)
             raise
         rows = [row for _node, row in found]
         volumes = ", ".join(str(row["volid"]) for row in rows)
         if not all(request.differs_from(plan.request) for plan in self._planned.get(volumes, ())):
             raise Invalid(f"{volumes} is in the list twice. For two VMs, give each its own name.")
-        known = next((vm for vm in self.imported.made_from(volumes) if vm.answers(request)), None)
+        known = next((vm for vm in self.imported.made_from(volumes) if vm.matches_request(request)), None)
         if known is not None and known.note.vmid is None:
             return self._plan_for_imported_vm(request, known)
         node = known.guest.node if known is not None else found[0][0]

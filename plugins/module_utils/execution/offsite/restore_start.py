@@ -39,7 +39,7 @@ class NodeSession(Session):
         super().__init__(Connection((target.node,), "root@pam"), clock)
         self._host = target.host
 
-    def _on_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
+    def _send_to_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
         words = ["pvesh", "get" if method == "GET" else "create", path]
         for name, value in params.items():
             items = value if isinstance(value, list) else [value]

@@ -97,7 +97,7 @@ class Recovery(Report):
                 self.result.warnings += note_unsure(self.records, reviewed.unsure)
             self.save(away=reviewed.record.away, stopped=reviewed.record.stopped)
 
-    def own(self) -> Lease:
+    def require_lease(self) -> Lease:
         """Acquire the record if needed, check that this run still owns it, and return its lease.
 
         Call this before each action.
@@ -143,7 +143,7 @@ class Recovery(Report):
         retiring = not record.settled and is_retiring(record) != is_retiring(self.record)
         if retiring or _open_items(record) != _open_items(self.record):
             if not self.check:
-                self.own().save(step=record.step, **changes)
+                self.require_lease().save(step=record.step, **changes)
             self.record, self.result.changed = record, True
 
     def _phase(self, record: WorkRecord) -> RecoveryPhase:
@@ -170,7 +170,7 @@ class Recovery(Report):
         rows = self.session.retry(lambda: self.session.get("/cluster/status"))
         return any(row["type"] == "node" and row["name"] == self.node and row.get("online") for row in rows)
 
-    def chosen(self) -> frozenset[int]:
+    def selected_vmids(self) -> frozenset[int]:
         """Return the guests of the whole cluster that ``guests`` and ``exclude`` select."""
         everyone = self.state.guests
         wanted = {guest.vmid for guest in select_guests(self.request.guests, everyone) or everyone}

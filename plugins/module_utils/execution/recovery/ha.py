@@ -73,7 +73,7 @@ def take_from_ha(run: Recovery, misplaced: Sequence[Misplaced]) -> list[Misplace
     run.save(from_ha=taken_from_ha(run.record) | managed)
     if run.check or not misplaced:
         return list(misplaced)
-    run.own()
+    run.require_lease()
     obstacles: dict[int, str] = {one.guest.vmid: "HA still manages it" for one in misplaced}
     guests = [one.guest for one in misplaced]
 
@@ -153,7 +153,7 @@ def _restore_ha_state(run: Recovery, sid: str, state: str) -> str:
     rows = run.session.retry(partial(run.session.get, "/cluster/ha/resources"))
     if not any(row["sid"] == sid and row.get("state") in ("ignored", "disabled") for row in rows):
         return ""
-    run.own()
+    run.require_lease()
     return _set_state(run, sid, state)
 
 

@@ -95,7 +95,7 @@ def change_job(run: Recovery, before: ReplicationJob | None, after: ReplicationJ
     """Create, change or remove a job, also in ``run.state``. A removed job leaves its copy."""
     change = JobChange(before, after)
     if not run.check:
-        run.own()
+        run.require_lease()
         write_job_change(run.session, change, "keep")
     others = (job for job in run.state.replication_jobs if job.id != change.job.id)
     run.state = replace(run.state, replication_jobs=(*others, *filter(None, [after])))

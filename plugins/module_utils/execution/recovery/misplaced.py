@@ -67,7 +67,7 @@ def _refresh_jobs(run: Recovery, nodes: Collection[str]) -> None:
 def _suspects(run: Recovery) -> list[Guest]:
     """Return the guests that are off, and that HA or replication knows. Others are only read if they are named."""
     state = run.state
-    chosen = run.chosen()
+    chosen = run.selected_vmids()
     waiting = services_not_started(run)
     online = {node.name for node in state.nodes if node.online}
     found = []
@@ -184,7 +184,7 @@ def move_back_to_dead_node(run: Recovery, misplaced: Sequence[Misplaced], before
         steps = [["mv", *paths]]
         for job in jobs_that_forgot(before, guest.vmid, run.node):
             steps.append(["pvesh", "set", f"/cluster/replication/{job}", "--source", run.node])
-        run.own()
+        run.require_lease()
         (output,) = run.shell.run(run.shell.here, ("sh", "-c", " && ".join(map(shlex.join, steps))))
         if output.rc:
             run.result.of(guest).fail(f"{one.situation}, and could not be taken from there: {output.reason}")

@@ -84,7 +84,7 @@ def require_current_disks(run: Recovery, finder: DiskFinder, guest: Guest, old_n
         )
     if roots := finder.locked(items[0].config, guest.node):
         raise TaskFailed(
-            f"Its disks on {guest.node} cannot be opened. Run {load_key_command(roots)} there, and this again."
+            f"Its disks on {guest.node} cannot be opened. Run {load_key_command(roots)} there, then run this again."
         )
 
 
@@ -152,7 +152,8 @@ def _require_pools(old: NodeDisks, disks: Sequence[Dataset]) -> None:
     if roots := locked_roots((disk.name for disk in disks), old.datasets):
         commands = load_key_command(roots)
         raise TaskFailed(
-            f"The key of {format_short_list(roots)} is not loaded on {old.node}. Run {commands} there, and this again."
+            f"The key of {format_short_list(roots)} is not loaded on {old.node}. Run {commands} there, then run"
+            " this again."
         )
 
 
@@ -195,7 +196,7 @@ def _execute(run: Recovery, node: str, commands: Sequence[Command]) -> None:
     """Run the commands on the node, unless in check mode, and fail at the first error."""
     for command in commands:
         if not run.check:
-            run.own()
+            run.require_lease()
             (output,) = run.shell.run(node, command)
             if output.rc:
                 busy = re.search(r"cannot unmount '(/[^']*)'", output.text)

@@ -156,7 +156,7 @@ def _rescue(
     items = [*items, *(one.as_if_on(node) for one in movable.values())]
     # HA has fenced the node before it took these guests.
     fenced = {vmid for vmid, one in movable.items() if one.ha_state}
-    tried = run.chosen() if again else {*run.result.guests, *(one.guest.vmid for one in misplaced)}
+    tried = run.selected_vmids() if again else {*run.result.guests, *(one.guest.vmid for one in misplaced)}
     receivers = WaitingReceivers(run)
     rescues, owed = _plan_rescues(run, items, receivers.unsafe, tried)
     _require_off_and_quorum(run, [rescue for rescue in rescues if rescue.guest.vmid not in fenced], owed)
@@ -234,7 +234,7 @@ def _plan_rescues(
         run.result.guests.pop(vmid, None)
     run.state = replace(run.state, guests=tuple(named.get(one.vmid, one) for one in run.state.guests))
     state = run.state
-    chosen = run.chosen()
+    chosen = run.selected_vmids()
     owed = owed_starts(run, chosen.difference(tried))
     holders = {name for vmid in named for job in state.jobs_of(vmid) for name in (job.source, job.target)}
     # A cloud-init drive may have to be created on any node.
@@ -404,7 +404,7 @@ def _take_over_guests(run: Recovery, rescues: Sequence[Rescue]) -> list[Casualty
 
 def _move_to_target(run: Recovery, target: str, rescues: Sequence[Rescue], now: int) -> list[Rescue]:
     """Run the takeover commands on the target, and return the plans for which they succeeded."""
-    lease = run.own()
+    lease = run.require_lease()
     if run.is_back():
         raise Conflict(
             f"{run.node} is back, so no more guests are taken from it. Run:"
@@ -419,7 +419,7 @@ def _move_to_target(run: Recovery, target: str, rescues: Sequence[Rescue], now: 
             for node in (node.name for node in run.state.nodes if node.online):
                 run.shell.run(node, ("qm", "stop", str(rescue.guest.vmid), "--skiplock", "--migratedfrom", run.node))
     outputs = run.shell.run(target, *(("sh", "-c", takeover_command(rescue, now)) for rescue in rescues))
-    run.own()
+    run.require_lease()
     if any(rescue.keep for rescue in rescues):
         lease.save(lease_s=lease.lease_s)
     for rescue, output in zip(rescues, outputs, strict=True):

@@ -27,7 +27,7 @@ def restore_redundancy(run: Recovery) -> list[ReplicationJob]:
 
     :return: the jobs to the node that are not needed any more: their replacement is complete, or there can be none.
     """
-    state, chosen = run.state, run.chosen()
+    state, chosen = run.state, run.selected_vmids()
     online = [node for node in state.nodes if node.online and node.name != run.node]
     names = {node.name for node in online}
     waiting = holds.release(run, names)

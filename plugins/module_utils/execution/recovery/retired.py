@@ -40,7 +40,9 @@ def retire_node(run: Recovery) -> None:
     receivers.end()
     starter = Starter(run)
     misplaced = find_misplaced(run, DiskFinder(run))
-    starter.start(receivers.safe_to_start(owed_starts(run, run.chosen() - {one.guest.vmid for one in misplaced})))
+    starter.start(
+        receivers.safe_to_start(owed_starts(run, run.selected_vmids() - {one.guest.vmid for one in misplaced}))
+    )
     starter.finish()
     give_back_to_ha(run)
     for one in misplaced:

@@ -39,7 +39,7 @@ def reintegrate_node(run: Recovery) -> None:
     :raises Blocked: the node is not back, the record of its recovery cannot be seen, or a recovered guest still runs on
         the node too.
     """
-    node, chosen = run.node, run.chosen()
+    node, chosen = run.node, run.selected_vmids()
     online = {item.name for item in run.state.nodes if item.online}
     if node not in online:
         raise Blocked(f"{node} is not back yet. Run this again when it is online, or use state=retired if it is lost.")
@@ -125,8 +125,8 @@ def _note_kept_datasets(run: Recovery) -> None:
     kept = [row for row in run.result.old_disks if row["kept_as"]]
     if without_successor := [row["kept_as"] for row in kept if not row["since"]]:
         run.result.notes.append(
-            f"No disk of a guest continues {format_short_list(without_successor)}, so that may be the only copy of its"
-            " data."
+            f"No guest has a disk in place of {format_short_list(without_successor)}, so that may be the only copy"
+            " of its data."
         )
     if with_successor := [row for row in kept if row["since"]]:
         which = "The other kept" if without_successor else "Kept"
@@ -148,7 +148,7 @@ def _move_home(run: Recovery, guests: Sequence[Guest]) -> None:
     accept = frozenset() if run.node in cordoned_nodes(run.other_records()) else frozenset({CORDONED.id})
     request = replace(request, accept=accept | _ENDED_BY_RELEASE if run.check else accept)
     if not run.check:
-        run.own()
+        run.require_lease()
     vmids = [str(guest.vmid) for guest in guests]
     moves = migrate_all(
         run.session, request, SILENT if run.check else run, vmids, run.request.policy, run.check, lenient=True

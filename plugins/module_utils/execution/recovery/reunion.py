@@ -129,7 +129,7 @@ def _take_over_guests(run: Recovery, plans: Sequence[Rescue]) -> list[Rescue]:
     arrived = []
     for plan in plans:
         if not run.check:
-            run.own()
+            run.require_lease()
             now = run.records.now()
             (output,) = run.shell.run(plan.target, ("sh", "-c", takeover_command(plan, now)))
             if output.rc:

@@ -117,7 +117,7 @@ def _run_recovery(
             actions[request.state](recovery)
             if record is not None and recovery.record.settled and not check and request.state != "abandoned":
                 # Releasing removes an empty record that an interrupted run has left.
-                recovery.own()
+                recovery.require_lease()
             update_reminders(recovery)
             if not check:
                 _check_guests_at_end(recovery, ran={guest.vmid for guest in state.guests if guest.running})

@@ -50,7 +50,7 @@ class GuestLanes:
             if error is not None:
                 self.run.result.of(guest).fail(f"it is on {guest.node}, but does not run: {error.message}")
         if self.queue and len(self.group.items) < self.parallel:
-            self.run.own()
+            self.run.require_lease()
         while self.queue and len(self.group.items) < self.parallel:
             guest, steps = self.queue.pop(0)
             self.group.add(guest, StepRunner(steps))
@@ -152,7 +152,7 @@ class Starter:
         The node has returned and started the guest just before it was taken, so that node has the newer data.
         """
         run, row = self.run, self.run.result.of(guest)
-        run.own()
+        run.require_lease()
         paths = [config_path(node, guest.type, guest.vmid) for node in (guest.node, run.node)]
         if read.is_running(run.session, guest) or run.shell.run(run.shell.here, ("mv", *paths))[0].rc:
             row.fail(f"it belongs to {guest.node}, but runs on {run.node}: restart {run.node} now")

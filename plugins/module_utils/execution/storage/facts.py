@@ -96,7 +96,7 @@ def read_disk_moves(
             guest=guest,
             disk=disk,
             target=target,
-            format=target.becomes(disk.format, request.format_of(disk)),
+            format=target.resulting_format(disk.format, request.format_of(disk)),
             delete=request.delete,
             running=running,
             source=known.get(str(disk.storage)),

@@ -380,7 +380,7 @@ class DiskMover:
             return Conflict(f"{work.guest.label} was started by another user. Run this again.")
         if work.writes > WRITES * len(work.new_ids):
             return Conflict(
-                f"The configuration of {work.guest.label} does not take {', '.join(values)}. Run this again."
+                f"The configuration of {work.guest.label} has not kept the new {', '.join(values)}. Run this again."
             )
         try:
             self.session.put(f"{work.guest.path}/config", {**values, "digest": config.digest or None})

@@ -19,7 +19,7 @@ from ...model.record import merge_recorded_guests
 from ...model.state import ClusterState
 from ...planning.placement.home import required_returns
 from ...planning.placement.plan import How, Plan
-from ...planning.placement.refusal import refusal_of
+from ...planning.placement.refusal import plan_refusal_message
 from ...planning.upgrade.batches import Batch, as_one_step
 from ...planning.upgrade.planner import plan_homing, plan_renewal, plan_repair, plan_return, plan_separation
 from ...planning.upgrade.policy import Homing, NodeNeeds, UpgradePolicy
@@ -288,7 +288,7 @@ def _run_batch(run: UpgradeRun, batch: Batch) -> None:
     run.note(name, state="failed", round=began, planned_s=sum(step.seconds for step in plan.steps))
     if plan.moves:
         if plan.problems:
-            raise Blocked(f"Guests cannot be moved back: {refusal_of(plan)}")
+            raise Blocked(f"Guests cannot be moved back: {plan_refusal_message(plan)}")
         run.task.report.say(f"\n{batch.heading}")
         seconds = _drain(run, [], plan=plan, row=name, renews=bool(renews)).get("duration_s", 0)
         run.note(name, began=began, at=run.task.records.now(), times={"drain" if renews else "home": seconds})

@@ -23,7 +23,7 @@ from ...model.state import ClusterState
 from ...model.version import version_sort_key
 from ...planning.placement.home import terraform_warnings
 from ...planning.placement.plan import Plan, StepKind
-from ...planning.placement.refusal import refusal_of
+from ...planning.placement.refusal import plan_refusal_message
 from ...planning.preflight import check_cluster
 from ...planning.upgrade.onboot import with_onboot
 from ...planning.upgrade.planner import plan_upgrade
@@ -270,7 +270,9 @@ def _make_plan(
     for text in (*controller_warnings(new_plan), *terraform_warnings(new_plan, state, policy.judge.placement)):
         task.report.say(text, "yellow")
     if new_plan.problems:
-        raise Blocked(f"The plan cannot be carried out: {refusal_of(new_plan)}", problems=list(new_plan.problems))
+        raise Blocked(
+            f"The plan cannot be carried out: {plan_refusal_message(new_plan)}", problems=list(new_plan.problems)
+        )
     refuse_late_failures(task, new_plan, state)
     return new_plan
 

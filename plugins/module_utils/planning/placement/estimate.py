@@ -101,7 +101,7 @@ class Rates:
             fixed_s=_fixed_costs(state, rate),
         )
 
-    def beside(self, mode: Mode, replica: bool) -> float:
+    def overhead_seconds(self, mode: Mode, replica: bool) -> float:
         """Return the seconds that a move takes before it copies, and again afterwards, without HA."""
         usual = self.fixed_s[mode] / 2 if mode in self.fixed_s else _BESIDE[mode]
         return usual + (_REPLICA if replica else 0.0)
@@ -166,7 +166,7 @@ def estimate_move(facts: MoveFacts, rates: Rates) -> Estimate:
     sent = sum(size for size, _part_rate in parts)
     if any(size and part_rate < rate for size, part_rate in parts):
         rate = sent / sum(size / part_rate for size, part_rate in parts)
-    overhead = 2 * rates.beside(facts.mode, any(volume.replica for volume in facts.volumes))
+    overhead = 2 * rates.overhead_seconds(facts.mode, any(volume.replica for volume in facts.volumes))
     seconds = sent / rate + overhead + (HA_OVERHEAD if facts.managed else 0.0)
     downtime: float | None = None
     if facts.mode is Mode.ONLINE:

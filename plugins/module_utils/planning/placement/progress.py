@@ -89,7 +89,7 @@ class DrainMove:
             move_failed=self.stage == FAILED and self.error is not None and self.error.kind == "task_failed",
         )
 
-    def base(self) -> dict[str, Any]:
+    def common_row_fields(self) -> dict[str, Any]:
         """Return the values at the start of every row of the result."""
         move = self.move
         return {

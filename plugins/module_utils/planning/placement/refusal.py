@@ -12,7 +12,7 @@ _BUSY = frozenset({"guest-locked", "task-running"})
 """Findings with which a guest cannot be shut down either."""
 
 
-def refusal_of(plan: Plan, *, in_upgrade: bool = False) -> str:
+def plan_refusal_message(plan: Plan, *, in_upgrade: bool = False) -> str:
     """Return why a plan with problems must not be carried out, and how it could be.
 
     :param in_upgrade: whether the plan is the drain of a node whose upgrade has started.

@@ -39,7 +39,7 @@ class TimedMoves:
 
 def job_of(facts: MoveFacts, estimate: Estimate, rates: Rates) -> Job:
     """Return the scheduler's job for a move, with its overhead before and after copying."""
-    overhead = rates.beside(facts.mode, any(volume.replica for volume in facts.volumes))
+    overhead = rates.overhead_seconds(facts.mode, any(volume.replica for volume in facts.volumes))
     ha = HA_OVERHEAD if facts.managed else 0.0
     return Job(
         facts.guest.vmid,

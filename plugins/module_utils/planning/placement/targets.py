@@ -11,7 +11,7 @@ from itertools import chain, islice
 
 from ...model.cluster import Guest, Node
 from ...model.placement import Placement
-from ...model.protection import depends_on_node, lost_by_move
+from ...model.protection import lost_by_move, moves_can_lose_backups
 from ...model.release import Version
 from ...model.state import ClusterState
 from .affinity import Affinity, is_running
@@ -75,7 +75,7 @@ class TargetSearch:
             check_storages(self.state, self.policy.judge.storage_map.values())
         self.ledger = Ledger.of(self.state, self.policy.judge.thresholds, self.policy.judge.accept)
         self.movers = MoveBuilder(self.state, self.policy.judge)
-        self.backups_depend_on_node = depends_on_node(self.state)
+        self.backups_depend_on_node = moves_can_lose_backups(self.state)
         self.staying = frozenset(
             node.name for node in self.state.nodes if node.takes_guests and node.name not in self.sources
         )

@@ -158,7 +158,7 @@ def _is_in_the_way(goal: DrainGoal, guest: Guest) -> bool:
 
 def _result_row(entry: DrainMove, look: ClosingLook) -> dict[str, Any]:
     """Return the result's row for a move, with the state of its guest at the end."""
-    row = (entry.row or {**entry.base(), "state": entry.stage}) | look.facts(entry.move.guest)
+    row = (entry.row or {**entry.common_row_fields(), "state": entry.stage}) | look.facts(entry.move.guest)
     if entry.move.guest in look.restarted:
         row["harm"] = entry.harm or look.end_of(entry.start).sentence
     if entry.stage == FAILED:

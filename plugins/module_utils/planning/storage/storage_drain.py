@@ -374,7 +374,7 @@ class _DiskPlacer:
             guest=guest,
             disk=item.disk,
             target=target,
-            format=target.becomes(item.disk.format, None),
+            format=target.resulting_format(item.disk.format, None),
             delete=True,
             running=guest.running,
             source=self.inventory.place_on(guest.node),
