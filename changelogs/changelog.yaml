@@ -620,17 +620,12 @@ releases:
       bugfixes:
       - A refusal names the running task that holds the lock of a guest, and no longer
         advises ``qm unlock`` or ``pinned=stop`` for it.
-      - Refusals name the guests that ``pinned=stop`` would shut down, the node that
-        ``pinned=skip`` would leave out of an upgrade, how to undo a shutdown or ``relax_ha_rules``,
-        and the further privileges that are missing.
-      - A return no longer leaves a replica on the wrong node when a later drain has
-        moved the guest on. It asks to finish that drain first.
-      - '``offsite_restore`` reports why the configuration of a guest could not be written,
-        and undoes its work. On a busy node it could end with "Broken pipe".'
       - A renamed guest keeps its placement rules in drains and upgrades, in ``export``
         with ``update=true``, and in the HA rules that ``apply`` writes.
       - A request that Proxmox VE answers with an error is no longer blamed on missing
         privileges, or on a node that does not answer.
+      - A return no longer leaves a replica on the wrong node when a later drain has
+        moved the guest on. It asks to finish that drain first.
       - A selection by pool is refused if the token cannot see that pool. Its guests
         were taken for members of no pool.
       - Drains, upgrades, ``apply`` and ``remote_migrate`` refuse to decrypt a disk,
@@ -640,8 +635,13 @@ releases:
         of its storage ID. That deleted the replica.
       - Playbooks that change something refuse a variable on the command line that
         looks like one of their limits, such as ``plan_id`` or ``canary``.
+      - Refusals name the guests that ``pinned=stop`` would shut down, the node that
+        ``pinned=skip`` would leave out of an upgrade, how to undo a shutdown or ``relax_ha_rules``,
+        and the further privileges that are missing.
       - Returns of drains, upgrades and recoveries neither move nor start a new guest
         that has the ID of a deleted one.
+      - '``offsite_restore`` reports why the configuration of a guest could not be
+        written, and undoes its work. On a busy node it could end with "Broken pipe".'
       - api_access - the playbook refuses to take the rights on guests, pools or storages
         that an earlier run has named and this one does not, unless ``revoke=true``.
       - 'apply - a new HA rule for ``keep`` needs ``strict: true``, because HA has
@@ -804,4 +804,301 @@ releases:
     - packages.yml
     - safeguards.yml
     - selections.yml
+    release_date: '2026-12-29'
+  1.3.0:
+    changes:
+      bugfixes:
+      - A changed storage ID, and snapshots that replication brings from the original,
+        raise no alarm about a replica.
+      - A connection that the tasks of one cluster lose no longer fails those of other
+        clusters in the same run.
+      - A failed move no longer calls a replica left behind, and does not deny leftovers
+        that the token cannot list.
+      - A guest that has just been created or renamed is found by its name.
+      - A smaller set of replicas could remove the only complete copy, if the remaining
+        one lacked a new or moved disk.
+      - Ctrl-C names the guests that stay shut down.
+      - Guests move over a routed mesh, an SDN fabric, and addresses on an alias or
+        the loopback device. Guests on a bridge from ``/etc/network/interfaces.d``
+        are no longer refused.
+      - Playbooks and roles find the nodes in any group of the inventory, and the
+        audit says on which nodes it has not checked ZFS.
+      - The acceptance suite reads offsite copies of VMs through a clone, because
+        they have no device.
+      - The advice of ``replica-never``, ``space-source``, ``disk-same-storage`` and
+        ``dataset-missing``, and that for orphans of ``drain_storage``, can be typed
+        as printed.
+      - The audit, ``drain_storage`` and ``move_disk`` could advise ``pvesm free``
+        for a disk in use, on a directory or an LVM group that is shared without that
+        mark, or for a volume that a guest uses by its path. They now need proof that
+        nothing uses it.
+      - The commands that start a guest which is down now work for a guest in the
+        HA state ``error``, for a halted VM under HA, and for a halted VM that still
+        has the lock of its migration.
+      - The option ``report`` works with ``async``. ``preflight`` and ``upgrade_plan``
+        print nothing with ``no_log``.
+      - The playbooks work with ``become = True`` in ansible.cfg.
+      - The role replication does not count a guest that was migrating, or whose job
+        fails without a copy.
+      - api_access - with ``revoke=false``, the default of the playbook, the account
+        keeps its earlier features. Otherwise a warning names those that it loses.
+      - apply - a removal that has not happened is not counted as done.
+      - checks - moves on a healthy cluster no longer warn of ``replica-no-rate``,
+        of ``shared-flag-unsure``, or that the token cannot list all volumes.
+      - checks - moves that work are no longer refused for a flag that a newer kernel
+        adds to the same processor, an HA partner in the state ``ignored``, a mapping
+        that the token cannot see, a hook script or an LVM volume that the API does
+        not list, a shared directory whose size varies, or a shared volume in the
+        snapshot of a container.
+      - cluster_options, migration_network - refuse a network whose address is not
+        applied on a node, or in which a node also has a floating address.
+      - drain - a container under HA is tried on a second target.
+      - drain, migrate, follow, rolling_upgrade - a live move fails if the VM has
+        died, also if HA has started it again. The first death closes the target,
+        and the second one ends all live moves unless you accept ``live-moves-kill``.
+      - drain, rolling_upgrade - a refusal no longer offers ``pinned=stop`` for a
+        cause that lies in the cluster.
+      - drain, rolling_upgrade, migrate - the check just before a move ranks its targets
+        as the plan does, so it no longer leaves a replica for the sake of a preferred
+        rule.
+      - drain, rolling_upgrade, recover_node, apply - a container with a new MAC address
+        is still the same container.
+      - drain_storage - a TPM state moves to ZFS over iSCSI or user-mode iSCSI where
+        qemu-server can open it there.
+      - drain_storage - running VMs with machine version 10.0 or newer are no longer
+        kept from LVM and CIFS by ``disk-io-uring``.
+      - drift_info - a job that fails without a copy, a wiped target and a key that
+        is not loaded are drift.
+      - failover_info - a guest that was deleted and restored keeps its backups.
+      - findings - ``storage-inactive`` and ``import-network`` say that they are unsure,
+        and how to accept them.
+      - lab - a start creates a missing cloud-init volume, and releases before 9.2
+        cannot send encrypted volumes.
+      - lab - after a live move, the old disks of a replicated VM are ahead of their
+        snapshot, as on real ZFS.
+      - migrate, drain - a failed SSH login is no longer taken for a missing address
+        in the migration network.
+      - migrate, drain - a live move of a qcow2 disk is no longer refused because
+        its full size does not fit. The copy stays sparse, so this is the warning
+        ``space-unsure``.
+      - migrate, drain - linked clones on other nodes no longer hold their template,
+        unless they have a replica on its node.
+      - migrate, move_disk, drain, drain_storage - moves in progress count for ``max_down``,
+        placement rules, memory and space, whoever has started them. Where waiting
+        helps, the task waits. Limits now hold in plays with several forks.
+      - move_disk - ``disk-efi-running`` also covers Ceph, and ``disk-cloudinit-running``
+        only warns if the drive is a file.
+      - move_disk - the playbook no longer advises deleting an old disk that a snapshot
+        uses, or that of a protected guest.
+      - move_disk - with ``on_timeout=cancel``, the task ended well if the cancel
+        came too late for the first disk, although the others had not moved. It fails
+        now, and ``not_moved`` lists all disks that never started.
+      - move_disk, migrate - ``async``, ``become`` or a login in the variables of
+        the play turned off the check that a disk keeps its encryption, so that the
+        encrypted original could be deleted. A login that fails is now reported.
+      - node_maintenance, evacuate_node, rolling_upgrade - a move of HA that fails
+        three times with the same cause fails the task with that cause, and the guest
+        runs again.
+      - offsite_restore - names the replicas of a restored guest, which may have newer
+        data.
+      - preflight - knows the fixes that were backported to Proxmox VE 8.4. Guests
+        with a VLAN tag can move to a node with pinned interface names, and ``target-too-old``
+        no longer blocks a target with qemu-server 8.4.2 or newer.
+      - recover_node - ``state=returned`` only sets old disks aside if the guest's
+        node has its disks, and keeps its record until replication has made the new
+        copies.
+      - recover_node - brings a guest that HA has put on a node without its disks
+        to a node that has them, and starts it. It reported success and left the guest
+        down.
+      - recover_node - judges new and resumed replicas by the datasets of their nodes.
+        A job whose target had lost the copy counted as redundancy.
+      - recover_node - only prints the command that destroys a clone if no guest uses
+        it.
+      - recover_node - starts a VM from the disks that it has left in a live move.
+        It took them for an interrupted replication, and waited for a full copy of
+        them, or refused without the space for one.
+      - recover_node, remote_migrate, import_vm, import_wave, offsite_restore - a
+        guest that has failed by the end of the run is reported, and no longer counted
+        as booted or running.
+      - recover_node, replication_job - a task that has ended with warnings counts
+        as a success.
+      - remote_migrate - a custom CPU model is no longer refused for a privilege or
+        a route that an older target does not have.
+      - remote_migrate - a failed ``zfs destroy`` no longer counts as done because
+        a name contains ``exist``.
+      - remote_migrate - a start of the kept source is found before that source is
+        deleted, however many tasks, such as consoles, have followed it.
+      - remote_migrate - an older release of the target only warns for a stopped guest,
+        unless it is known to lack a setting.
+      - replication_job - ``wait_for_sync`` runs the job if the copy lacks a disk.
+        A new job that would fail on old volumes is refused.
+      - rolling_upgrade - a node does not return to service before it has loaded the
+        keys of its ZFS storages (``accept_checks=keys``).
+      - rolling_upgrade - the tasks ``install.yml`` pass ``accept_checks`` on.
+      - rolling_upgrade, cluster_ready - no longer report a node as offline or unreachable
+        while they wait for its restart.
+      - rolling_upgrade, node_packages - kernel headers follow the kernel that is
+        installed, also with given versions that have no headers.
+      - rolling_upgrade, upgrade_plan - a guest no longer takes the only target of
+        a replicated guest that must stay apart from it, if another node is as good.
+        That guest had to be shut down, or its node needed a round of its own.
+      - rolling_upgrade, upgrade_plan - with ``parallel_nodes``, the same cluster
+        gives the same plan in each run.
+      - status - the command for an unfinished ``apply`` gives no consent. Guests
+        that work has let go because they may be others stay listed (``guest-unsure``).
+      - status, audit - ``zfs destroy -r`` is only advised for a kept dataset whose
+        guest is seen to have a disk in its place.
+      minor_changes:
+      - A refusal for a missing privilege names the account and the feature, and prints
+        the command that grants it.
+      - A warning is printed once in a run, progress reaches a pipe line by line,
+        and an estimate says when its speed is assumed.
+      - All commands that show a failing replication job print its cause and its cure.
+      - If the user has no such token and a password is set too, the password is used.
+      - Moves and disk moves warn with ``target-pool-health`` if the ZFS pool that
+        receives the data is not ``ONLINE``, and plans prefer a healthy pool. With
+        a token that lacks ``Sys.Audit`` on ``/``, the health is unknown and nothing
+        changes.
+      - Roles work once for each cluster in a play with several hosts. The other hosts
+        get the result, or fail with it.
+      - Tasks work on the controller also in plays for nodes or guests, and with ``become``,
+        ``async`` or another Python. They go to their host only if they need it, or
+        with ``pve_run_on_host``. A file that a task for a node names, such as ``journal``,
+        is therefore on the controller.
+      - The acceptance suite follows a replica through added and moved disks, lost
+        snapshots, a wiped target, a power cut after a live move, and a node without
+        disks that HA picks. It compares each verdict with ``zfs list``, and the checksums
+        of the disks.
+      - The finding ``network-unset`` only warns in an audit, and is gone when the
+        datacenter limits the bandwidth of migrations. ``network-corosync`` is only
+        a note for a move over a link other than link 0.
+      - Where the interface list of the API leaves doubt about an address or a bridge,
+        the node's kernel is asked, by SSH or through its system report. What stays
+        unsure is a warning, unless a failed attempt would leave a container down.
+      - With ``-vvv``, tasks show their requests, commands, ignored errors and choices
+        of targets. A task that fails unexpectedly or after a write leaves them in
+        a file, and returns its path as ``trace``.
+      - api_access - the feature ``everyday`` stands for audits, moves, disks, replicas
+        and drains.
+      - api_access - the feature ``replication`` may write the record, so that ``status``
+        lists the volumes that a repair has kept.
+      - audit - a cure that several findings of a guest share is printed once.
+      - checks - a refusal that is not certain says so, and names what to put into
+        ``accept``.
+      - checks - the new finding ``disk-size-unaligned`` reports a disk whose live
+        copy fails because ZFS, Ceph or LVM round its size up.
+      - cluster_info - snapshots have schema 4, with the ``health`` of ZFS pools in
+        ``storage_status``. ``pve-lab`` copies it.
+      - drain, migrate, rolling_upgrade - the first live move to another version of
+        QEMU goes alone.
+      - drain, node_maintenance - ``casualties`` lists the guests that are down or
+        were restarted, with the command that starts them.
+      - drain, rolling_upgrade - ``accept`` takes ``no-memory`` and ``no-storage``,
+        for guests that use less memory or disk space than they are promised.
+      - drain, rolling_upgrade - ``accept`` takes ``older-release``. A node with an
+        older release is then the last choice.
+      - drain, rolling_upgrade, migrate - a VM with the CPU type ``host`` goes to
+        a node from which it can return. If there is none, ``cpu-host`` says so before
+        the move.
+      - lab - interfaces can be aliases, unlisted, part of a fabric or not applied,
+        and can have floating addresses. Nodes have ``ip address``, ``ifup``, ``ifreload``
+        and a system report.
+      - lab - the fault ``crash`` lets a VM die at the switch of its live migration.
+      - lab - the parts ``rootkey`` and ``mapping:NAME`` can fail, and ``hostkey``
+        also stops migrations.
+      - lab - the shell has the commands that messages advise, such as ``qm resume``,
+        ``qmrestore`` and ``ha-manager rules set``. ``qm start`` waits for its task,
+        and fails with it.
+      - migrate, drain, move_disk - a failure names the cause and the cure for SSH
+        keys between nodes, an old device mapping of shared LVM, an old cloud-init
+        volume, unequal sizes, and Perl's taint error in a storage plugin.
+      - migrate, drain, preflight - warn if a move has failed for such a cause within
+        the last hour (``move-failed-before``), and prefer another target. Snapshots
+        have these moves in ``failed_moves``.
+      - migrate, drain, replication_job, replication_policy - refuse to send an encrypted
+        ZFS volume from or to a node without libpve-storage-perl 9.1.3 (``encryption-unsupported``).
+      - move_disk - returns ``old_disks``, with the command that deletes each kept
+        source, or the reason why there is none.
+      - move_disk, apply - warn with ``space-headroom`` if a disk would leave less
+        than 5 per cent of its target free, as migrate does.
+      - move_disk, drain_storage - foresee that storage plugins enlarge the EFI disk
+        of a running VM, and that DRBD enlarges any disk.
+      - node_maintenance - follows the moves that the HA manager makes, and returns
+        them in ``moves``.
+      - preflight - new findings ``replica-incomplete`` and ``zfs-removed-job``.
+      - preflight - the new finding ``source-too-old`` stops a live move for which
+        qemu-server on the source is too old to hand over the MTU, such as that of
+        a VM with jumbo frames from an early 8.4 to 9.
+      - preflight, remote_migrate, upgrade_plan - support ``async``.
+      - preflight, status_info - the finding ``guest-without-disks`` names a guest
+        whose node lacks its disks, and the cure.
+      - pve-lab rehearse - says at the start that tasks of other collections really
+        run.
+      - pve-lab rehearse - the command can have your own inventory with ``-i``, also
+        the dynamic one of community.proxmox.
+      - replication_job - without ``replicas`` and ``target``, ``sync_now``, ``wait_for_sync``
+        and ``repair`` apply to the jobs that the guest has.
+      - replication_job, replication_policy - create no job for a linked clone whose
+        template is known to be missing on the target.
+      - replication_job, replication_policy, replication_info, failover_info, drift_info,
+        apply - replicas are judged by the datasets of their nodes if the inventory
+        has these, with SSH as root. ``zfs_nodes`` of the two info modules limits
+        that.
+      - replication_job, replication_policy, the playbook replicate and the role replication
+        - ``repair`` sets the volumes aside on which a job fails, runs it, and waits
+        for a complete copy. ``discard`` deletes them instead. ``apply`` repairs with
+        ``allow=repairs``.
+      - rolling_upgrade, node_packages - ``pve8to9`` also runs after the installation
+        of Proxmox VE 9. A failure stops the node before its restart.
+      - rolling_upgrade, node_packages - refuse an upgrade that would remove the boot
+        loader in use, and the step to 9 for a node whose network configuration restarts
+        FRR, because it would hang while it boots.
+      - status - ``guest-failed`` prints the command that starts or resumes the guest.
+      - upgrade_plan - a warning in a plan names its problem before its remedy.
+      release_summary: "Update from 1.2.0, which could lose data in these ways:\n\n-
+        The audit, ``drain_storage`` and ``move_disk`` could advise ``pvesm free``
+        for a disk that was in use. Advice to delete an old\n  disk, a kept dataset
+        or a clone also lacked proof that nothing needed it. Do not follow such advice
+        from an old report.\n- A smaller set of replicas could remove the only complete
+        copy of a guest.\n- ``recover_node`` with ``state=returned`` could set the
+        disks of a guest aside although the guest had no others, and counted a\n  job
+        whose target had lost its copy as redundancy.\n- With ``async``, ``become``
+        or a login in the variables of a play, ``move_disk`` and ``migrate`` could
+        leave a disk unencrypted,\n  and delete its encrypted original.\n- ``pve-lab
+        rehearse`` changed the real cluster if the play named its connection.\n- A
+        drain went on, and could end well, although its live moves killed VMs, which
+        lost their memory.\n\nReplicas are now judged by their datasets and can be
+        repaired, limits hold across tasks, and tasks work in plays for nodes and
+        guests.\nUpdate the lab and all controllers together. Files that a play for
+        nodes names are now on the controller, and the playbook ``api_access`` only\nremoves
+        features with ``revoke=true``. Three new findings block what Proxmox VE would
+        fail to do: ``disk-size-unaligned``,\n``source-too-old`` and ``encryption-unsupported``.\n"
+      security_fixes:
+      - pve-lab rehearse - no longer changes the real cluster if the play names its
+        connection. The modules of the collection work on the copy wherever their
+        connection comes from, and Ansible's SSH leads only to simulated nodes. The
+        same holds for new scenarios of ``pve-lab scenario``. Update both the lab
+        and the collection.
+    fragments:
+    - a-release.yml
+    - acceptance-replica-life.yml
+    - advice-that-works.yml
+    - blocks-on-evidence.yml
+    - eight-to-nine.yml
+    - failures-from-the-field.yml
+    - guests-without-disks.yml
+    - harm.yml
+    - real-networks.yml
+    - receiving-pool.yml
+    - recovery-after-live-move.yml
+    - recovery-verdicts.yml
+    - rehearsal-reaches-only-the-copy.yml
+    - replicas.yml
+    - set-ups.yml
+    - speed.yml
+    - unsure-blocks.yml
+    modules:
+    - description: Internal \- let a role work once for each cluster
+      name: role_turn
+      namespace: ''
     release_date: '2026-12-29'

@@ -227,7 +227,7 @@ def test_nothing_runs_without_the_plugin_or_with_an_older_collection(production:
     assert code and "has not loaded the plugin" in printed and not moved
     Path("old/ansible_collections/pve/mobility/plugins/plugin_utils").mkdir(parents=True)
     code, printed, moved = rehearse("env", "ANSIBLE_COLLECTIONS_PATH=old", "ansible-playbook", playbook)
-    assert code and "needs a newer pve.mobility" in printed and "PLAY" not in printed
+    assert code and "needs pve.mobility 1.3.0 or newer" in printed and "PLAY" not in printed
 
 
 def test_tasks_that_are_added_to_a_scenario_stay_on_the_copy(production: Production) -> None:

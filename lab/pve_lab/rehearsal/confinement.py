@@ -21,7 +21,7 @@ try:
 except ImportError as missing:
     # An older collection may contact the real cluster. Without any, only the lab's own inventory is safe.
     if REQUIRED or "plugin_utils" in str(missing.name):
-        sys.exit("pve-lab: this rehearsal needs a newer pve.mobility than 1.2.0, or it could reach real hosts.")
+        sys.exit("pve-lab: this rehearsal needs pve.mobility 1.3.0 or newer, or it could reach real hosts.")
     from ansible.plugins.inventory.host_list import InventoryModule
 
 __all__ = ["InventoryModule"]
