@@ -43,7 +43,7 @@ BY_STEP = {
     "take-misplaced": {
         "execution/recovery/ha.py": "_end_tasks _why_in_use",
         "execution/recovery/misplaced.py": "_reason_not_to_move",
-        "planning/recovery/misplaced.py": "choose_holder has_own_data _is_surely_the_original _are_aligned",
+        "planning/recovery/misplaced.py": "choose_holder has_own_data may_have_own_data _is_surely_the_original _are_aligned",
     },
     "kill-receiver": {
         "execution/recovery/receivers.py": "_is_ours _has_sender _kill_on",
@@ -121,6 +121,7 @@ BY_CONCERN = {
         " check_equal_priorities"
         " check_one_node_rule_together check_room_to_stay_apart",
     },
+    "tasks": {"api/task_list.py": "good bad since after succeeded not_failed"},
     "closing look": {
         "model/final_state.py": "_classify_end _external_halt_reason _is_moving",
         "planning/placement/verdict.py": "drain_verdict _why_backup_may_start",
@@ -131,5 +132,5 @@ BY_CONCERN = {
 """Guards of several steps, or of what a result says."""
 _GROUPS = (*BY_STEP.values(), *BY_CONCERN.values())
 GUARDS = {file: " ".join(other[file] for other in _GROUPS if file in other) for files in _GROUPS for file in files}
-TESTS = ("tests/unit/guards", "tests/unit/replication/test_replica_set.py")
+TESTS = ("tests/unit/guards", "tests/unit/replication/test_replica_set.py", "tests/unit/test_task_list.py")
 """A guard deserves a quick test of its own, in which nothing else can make the same objection."""

@@ -64,7 +64,7 @@ class HaMove:
 
     @property
     def start(self) -> GuestStart:
-        """What the closing look expects of the guest."""
+        """What the closing look expects of the guest: whether it ran before, and how its move has ended."""
         row = self.as_row()
         return GuestStart(
             self.guest,

@@ -234,6 +234,7 @@ def _noout_undo_commands(flags: Sequence[str]) -> dict[str, str]:
 
 
 def _onboot_command(guest: Guest) -> str:
+    """Return the command that turns ``onboot`` on again for a guest."""
     skip_lock = " --skiplock 1" if guest.condition is Condition.HIBERNATED else ""
     return f"{_cli_tool(guest)} set {guest.vmid} --onboot 1{skip_lock}"
 

@@ -102,7 +102,7 @@ class Rates:
         )
 
     def overhead_seconds(self, mode: Mode, replica: bool) -> float:
-        """Return the seconds that a move takes before it copies, and again afterwards, without HA."""
+        """Return the seconds that a move without HA takes before it copies. It takes as many again afterwards."""
         usual = self.fixed_s[mode] / 2 if mode in self.fixed_s else _BESIDE[mode]
         return usual + (_REPLICA if replica else 0.0)
 

@@ -71,7 +71,7 @@ class Holder:
         return snapshot.time if snapshot else 0
 
     @property
-    def has_own_data(self) -> bool:
+    def may_have_own_data(self) -> bool:
         """Whether the node's disks may have data that neither replication nor a live move has passed on."""
         return not self.datasets or has_own_data(self.datasets)
 
@@ -120,7 +120,7 @@ def choose_holder(
 
     def rank(holder: Holder) -> tuple[int, bool, bool, bool]:
         """Return a key by which the node with the newest data is the greatest."""
-        return holder.copied_at, holder.has_own_data, holder.node == returned, not holder.is_target
+        return holder.copied_at, holder.may_have_own_data, holder.node == returned, not holder.is_target
 
     allowed = [holder for holder in holders if not policy.to or holder.node in policy.to]
     best = max(allowed, key=rank, default=None)
@@ -130,13 +130,13 @@ def choose_holder(
         no_node = "no node in the option to" if policy.to else "no node"
         return blocked(f"{no_node} has all its disks (restore it from a backup)")
     rivals = [holder.node for holder in allowed if rank(holder) == rank(best)]
-    if best.has_own_data and len(rivals) > 1:
+    if best.may_have_own_data and len(rivals) > 1:
         return blocked(f"it is unknown whether {' or '.join(rivals)} has its newest disks (name one: to={rivals[0]})")
     if best.locked:
         commands = load_key_command(best.locked)
         return blocked(f"the key of its disks on {best.node} is not loaded (run on {best.node}: {commands})")
     plan = Rescue(item=item, state="planned", target=best.node)
-    is_original = not best.is_target or best.node == returned or (best.has_own_data and _are_aligned(best))
+    is_original = not best.is_target or best.node == returned or (best.may_have_own_data and _are_aligned(best))
     if is_original and all(best.copied_at >= holder.copied_at for holder in holders):
         return plan
     snapshot = newest_common_snapshot(best.datasets) if best.datasets else None
@@ -155,9 +155,9 @@ def choose_holder(
 def _is_surely_the_original(holder: Holder, returned: str) -> bool:
     """Return whether the guest has come from this node, and not from one that is offline."""
     if holder.node == returned:
-        return holder.has_own_data or not holder.is_target
+        return holder.may_have_own_data or not holder.is_target
     # Only their source has snapshots of replication without being a target.
-    return holder.has_own_data and bool(holder.copied_at) and not holder.is_target
+    return holder.may_have_own_data and bool(holder.copied_at) and not holder.is_target
 
 
 def _are_aligned(holder: Holder) -> bool:

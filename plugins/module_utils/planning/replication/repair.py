@@ -66,7 +66,7 @@ class OldVolume:
 
     @property
     def freed(self) -> int:
-        """The bytes that become free."""
+        """The bytes that become free: all of a deleted volume, and only the unused reservation of a kept one."""
         return self.dataset.used if self.kept_as is None else self.dataset.unused_reservation
 
 
