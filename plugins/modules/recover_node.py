@@ -89,8 +89,9 @@ options:
   accept_old_copy:
     description:
       - Guests, written like O(guests), that may start from a copy that is too old.
-      - That is one which is 30 minutes older than another copy, or than three intervals of its schedule. For a
-        guest whose node lacks its disks, it is any replica if no node is offline.
+      - A copy is too old if it is more than 30 minutes behind another one, or if it was older than three intervals of its
+        schedule plus 30 minutes when the node died. If a guest's node lacks its disks and no node is offline, every
+        replica counts as too old.
     type: raw
   discard:
     description:

@@ -43,7 +43,9 @@ BY_STEP = {
     "take-misplaced": {
         "execution/recovery/ha.py": "_end_tasks _why_in_use",
         "execution/recovery/misplaced.py": "_reason_not_to_move",
-        "planning/recovery/misplaced.py": "choose_holder has_own_data may_have_own_data _is_surely_the_original _are_aligned",
+        "planning/recovery/misplaced.py": (
+            "choose_holder has_own_data may_have_own_data _is_surely_the_original _are_aligned"
+        ),
     },
     "kill-receiver": {
         "execution/recovery/receivers.py": "_is_ours _has_sender _kill_on",

@@ -10,11 +10,17 @@ Only a pause between two looks:
 The proof is then read more often:
   - "execution/offsite/restore_guest.py _require_dead NeverTrue if node in self._dead:"
   - execution/offsite/restore_guest.py _require_dead LeftOut self._dead.add(node)
+It only adds a line to the trace:
+  - execution/node/cordon.py require_not_stopping LeftOut log_ignored(error)
+  - execution/failover/drill_steps.py remove LeftOut log_ignored(error)
+  - execution/upgrade/versions.py require_offered LeftOut log_ignored(error)
+  - execution/guest/halted.py halted_by_backups LeftOut log_ignored(error)
 It only shows progress:
   - execution/recovery/receivers.py _kill_on LeftOut run.show(())
 A default is no part of the code that is swapped:
   - "planning/drift/found.py why_unmovable FalseWithTrue False) -> str:"
   - "execution/node/restart.py restart_node FalseWithTrue False) -> None:"
+  - "model/identity.py compare_identities FalseWithTrue False) -> Sameness:"
 df prints a line for each path, or fails before this:
   - "execution/packages/space.py require_space TrueWithFalse True):"
 It only saves a request:

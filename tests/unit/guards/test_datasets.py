@@ -157,3 +157,10 @@ def test_disks_that_a_live_move_has_left_are_neither_copied_nor_rolled_back():
     left = Dataset(NAME, (SHARED, replace(A, held=True)), written=5, left_at=1010)
     assert commands(left) == commands(left, discard=True) == []
     assert plan_rollback(left, SHARED.name, {}, discard=False).obstacle("pve2") == ""
+
+
+@pytest.mark.parametrize(("unused", "advised"), [((), False), (("tank/clone",), True)])
+def test_only_an_unused_clone_is_offered_for_destruction(unused, advised):
+    disk = Dataset(NAME, (SHARED, replace(A, clones=("tank/clone",))))
+    obstacle = plan_rollback(disk, SHARED.name, {}, discard=True).obstacle("pve2", unused)
+    assert ("zfs destroy -r tank/clone" in obstacle, "may be in use" in obstacle) == (advised, not advised)

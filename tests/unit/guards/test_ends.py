@@ -204,3 +204,7 @@ def test_a_noted_vm_is_left_alone_if_somebody_may_have_paused_it(doubt):
 
 def test_a_node_that_is_off_keeps_no_vm_paused_whose_move_is_known_to_have_failed():
     assert is_resumed(WorkRecord("drain", ran=(104,)), offline=["pve3"], failed_move=True)
+
+
+def test_a_vm_that_ha_has_restarted_has_not_survived():
+    assert ClosingLook({104: VM}, restarted={104}).end_of(GuestStart(VM, ran=True)).end is End.RESTARTED

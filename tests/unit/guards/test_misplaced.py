@@ -24,6 +24,8 @@ ITEM = parse_casualty(GUEST, "scsi0: tank:vm-100-disk-0\nscsi1: tank:vm-100-disk
 AHEAD = replace(CLEAN, written=5)
 LATER = replace(CLEAN, snapshots=(SHARED, replace(SHARED, name="__replicate_100-0_2000__")))
 ORIGINAL = Holder(node="pve1", datasets=(AHEAD,))
+HELD = replace(CLEAN, snapshots=(SHARED, replace(SHARED, name="mine", guid=2, written=5, held=True)))
+OLD_COPY = RescuePolicy(old_copy=frozenset({100}))
 REPLICA = Holder(node="pve2", datasets=(CLEAN,), is_target=True)
 
 
@@ -50,7 +52,11 @@ REPLICA = Holder(node="pve2", datasets=(CLEAN,), is_target=True)
         ([replace(REPLICA, datasets=(LATER, AHEAD))], {}, "accept_old_copy=100"),
         ([ORIGINAL, replace(REPLICA, datasets=(LATER,))], {}, "pve2 only has a copy"),
         ([ORIGINAL, replace(REPLICA, datasets=(LATER,))], {"policy": RescuePolicy(to=("pve1",))}, "pve1 only has a"),
-        ([REPLICA], {"policy": RescuePolicy(old_copy=frozenset({100}))}, "pve2"),
+        ([REPLICA], {"policy": OLD_COPY}, "pve2"),
+        ([replace(REPLICA, node="pve1"), REPLICA], {"returned": "pve2"}, "pve2"),
+        ([replace(REPLICA, datasets=(AHEAD,))], {"offline": ["pve4"], "returned": "pve2"}, "pve2"),
+        ([replace(REPLICA, datasets=(CLEAN, replace(CLEAN, snapshots=())))], {}, "from different times"),
+        ([replace(REPLICA, datasets=(LATER, HELD))], {"policy": OLD_COPY}, "has a hold"),
     ],
 )
 def test_a_guest_only_goes_to_its_newest_disks_unless_a_copy_is_accepted(holders, given, expected):
@@ -116,3 +122,16 @@ def test_old_disks_need_successors(items, lacking, refusal):
     run.read_configs.return_value = items
     with pytest.raises(TaskFailed, match=refusal):
         require_current_disks(run, Mock(**{"lacking.return_value": ITEM.config.disks[:lacking]}), GUEST, "pve1")
+
+
+@pytest.mark.parametrize(("discard", "kept"), [(frozenset(), True), (frozenset({100}), False)])
+def test_newer_data_on_a_copy_is_kept_unless_its_guest_is_named_in_discard(discard, kept):
+    holder = replace(REPLICA, datasets=(LATER, AHEAD))
+    plan = choose_holder(ITEM, [holder], returned="pve3", offline=[], policy=replace(OLD_COPY, discard=discard))
+    assert any(step.keep for step in plan.steps) == kept
+
+
+def test_a_move_that_check_mode_has_only_planned_counts_as_made():
+    run = Mock(unmoved={100: "pve1"})
+    require_current_disks(run, Mock(**{"lacking.return_value": ITEM.config.disks}), GUEST, "pve1")
+    assert not run.read_configs.called
