@@ -89,8 +89,8 @@ options:
   accept_old_copy:
     description:
       - Guests, written like O(guests), that may start from a copy that is too old.
-      - A copy is too old if it is more than 30 minutes behind another one, or if it was older than three intervals of its
-        schedule plus 30 minutes when the node died. If a guest's node lacks its disks and no node is offline, every
+      - A copy is too old if it is more than 30 minutes behind another one, or if it was older than three intervals of
+        its schedule plus 30 minutes when the node died. If a guest's node lacks its disks and no node is offline, every
         replica counts as too old.
     type: raw
   discard:

@@ -22,7 +22,7 @@ from .test_datasets import CLEAN, SHARED
 GUEST = Guest(100, "qemu", "pve3")
 ITEM = parse_casualty(GUEST, "scsi0: tank:vm-100-disk-0\nscsi1: tank:vm-100-disk-1\n")
 AHEAD = replace(CLEAN, written=5)
-LATER = replace(CLEAN, snapshots=(SHARED, replace(SHARED, name="__replicate_100-0_2000__")))
+LATER = replace(CLEAN, snapshots=(SHARED, replace(SHARED, name="__replicate_100-0_2000__", guid=3)))
 ORIGINAL = Holder(node="pve1", datasets=(AHEAD,))
 HELD = replace(CLEAN, snapshots=(SHARED, replace(SHARED, name="mine", guid=2, written=5, held=True)))
 OLD_COPY = RescuePolicy(old_copy=frozenset({100}))
@@ -55,7 +55,11 @@ REPLICA = Holder(node="pve2", datasets=(CLEAN,), is_target=True)
         ([REPLICA], {"policy": OLD_COPY}, "pve2"),
         ([replace(REPLICA, node="pve1"), REPLICA], {"returned": "pve2"}, "pve2"),
         ([replace(REPLICA, datasets=(AHEAD,))], {"offline": ["pve4"], "returned": "pve2"}, "pve2"),
-        ([replace(REPLICA, datasets=(CLEAN, replace(CLEAN, snapshots=())))], {}, "from different times"),
+        (
+            [replace(REPLICA, datasets=(CLEAN, replace(LATER, snapshots=LATER.snapshots[1:])))],
+            {},
+            "from different times",
+        ),
         ([replace(REPLICA, datasets=(LATER, HELD))], {"policy": OLD_COPY}, "has a hold"),
     ],
 )

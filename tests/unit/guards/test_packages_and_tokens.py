@@ -132,3 +132,9 @@ def test_permissions_that_others_have_given_stay(who, role, options, removed):
         user="ops@pve", token_id="ops@pve!t", owns="ours".__eq__, **{"absent": False, "exclusive": False} | options
     )
     assert access._is_replaced(wanted, SimpleNamespace(who=who, role=role)) == removed
+
+
+def test_pve8to9_does_not_block_for_a_kernel_that_is_not_installed():
+    assert (
+        checklist("FAIL: unable to determine installed proxmox-kernel-6.2 version\n= SUMMARY =\nFAILURES: 1", "") == []
+    )

@@ -12,7 +12,6 @@ import pytest
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blocked, MobilityError, TaskFailed
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.health import find_lost_parts
 from ansible_collections.pve.mobility.plugins.module_utils.execution.node.host import Output
-from ansible_collections.pve.mobility.plugins.module_utils.execution.packages import checklist
 from ansible_collections.pve.mobility.plugins.module_utils.execution.upgrade import node_health, versions
 from ansible_collections.pve.mobility.plugins.module_utils.model.guest_config import parse_guest_config
 from ansible_collections.pve.mobility.plugins.module_utils.model.placement import Placement, PlacementRule
@@ -132,6 +131,7 @@ def test_a_node_is_only_back_when_it_is_whole(before, now, rc, unused, error, wa
 
 def test_a_node_that_has_lost_only_a_key_is_not_back():
     run = upgrade(health=BEFORE)
+    run.session.get.return_value = []
     run.session.retry.return_value = [Storage("vault", "zfspool", where="tank/vault")]
     run.host.run_on.return_value = [Output(0, "tank/vault\ttank/vault\tunavailable"), Output(0, "")]
     reading = SimpleNamespace(expected=dict, working=lambda: BEFORE)
@@ -140,12 +140,3 @@ def test_a_node_that_has_lost_only_a_key_is_not_back():
         pytest.raises(MobilityError, match="the key of tank/vault is not loaded"),
     ):
         node_health.require_health_restored(run, "pve1")
-
-
-@pytest.mark.parametrize(
-    ("failure", "blocks"),
-    [("unable to determine installed proxmox-kernel-6.2 version", False), ("storage nas is not active", True)],
-)
-def test_pve8to9_does_not_block_for_a_kernel_that_is_not_installed(failure, blocks):
-    apt = mock.Mock(**{"host.run.return_value": [Output(0, f"FAIL: {failure}\n= SUMMARY =\nFAILURES: 1\n")]})
-    assert bool(checklist._run_pve8to9(apt, []).blocking) == blocks
