@@ -951,6 +951,8 @@ releases:
       minor_changes:
       - A refusal for a missing privilege names the account and the feature, and prints
         the command that grants it.
+      - Plans have version 4, and saved states of the lab have format 6. 1.2.0 reads
+        neither. The record in the cluster keeps format 4.
       - A warning is printed once in a run, progress reaches a pipe line by line,
         and an estimate says when its speed is assumed.
       - All commands that show a failing replication job print its cause and its cure.

@@ -4,14 +4,16 @@
 
 from __future__ import annotations
 
-from ansible_collections.pve.mobility.plugins.module_utils.execution.executor.move_queue import MoveSlots
+from ansible_collections.pve.mobility.plugins.module_utils.execution.executor.move_queue import MoveRoute, MoveSlots
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.plan import ParallelLimits
 
 PLAIN, HA = ("a", "b", False), ("a", "b", True)
 
 
 def places(moves: list[tuple[str, str, bool]], workers: int = 2, **limits: int) -> MoveSlots:
-    return MoveSlots(ParallelLimits(**{"source": 3, "target": 9, **limits}), workers, moves)
+    return MoveSlots(
+        ParallelLimits(**{"source": 3, "target": 9, **limits}), workers, [MoveRoute(*move) for move in moves]
+    )
 
 
 def test_every_move_holds_a_place() -> None:

@@ -23,10 +23,10 @@ from ...model.move import Mode
 from ...model.software import Software
 from ...model.state import ClusterState
 
-VERSION = 3
-"""The version of the format. It grows when a reader of the old format would misunderstand the new one.
+VERSION = 4
+"""The version of the format. It grows with each change of the fields.
 
-Versions 1 and 2 lack only fields that have defaults; see also ``compat/plans.py``.
+Earlier versions lack only fields that have defaults; see also ``compat/plans.py``.
 """
 
 
