@@ -185,7 +185,7 @@ plan:
   returned: success
   type: dict
   contains:
-    version: {description: Version of its format., type: int, sample: 2}
+    version: {description: Version of its format., type: int, sample: 4}
     fingerprint: {description: Identifies the cluster state., type: str, sample: 3f2a9c0d11e8b7a4}
     nodes: {description: The nodes in order., type: list, elements: str, sample: [pve4, pve2]}
     steps:
