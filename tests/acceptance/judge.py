@@ -7,6 +7,7 @@ from __future__ import annotations
 import hashlib
 import re
 from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import asdict, dataclass, replace
 from typing import Any
 
@@ -163,9 +164,25 @@ class Judge:
         # The page cache of a zvol does not notice a receive or a rollback.
         direct = ["iflag=direct"] if path.startswith("/dev/") else []
         try:
-            return self.cluster.run(host, "dd", f"if={path}", *options, "status=none", *direct)
+            with self._mounted(host, path):
+                return self.cluster.run(host, "dd", f"if={path}", *options, "status=none", *direct)
         except ClusterError as error:
             raise Unreadable(f"{path} on {host} is unreadable: {error}") from None
+
+    @contextmanager
+    def _mounted(self, host: str, path: str) -> Iterator[None]:
+        """Mount the dataset of a container's mark meanwhile. Proxmox VE only mounts it when the container starts."""
+        dataset = path.removeprefix("/").removesuffix("/mark")
+        question = ("zfs", "get", "-H", "-o", "value", "mounted", dataset)
+        if not path.endswith("/mark") or self.cluster.run(host, *question).strip() != b"no":
+            yield
+            return
+        # Read-only, because a new time of access would change the disk.
+        self.cluster.run(host, "zfs", "mount", "-o", "ro", dataset)
+        try:
+            yield
+        finally:
+            self.cluster.run(host, "zfs", "unmount", dataset)
 
     def marks_on(self, host: str, vmid: int) -> dict[str, str]:
         """Return the marks in a host's copies of a guest's disks, which have the names of the originals."""

@@ -212,13 +212,6 @@ class Stage:
             data = (_boot_sector(busy) + data)[:BLOCK]
         self.cluster.run(node, "dd", f"of={path}", "conv=notrunc,fsync", "status=none", data=data)
 
-    def mount_disks(self, node: str, container: int) -> None:
-        """Mount the disks of a container, as Proxmox VE does when it starts one (ZFSPoolPlugin, activate_volume)."""
-        for dataset in self.judge.disks(container).values():
-            mounted = self.cluster.run(node, "zfs", "get", "-H", "-o", "value", "mounted", dataset)
-            if mounted.strip() != b"yes":
-                self.cluster.run(node, "zfs", "mount", dataset)
-
     def start(self, *places: str) -> None:
         for place in places:
             self.cluster.change("POST", f"{place}/status/start")

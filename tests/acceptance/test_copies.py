@@ -103,7 +103,6 @@ def test_lost_guests_come_back_from_their_offsite_copies(cluster, stage, offsite
     stage.remove_guests(VM, CONTAINER)
     node = cluster.nodes[1]
     user.playbook(f"offsite_restore {place} -e guests={VM},{CONTAINER} -e node={node} -e storage={NAME}")
-    stage.mount_disks(node, CONTAINER)
     assert judge.guests() == before | {vmid: replace(before[vmid], node=node) for vmid in (VM, CONTAINER)}
 
 
