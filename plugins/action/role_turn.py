@@ -45,7 +45,9 @@ class ActionModule(Action):
 
     def _key(self, *parts: str) -> str:
         """Return the name of a mark that belongs to this call of the role, in this batch of hosts."""
-        return "\n".join([self._task.get_first_parent_include()._uuid, *parts])
+        # A task that no role has included takes its turn for the whole play.
+        call = self._task.get_first_parent_include() or self._task.get_play()
+        return "\n".join([call._uuid, *parts])
 
     def _choose_leader(self, role: str) -> str:
         request = self._request(role)
