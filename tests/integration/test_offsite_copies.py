@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -64,7 +65,8 @@ def test_the_server_can_have_an_ipv6_address(site: Site) -> None:
     made = site.copies(address="2001:db8::9", guests={"vmids": [101]})
     assert made.code == 0, made.text
     again = site.copies("--check", address="2001:db8::9", guests={"vmids": [101]})
-    assert again.text.count("changed=0 ") == 3, again.text
+    assert again.code == 0, again.text
+    assert set(re.findall(r" changed=(\d+) ", again.text)) == {"0"}, again.text
 
 
 def test_a_selection_without_guests_does_not_remove_the_jobs(site: Site) -> None:
