@@ -299,7 +299,8 @@ class Run:
             if config.get("lock") and str(vmid) not in busy:
                 self.say(f"unlock {vmid}")
                 self.cluster.set_lock(entry, None)
-        if receiver := re.search(r"wait on (\w+)\. End it there: (.*\$')", str((failure or {}).get("msg"))):
+        # Moves and replication jobs word this advice differently.
+        if receiver := re.search(r"(?:wait|end it) on (\w+)\W.*?(pkill .*\$')", str((failure or {}).get("msg"))):
             self.say(self.order("/lab/shell", {"node": receiver[1], "argv": ["sh", "-c", receiver[2]]}))
         if "turn off ha-auto-rebalance" in str((failure or {}).get("msg")).lower():
             self.say("turn off ha-auto-rebalance")
