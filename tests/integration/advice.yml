@@ -96,7 +96,7 @@ execution/imports/importing.py:
   qm unlock: test_import_vm::test_a_failed_live_import_is_unlocked_by_hand_and_then_starts_again
 execution/move/observe.py:
   qm resume: test_advice_guests::test_a_vm_that_stayed_paused
-execution/move/prepare.py:
+execution/move/request.py:
   ha-manager set --state ignored: test_advice_guests::test_an_option_that_ha_would_drop
 execution/move/verdict.py:
   qm|pct …: test_advice_guests::test_a_move_whose_source_died_after_the_handover

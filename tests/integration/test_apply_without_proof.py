@@ -40,7 +40,7 @@ def a_container_is_moved_to_where_it_cannot_start(proof):
 
 
 def a_move_within_its_limit_is_cancelled(proof):
-    proof.replace("execution.move.follow.MoveFollower._exceeds_pause", True)
+    proof.replace("execution.move.follow.MoveFollower._exceeds_max_pause", True)
     lab = cluster({100: BUSY})
     applied(lab, ON_PVE2, max_pause="1h")
     return world.node_of(lab, 100) == "pve1"

@@ -228,7 +228,7 @@ def test_by_hand_a_new_id_costs_the_replica():
         moved = call(lab, "move_disk", {"guest": 100, "disk": "all", "storage": "vmdata", "allow_stop": True})
         lab.advance(600)
     said = next(row for row in moved.result["findings"] if row["id"] == "disk-replica-lost")
-    assert "deletes the replica of scsi0 of 100 db" in said["message"] and "until the ID tank is" in said["remedy"]
+    assert "deletes the replica of scsi0 of 100 db" in said["message"] and "storage ID tank is" in said["remedy"]
     assert free.call_args.args[:2] == ("tank:vm-100-disk-0", "pve2")
 
 

@@ -167,7 +167,7 @@ def test_a_disk_that_no_node_has_must_be_given_up():
     assert states(recover(lab, accept=["missing-disk"])) == {100: "booted"} and stays_on(lab, "pve3")
     bring_back(lab)
     lines = str(recover(lab, state="returned")["lines"])
-    assert re.search(r"continues \S+vm-100-disk-1, so that may be the only copy", lines) and "destroy" not in lines
+    assert re.search(r"in place of \S+vm-100-disk-1, so that may be the only copy", lines) and "destroy" not in lines
 
 
 def test_a_node_without_the_storage_or_the_key_is_left_too():

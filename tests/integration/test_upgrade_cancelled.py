@@ -4,6 +4,8 @@
 
 from __future__ import annotations
 
+import signal
+
 import ansible_runner
 import pexpect
 import pytest
@@ -77,4 +79,7 @@ def test_the_plan_is_confirmed_at_a_terminal(tmp_path, answer, outcome):
             # Ansible drops what is typed until just after it has printed the question.
             while terminal.expect([outcome, pexpect.TIMEOUT], timeout=1):
                 terminal.send(f"{answer}\r")
+            # pexpect itself only waits a moment for the end of the process.
+            terminal.kill(signal.SIGKILL)
+            terminal.wait()
         assert answer == "yes" or lab.writes() == []

@@ -115,7 +115,7 @@ LATE_CHECKS = {
 }
 """Each check that follows an installation, with a cluster in which it would fail, and the refusal if there is one."""
 BY_THEIR_CHECKS = {"require_healthy_as_before", "require_ready", "require_dispensable"}
-NOT_LATE = {"require_offered"}
+NOT_LATE = {"require_offered", "require_lease"}
 BY_THE_NEW_KERNEL = {"require_modules"}
 """Only the installation shows whether a module builds. The check of the packages warns if headers are missing."""
 
