@@ -233,7 +233,7 @@ def _without_aliased_volumes(
     other_ids = ids - {change.id}
     aliased = set()
     for volid in named:
-        storage, _, name = volid.partition(":")
+        storage, _colon, name = volid.partition(":")
         if storage in other_ids:
             aliased.add(f"{change.id}:{name}")
     only_by_alias = aliased - named
