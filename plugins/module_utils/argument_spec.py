@@ -240,4 +240,6 @@ def _strings_in_value(row: Mapping[str, Any], value: Any) -> list[str]:
     """Return the texts in the value of an option. Like Ansible, it splits a list at commas."""
     if isinstance(value, str):
         return value.split(",") if row.get("type") == "list" else [value]
-    return [item for item in value if isinstance(item, str)] if isinstance(value, list) else []
+    if isinstance(value, list):
+        return [item for item in value if isinstance(item, str)]
+    return []

@@ -36,7 +36,9 @@ class EarlierMoves:
         :param tasks: the UPIDs of the moves to show.
         """
         new = {int(Upid.parse(task).id) for task in tasks} - self._followers.keys()
-        new_guests = [guest for guest in guests() if guest.vmid in new] if new else []
+        new_guests = []
+        if new:
+            new_guests = [guest for guest in guests() if guest.vmid in new]
         for guest in new_guests:
             with ignoring(MobilityError):
                 moving = find_move(self.session, guest)[1]
