@@ -29,6 +29,8 @@ PROGRAMS = (
     "ethtool",
     "ha-manager",
     "hostname",
+    "lvextend",
+    "lvs",
     "mv",
     "openssl",
     "pct",

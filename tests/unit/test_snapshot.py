@@ -161,7 +161,7 @@ def state() -> ClusterState:
 def test_the_stage_is_set_in_every_field() -> None:
     """What is left out above would be left out of the tests below."""
     for field in dataclasses.fields(ClusterState):
-        assert getattr(state(), field.name), field.name
+        assert getattr(state(), field.name) or not field.metadata.get("saved", True), field.name
 
 
 def test_there_and_back() -> None:

@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""``/nodes/{node}/qemu/{vmid}/agent`` (qemu-server API2/Qemu/Agent.pm): what the drill asks of the guest agent."""
+"""``/nodes/{node}/qemu/{vmid}/agent`` (qemu-server API2/Qemu/Agent.pm): what is asked of the guest agent."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ import pve_lab.remote_shell  # noqa: F401  # pylint: disable=unused-import  # re
 from pve_lab.api.qemu import NODE, VMID, entry
 from pve_lab.errors import Die
 from pve_lab.guests.inside import has_booted, run_inside, starts
+from pve_lab.guests.trim import trim
 from pve_lab.http.router import Call, Param, check, opt, route
 from pve_lab.pve.formats import parse_property_string
 from pve_lab.sim.engine import Sim
@@ -17,6 +18,7 @@ from pve_lab.sim.engine import Sim
 _NO_ANSWER = 3.0
 """Seconds until Proxmox VE gives up on an agent."""
 _ASK = check("/vms/{vmid}", "VM.GuestAgent.Audit", "VM.GuestAgent.Unrestricted", any_of=True)
+_TRIM = check("/vms/{vmid}", "VM.GuestAgent.FileSystemMgmt", "VM.GuestAgent.Unrestricted", any_of=True)
 _DO = check("/vms/{vmid}", "VM.GuestAgent.Unrestricted")
 
 
@@ -44,6 +46,13 @@ def interfaces(call: Call) -> Sim:
     yield from _agent(call)
     return {"result": [{"name": "lo", "ip-addresses": [{"ip-address": "127.0.0.1", "ip-address-type": "ipv4",
                                                         "prefix": 8}]}]}  # fmt: skip
+
+
+@route("POST", "/nodes/{node}/qemu/{vmid}/agent/fstrim", NODE, VMID, permission=_TRIM, protected=True)
+def fstrim(call: Call) -> Sim:
+    yield from _agent(call)
+    yield call.cluster.engine.sleep(1.0)
+    return {"result": {"paths": [{"path": "/", "minimum": 0, "trimmed": trim(call.cluster, call.node, call["vmid"])}]}}
 
 
 @route("POST", "/nodes/{node}/qemu/{vmid}/agent/exec", NODE, VMID, Param("command", "array"),

@@ -1,14 +1,16 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Disks and ZFS pools of a node (pve-storage API2/Disks*.pm, API2/Storage/Scan.pm)."""
+"""Disks, thin pools and ZFS pools of a node (pve-storage API2/Disks*.pm, API2/Storage/Scan.pm)."""
 
 from __future__ import annotations
 
 from typing import Any
 
+import pve_lab.lvm_shell  # noqa: F401  # pylint: disable=unused-import  # registers the shell's commands
 from pve_lab.errors import Die
 from pve_lab.http.router import Call, Param, opt, route
 from pve_lab.http.router import check as needs
+from pve_lab.pve import thin_pools
 from pve_lab.pve.storage_status import zpools
 
 _NODE = Param("node", format="pve-node")
@@ -31,6 +33,20 @@ def index(_call: Call) -> list[dict[str, str]]:
        permission=needs("/", "Sys.Audit", "Datastore.Audit", any_of=True), protected=True)  # fmt: skip
 def disks(call: Call) -> list[dict[str, Any]]:
     return [_DISK | row for row in call.node.disks or [{}]]
+
+
+@route("GET", "/nodes/{node}/disks/lvmthin", _NODE, permission=_AUDIT, protected=True)
+def lvm_thin_pools(call: Call) -> list[dict[str, Any]]:
+    rows = []
+    for node, key, pool in call.cluster.storages.backings():
+        if node == call.node.name and pool.kind == "lvmthin" and pool.online:
+            group, _slash, name = key.partition("/")
+            rows.append({
+                "lv": name, "vg": group, "lv_type": "t", "lv_state": "a", "lv_size": pool.size, "used": pool.used,
+                "metadata_size": thin_pools.metadata_size(pool), "metadata_used": thin_pools.metadata_used(pool),
+                "ctime": str(int(call.cluster.engine.epoch) - 365 * 86400),
+            })  # fmt: skip
+    return rows
 
 
 @route("GET", "/nodes/{node}/disks/zfs", _NODE, permission=_AUDIT, protected=True)

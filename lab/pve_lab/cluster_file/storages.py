@@ -27,6 +27,7 @@ _SIZES = {"dir": 100 * 2**30, "pbs": 20 * 2**40, "cephfs": 5 * 2**40, "nfs": 10 
 _ID = re.compile(r"^[a-zA-Z][a-zA-Z0-9\-_.]*[a-zA-Z0-9]$")
 _FLAGS = frozenset({"disable", "sparse", "krbd", "fuse", "shared", "saferemove", "tagged_only"})
 _PER_NODE = ("size", "used", "filled", "online", "missing", "health", "speed", "raidz", "data_errors")
+_METADATA = ("metadata_size", "metadata_used")
 
 
 def read_storages(top: Map, cluster: Cluster) -> None:
@@ -103,6 +104,7 @@ def _read_places(definition: Section, kind: StorageType, spec: Map, cluster: Clu
     online = spec.flag("online", True)
     encrypted = kind.name == "zfspool" and spec.flag("encrypted")
     raidz = _read_raidz(spec) if kind.name == "zfspool" else None
+    metadata = {name: spec.size(name) for name in _METADATA if kind.name == "lvmthin"}
     speed = spec.rate("speed", DISK_SPEED)
     if speed <= 0:
         fail(spec.at("speed"), "a storage needs a speed above 0 (examples: 200M, 1.2G)")
@@ -138,6 +140,9 @@ def _read_places(definition: Section, kind: StorageType, spec: Map, cluster: Clu
         place.encrypted |= encrypted
         place.parity, place.disks = _read_raidz(own) or raidz or (place.parity, place.disks)
         place.data_errors = own.integer("data_errors", place.data_errors)
+        if metadata:
+            place.metadata_size = own.size("metadata_size", metadata["metadata_size"]) or place.metadata_size
+            place.metadata_used = own.size("metadata_used", metadata["metadata_used"]) or place.metadata_used
         own.done(_PER_NODE)
         if not missing and existing_here is None:
             cluster.storages.add_backing(key, place, node)

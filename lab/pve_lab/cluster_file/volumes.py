@@ -93,11 +93,13 @@ class Disks:
         name = disk.volume or storages.free_name(disk.storage, node, vmid, fmt, prefix)
         if kind.files and fmt == "subvol":
             name = name.replace(f"/vm-{vmid}-", f"/subvol-{vmid}-")
-        if base is not None:
-            name = f"{base.name}/{name}"
+        # LvmThinPlugin.pm:clone_image: such a clone neither names its base nor depends on it.
+        parent = base.name if base is not None and kind.name != "lvmthin" else None
+        if parent is not None:
+            name = f"{parent}/{name}"
         volume = Volume(
             name, "rootdir" if type == "lxc" else "images", fmt, disk.size, self._used(disk, base), vmid,
-            parent=base.name if base else None, write_rate=disk.write_rate,
+            parent=parent, write_rate=disk.write_rate, shared=base.used if base and not parent else 0,
         )  # fmt: skip
         self.put(where, disk.storage, node, volume)
         options = "".join(f",{name_}={item}" for name_, item in disk.options.items())

@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from pve_lab.pve.tasks import Task
 
 _SNAPSHOTS_OF_RAW = frozenset({"zfspool", "zfs", "rbd", "lvmthin", "btrfs"})
+_CLONING = frozenset({"zfspool", "lvmthin"})
 _MAC = re.compile(r"(?:[0-9A-F]{2}:){5}[0-9A-F]{2}")
 
 
@@ -95,8 +96,8 @@ def check_clone(cluster: Cluster, node: Node, entry: VmEntry, newid: int) -> Non
     if cluster.guest(newid) is not None:
         raise Die(f"unable to create VM {newid}: config file already exists")
     for drive, _volume in _disks(cluster, node, config):
-        if drive.key == "tpmstate0" or cluster.storages.definition(str(drive.storage)).type != "zfspool":
-            raise Die("the lab makes only linked clones, on ZFS and without a TPM")
+        if drive.key == "tpmstate0" or cluster.storages.definition(str(drive.storage)).type not in _CLONING:
+            raise Die("the lab makes only linked clones, on ZFS or LVM-thin and without a TPM")
 
 
 def clone_vm(cluster: Cluster, node: Node, entry: VmEntry, newid: int, name: str | None, task: Task) -> Sim:
@@ -118,7 +119,10 @@ def clone_vm(cluster: Cluster, node: Node, entry: VmEntry, newid: int, name: str
         task.log(f"create linked clone of drive {drive.key} ({drive.volid})")
         storage = str(drive.storage)
         leaf = cluster.storages.free_name(storage, node.name, newid, "raw")
-        volume = Volume(f"{base.name}/{leaf}", "images", "raw", base.size, 0, newid, parent=base.name)
+        if cluster.storages.definition(storage).type == "lvmthin":
+            volume = Volume(leaf, "images", "raw", base.size, 0, newid, shared=base.used)
+        else:
+            volume = Volume(f"{base.name}/{leaf}", "images", "raw", base.size, 0, newid, parent=base.name)
         volume.block_size, volume.data = base.block_size, base.data
         cluster.storages.alloc(storage, node.name, volume)
         current[drive.key] = Drive(drive.key, f"{storage}:{volume.name}", drive.options).print()

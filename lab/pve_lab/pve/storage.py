@@ -16,6 +16,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from pve_lab.errors import Die
+from pve_lab.pve import thin_pools
 from pve_lab.pve.formats import Section, parse_section_config, split_list
 from pve_lab.pve.releases import NEWEST
 from pve_lab.pve.storage_types import as_read, storage_type, volume_type
@@ -74,7 +75,8 @@ class Volume:
     :ivar dirty: bytes changed since the last replication snapshot (what the next delta carries).
     :ivar write_rate: bytes/s that the running guest changes; :ivar block_size: zvol block size, None elsewhere.
     :ivar origin: ``key`` of the snapshot in the same pool that it is a clone of (``zfs clone``).
-    :ivar shared: bytes of that snapshot. :ivar reservation: ``refreservation``; None: as its place makes them.
+    :ivar shared: bytes of that snapshot, or of the base of a clone on LVM-thin.
+    :ivar reservation: ``refreservation``; None: as its place makes them.
     :ivar properties: other ZFS properties of its own; None: those that Proxmox VE sets. Replace them, never edit them.
     :ivar touched: bytes of access times since the last snapshot. :ivar busy: a process other than its guest uses it.
     :ivar rolled_back: when ``zfs rollback`` last set it back.
@@ -83,6 +85,7 @@ class Volume:
     :ivar vm: of a file that describes a VM of another hypervisor, what it says (:mod:`pve_lab.pve.vmware`).
     :ivar data: the text that ``dd`` has written to it, which stands for its content.
     :ivar tagged: LVM has the tag that Proxmox VE gives it; volumes that were made by hand lack that.
+    :ivar zeroes: bytes of ``used`` that a mirror has allocated on LVM-thin, and that a trim gives back.
     """
 
     name: str
@@ -110,6 +113,7 @@ class Volume:
     overrides: list[str] | None = None
     data: str = ""
     tagged: bool = True
+    zeroes: int = 0
 
     @classmethod
     def load(cls, row: dict[str, Any]) -> Volume:
@@ -162,6 +166,7 @@ class Backing:
     :ivar siblings: places that share this one's capacity (datasets of one ZFS pool, directories of one file system).
     :ivar encrypted: it is an encryption root of ZFS. :ivar properties: of ZFS, which its volumes inherit.
     :ivar parity, disks: of the raidz of its pool; no parity for one disk. :ivar data_errors: of its pool.
+    :ivar metadata_size, metadata_used: bytes, of a thin pool of LVM; None: see :mod:`pve_lab.pve.thin_pools`.
     """
 
     name: str
@@ -183,6 +188,8 @@ class Backing:
     parity: int = 0
     disks: int = 1
     data_errors: int = 0
+    metadata_size: int | None = None
+    metadata_used: int | None = None
 
     @property
     def used(self) -> int:
@@ -396,6 +403,8 @@ class Storages:
             raise Die(f"storage '{storage}' is not online")
         if volume.name in backing.volumes:
             raise Die(f"volume '{storage}:{volume.name}' already exists")
+        if backing.kind == "lvmthin":
+            thin_pools.require_below_threshold(backing, volume.name)
         if backing.taken(volume) > backing.avail:
             raise Die(f"storage '{storage}' has not enough free space on node '{node}': out of space")
         volume.created = volume.created or self._cluster.engine.now

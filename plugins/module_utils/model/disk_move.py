@@ -260,10 +260,27 @@ class DiskMove:
         return listed or self.disk.size or 0
 
     @property
+    def _mirrored_to_thin_pool(self) -> bool:
+        return self.running and self.disk.kind is DiskKind.DISK and self.target.can.filled_by_mirror
+
+    @property
+    def _source_shows_holes(self) -> str:
+        """Whether QEMU can tell the unwritten blocks of the disk: ``yes``, ``no`` or ``maybe``."""
+        source = self.source
+        if source is None or (self.disk.format != "raw" and not source.can.files):
+            return "maybe"
+        return "no" if source.krbd else source.can.shows_holes
+
+    @property
+    def fills(self) -> bool:
+        """Whether the copy certainly takes its full size on a thin pool, because it is mirrored from a block device."""
+        return self._mirrored_to_thin_pool and self._source_shows_holes == "no" and not self.renamed
+
+    @property
     def needs(self) -> SpaceNeed:
         """The space that the disk needs on the target.
 
-        A copy on one node keeps holes (§3.1), so storage that allocates as needed takes what is really used.
+        A copy on one node keeps the holes that QEMU sees (§3.1), so thin storage mostly takes what is really used.
         """
         size = self.size
         if self.renamed:
@@ -285,4 +302,8 @@ class DiskMove:
             return zfs_space(copy, self.target.zfs)
         if not self.target.thin:
             return SpaceNeed.between(size, size, size)
+        if self.fills:
+            return SpaceNeed.filled_by_mirror(size)
+        if self._mirrored_to_thin_pool and self._source_shows_holes == "maybe":
+            return SpaceNeed.between(used or 0, size, size)
         return SpaceNeed.between(0, size, size) if used is None else SpaceNeed.between(used, used, size)

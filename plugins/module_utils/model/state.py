@@ -170,6 +170,7 @@ class ClusterState:
         login by SSH. A saved snapshot does not have it.
     :ivar replica_evidence: the datasets, volumes and logs by which :func:`replica.judge_replica` judges replicas. A
         saved snapshot does not have them.
+    :ivar projected: the guests that a plan has moved, and whose volumes it has counted with their full size.
     :ivar running: the processes of the VMs whose machine version may matter; see ``execution/snapshot/collect.py``.
     """
 
@@ -212,6 +213,7 @@ class ClusterState:
     unknown: tuple[Unknown, ...] = ()
     encrypted: Encrypted = field(default=_encryption_unknown, compare=False, repr=False, metadata=UNSAVED)
     replica_evidence: ReplicaEvidence = field(default=ReplicaEvidence(), compare=False, repr=False, metadata=UNSAVED)
+    projected: frozenset[int] = field(default=frozenset(), compare=False, repr=False, metadata=UNSAVED)
 
     def knows(self, part: str, node: str | None = None) -> bool:
         """Return whether a part of the snapshot was read, on the given node if there is one.

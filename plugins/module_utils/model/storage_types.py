@@ -40,7 +40,9 @@ class StorageType:
     :ivar smallest: bytes that a new volume has at least.
     :ivar pads: whether a volume may be larger than was asked for, by no fixed rule, unless the storage has
         ``exactsize``.
-    :ivar filled_by_mirror: whether a live move allocates every block.
+    :ivar filled_by_mirror: whether a live move allocates every block that it writes, also zeroes, and with ``discard``.
+    :ivar shows_holes: whether QEMU can tell which blocks of a raw volume were never written. It cannot on a block
+        device, and on a share only with some protocols.
     :ivar iscsi_url: whether volumes have no path, only an iSCSI address.
     """
 
@@ -63,12 +65,13 @@ class StorageType:
     smallest: int = 0
     pads: bool = False
     filled_by_mirror: bool = False
+    shows_holes: Literal["yes", "no", "maybe"] = "maybe"
     iscsi_url: bool = False
 
 
-_BLOCKS = StorageType(located=True, exports_raw=True, imports_raw=True, exports_containers=True)
-_FILES = replace(_BLOCKS, files=True, formats=_IMAGES, thin="preallocation")
-_SHARE = replace(_FILES, shared=True, mounted=True)
+_BLOCKS = StorageType(located=True, exports_raw=True, imports_raw=True, exports_containers=True, shows_holes="no")
+_FILES = replace(_BLOCKS, files=True, formats=_IMAGES, thin="preallocation", shows_holes="yes")
+_SHARE = replace(_FILES, shared=True, mounted=True, shows_holes="maybe")
 TYPES: dict[str, StorageType] = {
     "dir": replace(_FILES, movable=True, formats=_IMAGES | {"subvol"}),
     "btrfs": replace(_FILES, movable=True, formats=frozenset({"raw", "subvol"}), snapshots_travel="plain"),
@@ -78,7 +81,7 @@ TYPES: dict[str, StorageType] = {
     "cephfs": replace(_SHARE, exports_containers=False, formats=frozenset({"raw"})),
     "lvm": replace(_BLOCKS, movable=True, thin="never", io_uring_trouble=True, rounds_to=4 * _MIB),
     "lvmthin": replace(_BLOCKS, node_local=True, movable=True, filled_by_mirror=True, rounds_to=4 * _MIB),
-    "rbd": replace(_BLOCKS, shared=True, rounds_to=_MIB),
+    "rbd": replace(_BLOCKS, shared=True, rounds_to=_MIB, shows_holes="yes"),
     ZFS: StorageType(
         node_local=True,
         located=True,
@@ -88,9 +91,10 @@ TYPES: dict[str, StorageType] = {
         own_stream=True,
         exports_containers=True,
         rounds_to=_MIB,
+        shows_holes="no",
     ),
     "zfs": StorageType(shared=True, located=True, thin="sparse", iscsi_url=True, rounds_to=_MIB),
-    "iscsi": StorageType(shared=True, thin="never", exports_raw=True),
+    "iscsi": StorageType(shared=True, thin="never", exports_raw=True, shows_holes="no"),
     "iscsidirect": StorageType(shared=True, thin="never", exports_raw=True, iscsi_url=True),
     "pbs": StorageType(shared=True),
     ESXI: StorageType(shared=True),

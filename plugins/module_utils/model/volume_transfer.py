@@ -86,6 +86,11 @@ class Route:
             snapshots=volume.snapshots,
         )
 
+    def fills(self, volume: VolumeTransfer) -> bool:
+        """Return whether the copy of a volume takes its full size on a thin pool, because it is mirrored."""
+        storage = self.state.storage(volume.to)
+        return storage is not None and storage.can.filled_by_mirror and volume.copied and volume.mirrored(self.live)
+
     def space(self, volume: VolumeTransfer) -> SpaceNeed:
         """Return what the copy of a volume needs on the target."""
         storage, size = self.state.storage(volume.to), volume.full_copy
@@ -96,6 +101,8 @@ class Route:
             return zfs_space(copy, place)
         if storage.can.thin == "never":
             return SpaceNeed.between(size, size, size)
+        if self.fills(volume):
+            return SpaceNeed.filled_by_mirror(size)
         # A mirror writes every block, unless QEMU turns its zeroes into holes. An offline copy keeps them.
         if volume.mirrored(self.live) and volume.disk.options.get("discard") != "on":
             # qcow2 only notes zeroes in its tables, but the storage may preallocate the file.

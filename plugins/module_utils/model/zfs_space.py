@@ -170,6 +170,11 @@ class SpaceNeed:
         return cls(least, most, full=size, worst=most)
 
     @classmethod
+    def filled_by_mirror(cls, size: int) -> SpaceNeed:
+        """Return the need of a thin volume to which a live move writes every block."""
+        return cls(size, size, full=size, worst=size, reasons=(EVERY_BLOCK,))
+
+    @classmethod
     def total(cls, needs: Iterable[SpaceNeed]) -> SpaceNeed:
         """Return the sum of the needs."""
         return sum(needs, cls())
@@ -217,6 +222,7 @@ class Shortage:
         return f"{up_to}{format_size(self.needed)} needed for {what}{why}"
 
 
+EVERY_BLOCK = "a live move to LVM-thin writes every block, whatever discard says"
 RAIDZ = "small blocks take more space on raidz"
 RESERVED = "a thick volume with a snapshot takes its reservation plus its data"
 UNKNOWN_LAYOUT = "the layout of the pool is unknown, and raidz may need that much"

@@ -25,6 +25,7 @@ from pve_lab.pve.pmxcfs import assert_digest
 from pve_lab.pve.storage import Volume
 from pve_lab.pve.storage_types import storage_type
 from pve_lab.pve.tasks import Signal
+from pve_lab.pve.thin_pools import halt_writers
 from pve_lab.sim.engine import Sim
 
 if TYPE_CHECKING:
@@ -147,6 +148,9 @@ def _allocate(cluster: Cluster, node: Node, move: VolumeMove, drive: Drive, sour
     files = has_files(cluster, move.storage)
     size = drive.size if drive.size is not None else source.size
     fmt = container_format(storage_type(storages.definition(move.storage).type), size)
+    if fmt == "raw" and not size:
+        # LXC.pm:alloc_disk asks block storage for a volume of no size.
+        raise Die(f"unable to create a volume of size 0 on storage '{move.storage}'")
     name = storages.free_name(move.storage, node.name, vmid, fmt, "subvol" if fmt == "subvol" else "vm")
     volume = storages.alloc(move.storage, node.name, Volume(name, "rootdir", fmt, size, 0, vmid))
     if fmt == "raw":
@@ -173,6 +177,7 @@ def _rsync(
         target.used = int(transfer.done)
         cluster.network.stop(transfer)
     if source.used > fits:
+        halt_writers(cluster, move.storage, node.name)
         task.log("rsync: [receiver] write failed: No space left on device (28)")
         raise Die(f"command '{_RSYNC}' failed: exit code 11")
     target.data = source.data

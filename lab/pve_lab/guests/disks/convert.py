@@ -18,6 +18,7 @@ from pve_lab.guests.migrate.worker import Interrupted, Steps
 from pve_lab.guests.mishaps import strike
 from pve_lab.pve.formats import render_bytes
 from pve_lab.pve.storage import Volume
+from pve_lab.pve.thin_pools import data_bytes, halt_writers
 from pve_lab.sim.engine import Sim
 
 if TYPE_CHECKING:
@@ -33,7 +34,7 @@ LONGEST_LOOK = 5.0
 
 def allocated(cluster: Cluster, storage: str, source: Volume) -> int:
     """Bytes to write: only what is allocated, unless the new volume may hold old data (LVM)."""
-    return source.size if cluster.storages.definition(storage).type == "lvm" else source.used
+    return source.size if cluster.storages.definition(storage).type == "lvm" else data_bytes(source)
 
 
 def target_format(cluster: Cluster, storage: str, source: str, wanted: str | None, task: Task) -> str:
@@ -90,6 +91,7 @@ class Convert:
             target.used = int(transfer.done) * writes // max(1, reads)
             cluster.network.stop(transfer)
         if writes > fits:
+            halt_writers(cluster, storage, node)
             task.log(f"qemu-img: error while writing at byte {int(fits)}: No space left on device")
             raise Die(f"{failed}: exit code 1")
         self._percent(1.0, source)

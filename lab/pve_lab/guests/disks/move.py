@@ -23,6 +23,7 @@ from pve_lab.guests.migrate.mirror import Mirrors
 from pve_lab.guests.migrate.worker import Steps
 from pve_lab.guests.mishaps import strike
 from pve_lab.guests.release import free
+from pve_lab.guests.trim import trim_if_agent_runs, trims_after_moves
 from pve_lab.pve.formats import GuestConfig, format_size
 from pve_lab.pve.storage import Volume
 from pve_lab.pve.storage_types import allocated_size
@@ -118,6 +119,8 @@ class DiskMove(Steps):
         if config.current.get("template") == "1":
             new = to_base(cluster, new, node)
         self._note(drive, new, target)
+        if process is not None and trims_after_moves(config):
+            trim_if_agent_runs(cluster, self.node, move.vmid)
 
     def _note(self, drive: Drive, new: str, target: Volume) -> None:
         """The configuration gets the new volume; the old one is kept as unused unless it is to go."""
@@ -172,8 +175,14 @@ class DiskMove(Steps):
         )  # fmt: skip
         fits = room(self.cluster, move.storage, self.node.name)
         carried = allocated(self.cluster, move.storage, source)
+        if kind == "lvmthin" and move.disk != "efidisk0" and _is_block_device(self.cluster, origin):
+            # QEMU finds no holes there, and the zeroes that it copies are allocated.
+            carried = source.size
         stuck = move.disk in process.mirrored
-        job = mirrors.add(move.disk, source, target, source.size, limit, skip=source.size - carried, room=fits)
+        job = mirrors.add(
+            move.disk, source, target, source.size, limit, skip=source.size - carried, room=fits,
+            place=(self.cluster, move.storage, self.node.name),
+        )  # fmt: skip
         if stuck:
             yield from self._already_mirrored(process, mirrors)
         process.mirrored.append(move.disk)
@@ -205,6 +214,11 @@ class DiskMove(Steps):
             f"error starting blockdev mirrror - VM {self.move.vmid} qmp command 'blockdev-mirror' failed - "
             "Need a root block node"
         )
+
+
+def _is_block_device(cluster: Cluster, storage: str) -> bool:
+    section = cluster.storages.definition(storage)
+    return section.type in {"zfspool", "lvm", "lvmthin", "iscsi"} or section.values.get("krbd") == "1"
 
 
 def _blockdev(process: Running) -> bool:

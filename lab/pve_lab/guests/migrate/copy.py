@@ -20,7 +20,7 @@ from pve_lab.errors import Die
 from pve_lab.guests.migrate.numbers import dd_line, zfs_size
 from pve_lab.guests.migrate.transport import Way
 from pve_lab.guests.migrate.worker import Interrupted, Lost, Steps
-from pve_lab.pve import receivers, zfs
+from pve_lab.pve import receivers, thin_pools, zfs
 from pve_lab.pve.storage import Backing, Snapshot, Volume
 from pve_lab.pve.storage_types import storage_type
 from pve_lab.sim.engine import Sim
@@ -242,9 +242,11 @@ class Copy:
             new = free_disk_name(cluster, self.storage, target, volume, wanted)
         copy = replace(
             volume, name=new, used=0, snapshots=[replace(item) for item in volume.snapshots], dirty=0, parent=None,
-            created=cluster.engine.now, block_size=None,
+            created=cluster.engine.now, block_size=None, zeroes=0, shared=0,
         )  # fmt: skip
-        full = volume.size if not storage_type(other).thin else volume.used
+        full = volume.size if not storage_type(other).thin else thin_pools.data_bytes(volume)
+        if other == "lvmthin":
+            self._require_thin_room(there, new, full, self._command(stream, wanted))
         if full > there.avail:
             self.say(f"no space left on storage '{self.storage}'")
             raise Die(f"{self._command(stream, wanted)} failed: exit code 255")
@@ -267,6 +269,18 @@ class Copy:
         copy.used = full
         self._finished(new, length, cluster.engine.env.now - began, block, stream)
         return f"{self.storage}:{new}"
+
+    def _require_thin_room(self, pool: Backing, name: str, size: int, command: str) -> None:
+        """:raises Die: lvcreate refuses the volume, or dd fills the pool."""
+        try:
+            thin_pools.require_below_threshold(pool, name)
+        except Die as refusal:
+            self.say(refusal.reason)
+            raise Die(f"{command} failed: exit code 255") from None
+        if size > pool.avail:
+            thin_pools.halt_writers(self.steps.cluster, self.storage, self.way.target.name)
+            self.say(f"dd: error writing '/dev/{self._path(name)}': No space left on device")
+            raise Die(f"{command} failed: exit code 255")
 
     def _watch(self, transfer: Transfer, began: float, stream: str) -> Sim:
         """dd's lines are let through every 3, 10 or 30 seconds."""

@@ -15,12 +15,14 @@ from typing import TYPE_CHECKING
 from pve_lab.errors import Die
 from pve_lab.guests.bandwidth import kib
 from pve_lab.guests.migrate.worker import Interrupted, Lost
+from pve_lab.pve import thin_pools
 from pve_lab.pve.formats import render_bytes, render_duration
 from pve_lab.pve.storage import Volume
 from pve_lab.sim.engine import Sim
 
 if TYPE_CHECKING:
     from pve_lab.guests.migrate.worker import Steps
+    from pve_lab.pve.cluster import Cluster
     from pve_lab.sim.network import Pipe, Transfer
 
 SLICE = 16 * 2**20
@@ -34,6 +36,7 @@ class Job:
     """One block job.
 
     :ivar size: virtual size; :ivar total, done: bytes, growing with what the guest writes.
+    :ivar thin: the place of a target on LVM-thin, which grows with the job. :ivar skipped: bytes not written.
     """
 
     id: str
@@ -50,6 +53,8 @@ class Job:
     ready: bool = False
     reported: bool = False
     transfer: Transfer | None = None
+    thin: tuple[Cluster, str, str] | None = None
+    skipped: int = 0
 
     @property
     def done(self) -> float:
@@ -94,12 +99,14 @@ class Mirrors:
         bitmap: bool = False,
         skip: int = 0,
         room: int | None = None,
+        place: tuple[Cluster, str, str] | None = None,
     ) -> Job:
         """Start a job.
 
         :param size: bytes that it counts: the whole disk, or what a dirty bitmap has. :param limit: KiB/s.
         :param skip: bytes of them that need not be carried, because they are zero there too.
         :param room: bytes that fit on the target, None when it has been looked at before.
+        :param place: cluster, storage and node of the target.
         """
         m = self.m
         name = f"{'mirror' if self.blockdev else 'drive'}-{drive}"
@@ -111,6 +118,10 @@ class Mirrors:
             name, drive, source, target, float(size), limit * 1024 if limit else None, float(size), float(skip), room
         )
         self.jobs.append(job)
+        if place is not None and thin_pools.pool_of(*place) is not None:
+            job.thin, job.room = place, None
+            # Seen on real LVM: an EFI disk stays thin.
+            job.skipped = size - thin_pools.data_bytes(source) if drive == "efidisk0" else skip
         # QEMU is told the size of an EFI disk, and a replica has that of its original.
         job.unequal = target.size != source.size and drive != "efidisk0" and not bitmap
         if not job.unequal:
@@ -125,8 +136,9 @@ class Mirrors:
             began = engine.env.now
             fits = left if job.room is None else min(left, job.room)
             job.transfer = network.start(self.pipes, fits, job.limit)
-            yield job.transfer.finished | self.cancelled
-            network.stop(job.transfer)
+            transfer = job.transfer
+            yield transfer.finished | self.cancelled
+            network.stop(transfer)
             job.failed = fits < left
             if self.cancelled.triggered or job.failed:
                 return
@@ -160,6 +172,8 @@ class Mirrors:
         try:
             while True:
                 seconds = int(m.engine.now) - began
+                if (starved := next((job for job in self.jobs if not self._allocate(job)), None)) is not None:
+                    yield from self._overflow(starved, seconds)
                 for job in self.jobs:
                     if not job.reported:
                         if seconds or job.ready:
@@ -183,6 +197,30 @@ class Mirrors:
             first = self.jobs[0].id
             yield from self._give_up()
             raise Die(f"block job (mirror) error: {first}: {self.complaint}") from fault
+
+    def _allocate(self, job: Job) -> bool:
+        """Let a target on LVM-thin take what was written, zeroes included, and return whether its pool had room."""
+        pool = thin_pools.pool_of(*job.thin) if job.thin is not None else None
+        if pool is None:
+            return True
+        fitted = thin_pools.grow(pool, job.target, int(min(job.done, job.size)) - job.skipped)
+        job.target.zeroes = max(0, job.target.used - thin_pools.data_bytes(job.source))
+        return fitted
+
+    def _overflow(self, job: Job, seconds: int) -> Sim:
+        """The job stands still while the kernel queues its writes; then all writers get errors.
+
+        :raises Die: always.
+        """
+        assert job.thin is not None
+        self.cancel()
+        job.base, job.transfer = float(job.target.used + job.skipped), None
+        for waited in range(thin_pools.QUEUE_SECONDS):
+            self.m.task.log(job.line(seconds + waited))
+            yield from self.m.pause(1.0)
+        thin_pools.halt_writers(*job.thin)
+        yield from self._give_up()
+        raise Die(f"block job (mirror) error: {job.id}: No space left on device (io-status: ok)")
 
     def _noticed(self, seconds: int) -> float:
         """When a job fails whose target has gone: the next slice is not written, the one after it sees that."""

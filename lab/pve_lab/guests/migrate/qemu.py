@@ -22,6 +22,7 @@ from pve_lab.guests.migrate.worker import Migration
 from pve_lab.guests.power import stop_vm
 from pve_lab.guests.replication import ties
 from pve_lab.guests.resources import clipboard_blocks, local_resources
+from pve_lab.guests.trim import trim_if_agent_runs, trims_after_moves
 from pve_lab.pve.formats import GuestConfig, parse_property_string, render_bytes
 from pve_lab.pve.last_seen import written
 from pve_lab.pve.pvestatd import guest_memory
@@ -242,7 +243,8 @@ class QemuMigration(Migration):
             self.log(f"{item.drive}: start migration to {uri}")
             copy = self.other.volumes[item.drive]
             size = 2**20 if item.replicated else item.volume.size
-            self.mirrors.add(item.drive, item.volume, copy, size, self._limit(item), item.replicated)
+            place = None if item.replicated else (self.cluster, item.storage, self.target.name)
+            self.mirrors.add(item.drive, item.volume, copy, size, self._limit(item), item.replicated, place=place)
             if item.replicated and item.volume.write_rate:
                 # The mirror writes into the replica, which stays so if the migration fails.
                 copy.dirty = written(self.cluster, self.node, item.volume)
@@ -342,6 +344,9 @@ class QemuMigration(Migration):
                 self.errors = True
             elif resumes and not self.was_paused:
                 self.other.resume()
+                if self.mirrors is not None and trims_after_moves(self.config):
+                    self.log("issuing guest fstrim")
+                    trim_if_agent_runs(self.cluster, self.target, self.vmid)
             yield from self.pause(0.2)
             if self.options.with_conntrack_state:
                 self.log(

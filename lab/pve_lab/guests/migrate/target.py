@@ -15,6 +15,7 @@ from pve_lab.guests.start import launch
 from pve_lab.pve.node import Running
 from pve_lab.pve.storage import Volume
 from pve_lab.pve.storage_types import allocated_size
+from pve_lab.pve.thin_pools import data_bytes
 from pve_lab.sim.engine import Sim
 
 if TYPE_CHECKING:
@@ -105,7 +106,7 @@ class Target:
     def _room(self, item: LocalVolume) -> Volume:
         """Allocate a volume for a disk that will be mirrored (QemuServer.pm:vm_migrate_alloc_nbd_disks).
 
-        The mirror writes every block, so nothing stays thin but on sparse ZFS.
+        The mirror writes every block, so nothing stays thin but on sparse ZFS. LVM-thin allocates as it is written.
         """
         m = self.m
         storages = m.cluster.storages
@@ -122,7 +123,9 @@ class Target:
             else definition.values.get("format", "raw")
         )
         sparse = definition.type == "zfspool" and definition.values.get("sparse") == "1"
-        used = item.volume.used if sparse else item.volume.size
+        used = data_bytes(item.volume) if sparse else item.volume.size
+        if definition.type == "lvmthin":
+            used = 0
         name = storages.free_name(item.storage, m.target.name, m.vmid, fmt)
         size = allocated_size(definition.type, fmt, item.volume.size)
         volume = Volume(

@@ -126,7 +126,8 @@ class RemoteVm(Sender, QemuMigration):
             self.mirrors = Mirrors(self, pipes, self.blockdev)
             for key, storage, volume, copy in self.mirrored:
                 self.log(f"{key}: start migration to nbd:{socket}_nbd.migrate:exportname=drive-{key}")
-                self.mirrors.add(key, volume, copy, volume.size, self.limit(storage))
+                place = (self.tunnel.cluster, self.options.storages.target(storage), self.tunnel.node.name)
+                self.mirrors.add(key, volume, copy, volume.size, self.limit(storage), place=place)
             yield from self.mirrors.wait_ready()
             yield from self.mirrors.switch_to_active()
         yield from self.command("bwlimit")

@@ -21,6 +21,7 @@ from pve_lab.pve.pmxcfs import VmEntry
 from pve_lab.pve.storage import Volume
 from pve_lab.pve.storage_types import allocated_size
 from pve_lab.pve.tasks import Task
+from pve_lab.pve.thin_pools import data_bytes
 from pve_lab.pve.users import Identity
 from pve_lab.sim.engine import Sim
 
@@ -121,10 +122,12 @@ class Tunnel:
         definition = storages.definition(storage)
         format = volume.format if volume.format in storages.formats(storage) else "raw"
         name = storages.free_name(storage, self.node.name, vmid, format)
-        used = volume.used if definition.values.get("sparse") == "1" else volume.size
+        used = data_bytes(volume) if definition.values.get("sparse") == "1" else volume.size
+        if definition.type == "lvmthin":
+            used = 0
         size = allocated_size(definition.type, format, volume.size)
         copy = replace(volume, name=name, vmid=vmid, format=format, size=size, used=used, snapshots=[], dirty=0)
-        copy = storages.alloc(storage, self.node.name, copy)
+        copy = storages.alloc(storage, self.node.name, replace(copy, zeroes=0, shared=0))
         self.volumes.append(f"{storage}:{name}")
         return copy
 

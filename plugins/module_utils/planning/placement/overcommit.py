@@ -4,9 +4,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections import Counter
+from collections.abc import Iterable, Mapping
 
 from ...checks.capacity import MEMORY
+from ...model.move import MoveFacts
+from ...model.volume_transfer import Route
 from .capacity import NO_MEMORY, NO_STORAGE, Ledger, ResourceNeed, resources_for_move
 from .explain import TargetRefusals
 from .moves import MoveBuilder, find_node
@@ -28,7 +31,7 @@ def offer_overcommit(
     others = arriving.get(name, frozenset())
     moves = [movers.move(guest, node, arriving=others) for guest in why.unit if guest.node != name]
     blocking = {found.id for move in moves for found in movers.judge(move).blocking}
-    if blocking - {MEMORY.id}:
+    if blocking - {MEMORY.id} or not ledger.fits(name, _filled_on_thin_pools(moves)):
         return
     needed = blocking | {reasons[0].id}
     disks = ResourceNeed.total(map(resources_for_move, moves)).disks
@@ -36,3 +39,13 @@ def offer_overcommit(
         needed.add(NO_STORAGE)
     accept = ",".join(sorted(needed | movers.options.accept))
     why.blocked(name, [reasons[0].unsure(_DOUBTS[reasons[0].id], accept)])
+
+
+def _filled_on_thin_pools(moves: Iterable[MoveFacts]) -> ResourceNeed:
+    """Return what the moves certainly take on thin pools. Such disks cannot take less than the plan counts."""
+    disks = Counter[str]()
+    for move in moves:
+        route = Route(move.state, move.guest.node, move.target.name, live=move.live)
+        for volume in filter(route.fills, move.volumes):
+            disks[volume.to] += volume.full_copy
+    return ResourceNeed(0, disks)

@@ -47,6 +47,7 @@ def after_moves(state: ClusterState, moves: Mapping[int, str], storage_map: Mapp
         replication_jobs=tuple(jobs),
         storage_status=_storage_after_moves(state, moves, mapping),
         ha=_ha_status_after_moves(state, moves),
+        projected=state.projected.union(moves),
     )
     after.preset(loads=_loads(state, moves))
     if not mapping:
@@ -124,6 +125,7 @@ def _nodes_after_moves(state: ClusterState, moves: Mapping[int, str]) -> tuple[N
 def _storage_after_moves(state: ClusterState, moves: Mapping[int, str], mapping: Mapped) -> tuple[StorageStatus, ...]:
     """Return the storage usage after the moves have copied their local disks."""
     change: dict[tuple[str, str], int] = defaultdict(int)
+    leaving_thin: dict[tuple[str, str], int] = defaultdict(int)
     for vmid, target in moves.items():
         guest, config = state.guest(vmid), state.config(vmid)
         if guest is None or config is None:
@@ -132,13 +134,32 @@ def _storage_after_moves(state: ClusterState, moves: Mapping[int, str], mapping:
             if volume.full_copy and volume.storage is not None:
                 route = Route(state, guest.node, target, live=guest.running and guest.type == "qemu")
                 change[volume.to, target] += route.full_size(volume)
-                change[volume.storage.id, guest.node] -= volume.full_copy
+                if volume.storage.can.filled_by_mirror and vmid not in state.projected:
+                    leaving_thin[volume.storage.id, guest.node] += volume.full_copy
+                else:
+                    change[volume.storage.id, guest.node] -= volume.full_copy
+    for (storage, node), size in leaving_thin.items():
+        change[storage, node] -= min(size, _used_beyond_those_that_stay(state, storage, node, moves))
     if not change:
         return state.storage_status
     return tuple(
         _with_more_used(item, change[item.storage, item.node]) if (item.storage, item.node) in change else item
         for item in state.storage_status
     )
+
+
+def _used_beyond_those_that_stay(state: ClusterState, storage: str, node: str, moves: Mapping[int, str]) -> int:
+    """Return the bytes that leaving guests certainly free on a thin pool, which does not say what each volume takes.
+
+    That is often far less than they need when a live move brings them back.
+    """
+    status = state.storage_on(storage, node)
+    left = status.used if status is not None else 0
+    for guest in state.guests_on(node):
+        config = state.config(guest.vmid)
+        if config is not None and (guest.vmid not in moves or guest.vmid in state.projected):
+            left -= sum(disk.size or 0 for disk in config.disks if disk.storage == storage)
+    return max(0, left)
 
 
 def _with_more_used(status: StorageStatus, more: int) -> StorageStatus:
