@@ -4,7 +4,8 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+import re
+from dataclasses import dataclass, replace
 from typing import Any
 
 from pve_lab.ha.state import Service
@@ -45,7 +46,7 @@ def carry_out(lab: Lab, case: Case, api_node: str) -> Outcome:
     if running and case.mode == "offline":
         lab.wait_task(lab.post(f"{path}/status/stop", node=api_node))
         running = False
-    params = _parameters(case, entry.type, running)
+    params = _parameters(replace(case, storage_map=_needed_entries(lab, case, api_node)), entry.type, running)
     asked = lab.engine.now
     try:
         answer = lab.request("POST", f"{path}/migrate", params, node=api_node)
@@ -70,6 +71,19 @@ def carry_out(lab: Lab, case: Case, api_node: str) -> Outcome:
         fine = status == "OK" or status.startswith("WARNINGS")
     moved = fine and _there(lab, case) and (case.guest in cluster.nodes[case.target].running) is running
     return Outcome(moved, arrived or moved, "\n".join(said))
+
+
+def _needed_entries(lab: Lab, case: Case, api_node: str) -> dict[str, str]:
+    """Return the entries of the storage map for the local storages of which the guest's files name a volume.
+
+    A misspelt storage is refused, as Proxmox VE would.
+    """
+    entry = lab.cluster.guest(case.guest)
+    text = str(lab.cluster.config(entry))
+    shared = {row["storage"]: row.get("shared") for row in lab.get("/storage", node=api_node)}
+    used = [name for name in shared if not shared[name] and re.search(rf"['=]{re.escape(name)}:(?!iso/)", text)]
+    sources = {name if name in case.storage_map else "" for name in used}
+    return {source: to for source, to in case.storage_map.items() if source in sources or to not in shared}
 
 
 def _parameters(case: Case, kind: str, running: bool) -> dict[str, Any]:

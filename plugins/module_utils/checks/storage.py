@@ -168,9 +168,10 @@ def _storage_uses(move: MoveFacts) -> tuple[dict[str, _StorageUse], dict[str, _S
                 use.keys.append(disk.key)
                 # A medium on local storage blocks the move and is reported by another check.
                 use.used |= storage is not None and storage.shared and not _snapshot_only_evidence([disk.key])
-    # Proxmox VE checks all storages in the map, even if the guest has nothing to put there, and also for HA guests.
     for name in move.storage_map.values():
-        targets.setdefault(name, _StorageUse()).contents.add(disk_content)
+        if move.state.storage(name) is None:
+            # It is misspelt, and may be meant for this guest.
+            targets.setdefault(name, _StorageUse())
     return sources, targets
 
 
@@ -235,10 +236,9 @@ def _check_content_types(move: MoveFacts, storage: Storage, use: _StorageUse) ->
     """Report content types that the guest needs and the storage does not allow."""
     for wanted in sorted(use.contents - storage.content - accepted_disk_content(storage.content)):
         has = ", ".join(sorted(storage.content)) or "nothing"
-        purpose = f"for {use.listed}" if use.keys else "as target_storage"
         yield CONTENT.found(
             f"storage {storage.id} does not allow {_WHAT[wanted]} (content {wanted}), but {move.guest.label} needs it"
-            f" {purpose}; it allows {has}",
+            f" for {use.listed}; it allows {has}",
             f"add {wanted} to the content of {storage.id}",
             node=move.target.name,
             storage=storage.id,

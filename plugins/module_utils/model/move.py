@@ -102,6 +102,24 @@ class MoveFacts:
         return volume_transfers(self.state, config, self.target.name, mapping) if config is not None else ()
 
     @cached_property
+    def needed_storage_map(self) -> dict[str, str]:
+        """The entries of the storage map that concern one of the guest's volumes; all, if those are unknown.
+
+        Only these may be sent: Proxmox VE demands each storage of a map on the target, whether it is used or not.
+        """
+        if self.config is None:
+            return dict(self.storage_map)
+        if self.managed:
+            return {}
+        needed = {}
+        for volume in self.volumes:
+            source = volume.disk.storage if volume.disk.storage in self.storage_map else ""
+            is_local = volume.copied or volume.storage is None
+            if source in self.storage_map and is_local and not volume.replicated:
+                needed[source] = self.storage_map[source]
+        return needed
+
+    @cached_property
     def load_of_target(self) -> Load:
         """The load of the target after the moves that come before this one."""
         state = self.state

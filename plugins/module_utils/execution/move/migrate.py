@@ -212,7 +212,7 @@ def check_sync_and_storage_rights(
 
     :raises MobilityError: Proxmox VE would refuse to update the replica, or with ``storages`` to map them.
     """
-    guest, mapped = facts.guest, sorted(set(request.storage_map.values()))
+    guest, mapped = facts.guest, sorted(set(facts.needed_storage_map.values()))
     if request.sync_first:
         job_to_sync(request, guest, facts.target.name, facts.replication, 0)
         check_rights(session, [guest])

@@ -259,6 +259,8 @@ def _choose_target(session: Session, request: MoveRequest, around: MoveContext, 
         ha = None
     mode = _choose_mode(guest, request.mode, before.running)
     if ha is not None:
+        if _is_storage_map_for_others(around.state, guest, request.storage_map):
+            request = replace(request, storage_map={})
         request.require_nothing_ignored_by_ha(guest, conntrack.options_that_ha_passes_on(session, request, guest))
         queued = find_ha_move(session, guest, ha)
         if queued is not None:
@@ -309,12 +311,21 @@ def _choose_target(session: Session, request: MoveRequest, around: MoveContext, 
         log.info("%s goes to %s, because %s", guest.label, facts.target.name, _explain_choice(request, judged))
     moving = MoveHandle.of(guest, facts.target.name, mode=mode, was_running=before.running, ha=facts.managed)
     moving.since = ha.timestamp if ha is not None else 0
-    moving.storage_map = dict(request.storage_map)
+    moving.storage_map = facts.needed_storage_map
     moving.conntrack = conntrack.should_move_conntrack(session, request, facts)
     moving.ha_direct = conntrack.needs_direct_ha_request(request, facts)
     return MoveDecision(
         guest=guest, target=moving.target, mode=mode.value, moving=moving, facts=facts, findings=findings
     )
+
+
+def _is_storage_map_for_others(state: ClusterState | None, guest: Guest, storage_map: Mapping[str, str]) -> bool:
+    """Return whether the guest is one of several, and has no local storage that their storage map concerns."""
+    config = state.config(guest.vmid) if state is not None else None
+    if state is None or config is None:
+        return False
+    local = config.storages - {storage.id for storage in state.storages if storage.shared}
+    return not local or ("" not in storage_map and local.isdisjoint(storage_map))
 
 
 def _explain_choice(request: MoveRequest, judged: Sequence[tuple[MoveFacts, Sequence[Finding]]]) -> str:

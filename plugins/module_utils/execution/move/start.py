@@ -82,8 +82,8 @@ def migrate_parameters(request: MoveRequest, moving: MoveHandle) -> dict[str, An
     if moving.ha:
         return params
     params["bwlimit"] = request.bwlimit
-    if request.storage_map:
-        params["target-storage" if container else "targetstorage"] = format_storage_map(request.storage_map)
+    if moving.storage_map:
+        params["target-storage" if container else "targetstorage"] = format_storage_map(moving.storage_map)
     if container:
         return params | ({"timeout": request.restart_timeout} if running else {})
     if running and request.with_local_disks:
