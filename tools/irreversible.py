@@ -33,8 +33,8 @@ STEPS = {
     "migrate": Step(
         what="Migrate a guest. That restarts a container, and Proxmox VE deletes the local disks on the source",
         by="migrate drain upgrade_step recover_node remote_migrate apply",
-        proof="No check blocks the move, unless you accept its finding or skip the checks. A move to another cluster"
-        " keeps its source.",
+        proof="No check blocks the move, unless you accept its finding or skip the checks. No other guest of the node"
+        " uses its local disks. A move to another cluster keeps its source.",
         places=(
             "execution/move/start.py:start_move migrate",
             "execution/move/start.py:_ask_ha_manager migrate",
@@ -70,8 +70,8 @@ STEPS = {
     "delete-moved-disk": Step(
         what="Delete the source of a moved disk (``delete``, and when a storage is emptied)",
         by="move_disk drain_storage apply",
-        proof="The volume is the guest's own, and no snapshot, linked clone or other disk uses it. Proxmox VE deletes"
-        " it after the copy, and only if the configuration is still the one that was checked.",
+        proof="The volume is the guest's own, and no snapshot, linked clone, other disk or other guest uses it."
+        " Proxmox VE deletes it after the copy, and only if the configuration is still the one that was checked.",
         places=("execution/storage/mover.py:disk_move_parameters delete=",),
     ),
     "remove-storage": Step(
@@ -87,14 +87,14 @@ STEPS = {
         proof="If replicas remain declared, one of them has all disks, and its job works."
         " No job that a recovery holds is removed by a"
         " declaration, and not the last copy in reach of a guest whose node is offline. A move to another cluster"
-        " records the jobs first.",
+        " records the jobs first. No guest on the target uses the copy.",
         places=("execution/replication/writes.py:_send DELETE",),
     ),
     "discard-old-replica": Step(
         what="Destroy a volume on which a replication job fails (``repair`` with ``discard``)",
         by="replication_job replication_policy",
         proof="You have named its guest. The original exists, its key is loaded, its pool has no data errors, and the"
-        " guest is not locked. No guest uses the volume, and it has no hold or clone.",
+        " guest is unlocked and still on its node. No guest uses the volume, and it has no hold or clone.",
         places=("planning/replication/repair.py:commands destroy",),
     ),
     "restart": Step(
@@ -147,7 +147,8 @@ STEPS = {
         what="Take a guest from a node that lacks its disks, and cancel the start that waits for them",
         by="recover_node",
         proof="The node's shell shows that a disk is missing, and its other disks there have no data of their own. The"
-        " guest is off and unlocked, and HA has let go of it. It goes to its newest disks, or you accept a copy.",
+        " guest is off and unlocked, and HA has let go of it. It goes to disks that are shown to be its newest, or you"
+        " accept a copy.",
         places=(
             "execution/recovery/ha.py:_end_tasks DELETE",
             "execution/recovery/misplaced.py:move_back_to_dead_node rm",
@@ -293,6 +294,7 @@ HARMLESS = {
         "execution/remote/settle.py:may_delete destroy",
         "execution/packages/apt.py:CHECK_SOURCES install",
         "execution/packages/selection.py:verify install",
+        "execution/storage/old_disks.py:old_disk_rows destroy",
         "execution/upgrade/effect.py:old_services restart",
         "execution/upgrade/service.py:_onboot_command unlock",
         "model/datasets.py:unpin_commands destroy",
@@ -320,6 +322,10 @@ HARMLESS = {
         "execution/replication/writes.py:_send delete=",
         "execution/upgrade/service.py:_set_onboot unlock",
         "execution/packages/major.py:switch rm",
+    ),
+    "A run of a replication job that would follow anyway": (
+        "execution/failover/drill_replication.py:_run_job_now replicate",
+        "execution/replication/writes.py:run_soon replicate",
     ),
     "Our own files, records and process": (
         "execution/api_access.py:_carry_out rm",

@@ -18,7 +18,9 @@ SIGNS = {
     "stop": r"/status/(stop|shutdown|reboot|reset|suspend|\{\})|/stopall"
     r"|(qm|pct|systemctl|\{\}) (stop|shutdown|reset)\b(?! [a-z])",
     "destroy": r"(zfs|zpool|qm|pct|pve-zsync|\{\}) (destroy|delsnapshot)\b|pvesm (free|remove)|pvesr delete"
+    r"|(qm|pct|\{\}) set \S+ --delete (unused|\{\})"
     r"|\b(lvremove|wipefs|mkfs|qmrestore \S|pct restore)\b|^CALL .*\.removal$",
+    "replicate": r"/schedule_now$|pvesr (run|create-local-job)\b",
     "rollback": r"(zfs|qm|pct|\{\}) rollback|/rollback|zfs (recv|receive) .*-\w*F|pve-zsync (sync|create)",
     "unlock": r"(qm|pct|\{\}) unlock|--skiplock|^KEY skiplock$|\^lock:",
     "kill": r"\b(p?kill|killall) [-{]|^CALL os\.kill(pg)?$",

@@ -153,8 +153,9 @@ moves:
     "UPID:pve1:00000BB1:0003C646:6B03ABA2:qmmove:104:automation@pve!mobility:"}]
 old_disks:
   description:
-    - The sources that this run has kept. C(command) deletes one on the guest's node. It is empty if that would be
-      refused or is not known to be safe, and C(reason) then says why.
+    - The sources that this run has kept, and with O(delete) the unused disks that earlier moves may have kept.
+      C(command) deletes one on the guest's node. It is empty if that would be refused or is not known to be safe, and
+      C(reason) then says why.
   returned: success
   type: list
   elements: dict

@@ -14,10 +14,12 @@ from dataclasses import dataclass
 from typing import Any
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import MobilityError
-from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.move_disk import run
+from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import move_disk
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.request import DiskRequest
 from tests.conformance.client import Lab
-from tests.integration.inprocess import Killed, LabSession
+from tests.integration.inprocess import Killed, LabSession, with_reading
+
+run = with_reading(move_disk.run)
 
 MIB = 2**20
 SCENARIO: dict[str, Any] = {

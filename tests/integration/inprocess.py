@@ -42,6 +42,18 @@ def reading(session: Session) -> Iterator[None]:
         yield
 
 
+def with_reading(run: Callable[..., Any]) -> Callable[..., Any]:
+    """Return a function whose first argument is a session, and which also reads with that one in its threads."""
+
+    def run_with_reading(session: Session, *given: Any, **named: Any) -> Any:
+        if reader.Session is not Session:  # type: ignore[attr-defined]
+            return run(session, *given, **named)
+        with reading(session):
+            return run(session, *given, **named)
+
+    return run_with_reading
+
+
 class LabClock(Clock):
     """The clock of the lab: waiting lets its time pass."""
 

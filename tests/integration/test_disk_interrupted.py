@@ -16,11 +16,10 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
 )
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.attach import attach
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import move_disk
-from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.move_disk import run
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.request import DiskRequest
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
 from tests.conformance.client import Lab
-from tests.integration.disk_kill import SCENARIO, broken_off
+from tests.integration.disk_kill import SCENARIO, broken_off, run
 from tests.integration.inprocess import Killed, LabSession, together
 
 KILLS = 200

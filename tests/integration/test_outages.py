@@ -18,7 +18,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.req
 from tests.conformance.client import Lab
 from tests.integration import drain_case, drain_kill, replicas, test_drain_storage
 from tests.integration.drain_case import MOVED, drain, where
-from tests.integration.inprocess import LabSession, reading, together
+from tests.integration.inprocess import LabSession, reading, together, with_reading
 from tests.integration.test_cluster_ready import ready
 from tests.integration.test_node_maintenance import run_on
 
@@ -102,7 +102,7 @@ def emptied(lab: Lab, session: LabSession, _folder: Path) -> None:
 
 def disks(lab: Lab, session: LabSession, _folder: Path) -> None:
     """Of a container, which is stopped for it."""
-    result = move_disk.run(session, DiskRequest("200", "ceph", allow_stop=True))
+    result = with_reading(move_disk.run)(session, DiskRequest("200", "ceph", allow_stop=True))
     assert result["changed"] and result["restarted"]
 
 

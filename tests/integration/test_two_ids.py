@@ -12,11 +12,11 @@ import yaml
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import Blocked, Invalid
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import drain_storage
-from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.move_disk import run
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.request import DiskRequest
 from ansible_collections.pve.mobility.plugins.module_utils.planning.storage.storage_drain import DrainOptions
 from tests.conformance.client import Lab
 from tests.integration.as_user import call
+from tests.integration.disk_kill import run
 from tests.integration.inprocess import Killed, LabSession, reading
 from tools.area import CHECKOUT
 

@@ -122,6 +122,7 @@ def a_container_is_shut_down_for_a_move_that_cannot_work(proof):
 @case("delete-moved-disk")
 def the_disk_of_another_vm_is_deleted(proof):
     proof.answers("checks.disks.check_other_volume_users", [])
+    proof.answers("execution.storage.old_disks.check_source_users", [])
     lab = alive({100: vm(replicate=[], running=False), 101: vm(replicate=[], running=False)})
     lab.put("/nodes/pve1/qemu/101/config", {"scsi1": "tank:vm-100-disk-0"})
     call(lab, "move_disk", {"guest": "101", "disk": "scsi1", "storage": "nas", "delete": True})

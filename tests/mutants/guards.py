@@ -44,7 +44,7 @@ BY_STEP = {
         "execution/recovery/ha.py": "_end_tasks _why_in_use",
         "execution/recovery/misplaced.py": "_reason_not_to_move",
         "planning/recovery/misplaced.py": (
-            "choose_holder has_own_data may_have_own_data _is_surely_the_original _are_aligned"
+            "choose_holder has_own_data may_have_own_data _is_surely_the_original _are_aligned _is_newest _has_run_last"
         ),
     },
     "kill-receiver": {
@@ -84,6 +84,15 @@ BY_CONCERN = {
         "model/identity.py": "compare_identities _known_and_equal _known_and_different",
         "execution/guest/debts.py": "_why_void",
         "execution/offsite/restore_guest.py": "require_same_guest",
+    },
+    "volumes that are needed": {
+        "model/unused.py": "judge_source judge_entry judge_vmid _objections_of_others _objections_of_unread_nodes",
+        "model/datasets.py": "linked_clones has_snapshot_of",
+        "checks/sources.py": "check_source_users",
+        "execution/volume_gate.py": "_ask",
+        "execution/storage/old_disks.py": "require_sources_unneeded",
+        "execution/replication/writes.py": "require_target_unused",
+        "execution/replication/repair.py": "_require_as_planned",
     },
     "debts": {
         "model/pending_undo.py": "why_setting_is_held with_return_nodes deferred_returns",

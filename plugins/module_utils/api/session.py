@@ -71,6 +71,8 @@ class Session:
         """By VMID, what the nodes have said of guests whose names the list of guests does not have yet."""
         self.kernel_links: dict[tuple[str, str], tuple[float, tuple[KernelLink, ...]]] = {}
         """By method of reading and node: when the network interfaces of its kernel were read, and the interfaces."""
+        self.volume_users: dict[str | None, tuple[float, Any]] = {}
+        """By node, or None for all: when the gate of volumes has read their guests, and that reading."""
         self._summaries: dict[str, str] = {}
         self._answered = False
         self._answered_at = 0.0

@@ -11,7 +11,7 @@ from ..model.cluster import Guest
 from ..model.disk import Disk
 from ..model.guest_config import GuestConfig
 from ..model.quantity import join_with_and
-from ..model.recovery import KIND, local_disks
+from ..model.recovery import KIND, local_disks, restore_warning
 from ..model.replica import dataset_of, judge_replica
 from ..model.state import ClusterState
 from .finding import Finding, Kind, Severity
@@ -67,7 +67,7 @@ def report_guests_without_disks(state: ClusterState, datasets: Mapping[str, Coll
             continue
         yield WITHOUT_DISKS.found(
             message,
-            _remedy(state, guest),
+            "; ".join(filter(None, [restore_warning(config), _remedy(state, guest)])),
             guest=guest.vmid,
             node=guest.node,
             keys=lacking or unseen,

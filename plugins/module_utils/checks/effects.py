@@ -90,6 +90,7 @@ GUEST_CHANGES_NODE: Effect[MoveFacts] = Effect(
         storage.check_local_disks,
         storage.check_volumes_exist,
         volumes.check_volume_names,
+        volumes.check_volume_users,
         media.check_local_media,
         media.check_cloudinit_name,
         shared_flag.check_really_shared,

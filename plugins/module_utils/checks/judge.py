@@ -40,6 +40,7 @@ from . import (
     releases,
     replication_jobs,
     shared_flag,
+    sources,
     space,
     storage,
     strays,
@@ -175,7 +176,7 @@ def move_kinds() -> dict[str, Kind]:
 
 def disk_kinds() -> dict[str, Kind]:
     """Return every kind of finding about moves of disks to another storage, by ID."""
-    return {kind.id: kind for kind in _kinds_of(disks)}
+    return {kind.id: kind for kind in (*_kinds_of(disks), sources.IN_USE)}
 
 
 def import_kinds() -> dict[str, Kind]:

@@ -12,6 +12,8 @@ from ..model.left_behind import DATASET, FAILBACK, GUEST, SOURCE, LeftBehind, fa
 from ..model.recovery import KIND, recover_node_command
 from ..model.replica import dataset_of
 from ..model.state import ClusterState
+from ..model.storage import SeenVolume
+from ..model.unused import VolumeUsers
 from .finding import Finding, Kind, Severity
 from .scope import Scope
 
@@ -92,6 +94,11 @@ def _kept_dataset_finding(state: ClusterState, item: LeftBehind, datasets: Mappi
 
 def _reason_to_keep(state: ClusterState, item: LeftBehind, datasets: Mapping[str, Collection[str]]) -> str:
     """Return why a dataset that was set aside should be kept; empty if its replacement is seen."""
+    parent, _slash, name = item.dataset.rpartition("/")
+    for storage in (storage for storage in state.storages if storage.where == parent):
+        verdict = VolumeUsers(state).judge_source(SeenVolume(item.node, f"{storage.id}:{name}"), item.vmid)
+        if verdict.needed:
+            return verdict.reason
     guest, config = state.guest(item.vmid), state.config(item.vmid)
     if guest is None:
         return f"no guest {item.vmid} is known, so this may be all that is left of it"

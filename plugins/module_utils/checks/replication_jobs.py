@@ -13,7 +13,7 @@ from ..model.disk import Disk, DiskKind, is_foreign, owner_of
 from ..model.grouped import group_by_key
 from ..model.ha_config import allowed_nodes
 from ..model.quantity import format_short_list, format_size, join_with_and, singular_or_plural
-from ..model.replica import Replica, judge_replica, replicated_disks
+from ..model.replica import Evidence, Replica, judge_replica, replicated_disks
 from ..model.replica_failure import repair_command
 from ..model.replication import ReplicationJob
 from ..model.state import ClusterState
@@ -178,6 +178,26 @@ def check_old_volumes(guest: Guest, replica: Replica, replicas: Sequence[str]) -
         guest=guest.vmid,
         node=replica.node,
         volids=list(volids),
+    )
+
+
+def check_stale_volumes(guest: Guest, replica: Replica, replicas: Sequence[str]) -> Iterator[Finding]:
+    """Report volumes of an earlier guest or disk that the next run of a job would delete on its target.
+
+    :param replicas: all nodes that are to have the data of the guest.
+    """
+    if not replica.stale:
+        return
+    verb = "would" if replica.evidence is Evidence.DATASETS else "may"
+    yield finding(
+        Severity.BLOCK,
+        "replica-stale-volume",
+        f"the next run of {replica.job.id} {verb} delete {join_with_and(replica.stale)} on {replica.node}, which"
+        f" {guest.label} does not have, and which may be all that is left of a disk",
+        f"add repair: true, which sets such volumes aside (`{repair_command(guest.vmid, replicas)}`)",
+        guest=guest.vmid,
+        node=replica.node,
+        volids=list(replica.stale),
     )
 
 

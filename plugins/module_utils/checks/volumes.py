@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Local volumes that Proxmox VE refuses to move because of their names (docs/proxmox-ve.md §1.3)."""
+"""Local volumes that cannot move because of their names or their other users (docs/proxmox-ve.md §1.3)."""
 
 from __future__ import annotations
 
@@ -9,7 +9,9 @@ from itertools import combinations
 
 from ..model.disk import DiskKind, is_foreign, owner_of
 from ..model.move import MoveFacts
-from ..model.storage import may_be_same_volume
+from ..model.state import ClusterState
+from ..model.storage import SeenVolume, may_be_same_volume
+from ..model.unused import VolumeUse, VolumeUsers, may_use_volumes_of_others
 from .finding import Finding, Kind, Severity
 
 FOREIGN = Kind(
@@ -19,6 +21,7 @@ FOREIGN = Kind(
     " storage",
 )
 ALIASED = Kind("volume-aliased", Severity.BLOCK)
+IN_USE = Kind("volume-in-use", Severity.BLOCK, "let the other user give it up, or give that one a copy with move_disk")
 
 
 def check_volume_names(move: MoveFacts) -> Iterator[Finding]:
@@ -55,3 +58,39 @@ def check_volume_names(move: MoveFacts) -> Iterator[Finding]:
                 node=guest.node,
                 volids=[one, other],
             )
+
+
+def check_volume_users(move: MoveFacts) -> Iterator[Finding]:
+    """Report local volumes that something else on the guest's node uses.
+
+    The move deletes them there, or leaves them for replication to overwrite.
+    """
+    guest = move.guest
+    for volume in move.volumes:
+        disk = volume.disk
+        if not volume.copied or is_foreign(disk.volid, guest.vmid):
+            continue
+        verdict = _users_on(move.state, guest.node).judge_source(SeenVolume(guest.node, disk.volid), guest.vmid)
+        if verdict.use is VolumeUse.IN_USE:
+            yield IN_USE.found(
+                f"the move of {guest.label} takes {disk.volid} from {guest.node}, but {verdict.reason}",
+                node=guest.node,
+                storage=disk.storage,
+                key=disk.key,
+                volid=disk.volid,
+            )
+
+
+def _users_on(state: ClusterState, node: str) -> VolumeUsers:
+    """Return the judge of a node's volumes, which only knows those guests that may use volumes of others.
+
+    Plans ask for many states, and each has it made once.
+    """
+    by_node: dict[str, VolumeUsers] = state.indexes.setdefault(_users_on, {})
+    if node not in by_node:
+        configs = filter(None, (state.config(guest.vmid) for guest in state.guests_on(node)))
+        users = tuple(filter(may_use_volumes_of_others, configs))
+        guests = tuple(filter(None, (state.guest(config.vmid) for config in users)))
+        few = ClusterState(guests=guests, guest_configs=users, storages=state.storages, mappings=state.mappings)
+        by_node[node] = VolumeUsers(few)
+    return by_node[node]

@@ -89,6 +89,20 @@ class Dataset:
         return self.name.rpartition("/")[0]
 
     @property
+    def leaf(self) -> str:
+        """The last part of the name, which is the name of a volume."""
+        return self.name.rpartition("/")[2]
+
+    @property
+    def linked_clones(self) -> list[Dataset]:
+        """The volumes of guests that are clones of this one.
+
+        Proxmox VE puts the name of their origin into their IDs, and fails on one that it cannot parse.
+        """
+        clones = (Dataset(name) for snapshot in self.snapshots for name in snapshot.clones)
+        return [clone for clone in clones if clone.owner is not None and self.leaf.startswith("base")]
+
+    @property
     def owner(self) -> int | None:
         """The VMID in the name of the dataset; None if it is not a guest's volume."""
         match = _OWNER.fullmatch(self.name.rpartition("/")[2])
@@ -115,6 +129,10 @@ class Dataset:
         """Whether the dataset has, or may have, data that replication has not sent or brought."""
         last = next((item for item in reversed(self.snapshots) if item.time), None)
         return last is None or self.beyond(last.name) != 0
+
+    def has_snapshot_of(self, job_id: str) -> bool:
+        """Return whether a replication job with this ID has taken one of the snapshots."""
+        return any(item.name.startswith(f"__replicate_{job_id}_") for item in self.snapshots)
 
     def after(self, snapshot: str) -> tuple[DatasetSnapshot, ...]:
         """Return the snapshots that are newer than the named one."""

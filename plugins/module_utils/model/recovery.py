@@ -13,6 +13,7 @@ from .codec import Malformed, deserialize
 from .disk import Disk, DiskKind
 from .errors import Invalid
 from .guest_config import GuestConfig
+from .quantity import join_with_and
 from .record import HELD, RecordedGuest, WorkRecord
 from .replication import ReplicationJob
 from .storage import Storage
@@ -138,3 +139,14 @@ class RecoveryPhase(enum.Enum):
 def is_retiring(record: WorkRecord) -> bool:
     """Return whether the recovery is retiring its node for good."""
     return RecoveryPhase.of(record) is RecoveryPhase.RETIRING
+
+
+def restore_warning(config: GuestConfig) -> str:
+    """Return a clause on the unused disks of a guest that lacks a disk; empty if it has none.
+
+    One of them may be the missing disk, and a restore over a container deletes them all.
+    """
+    unused = [f"{disk.key} ({disk.volid})" for disk in config.disks if disk.kind is DiskKind.UNUSED]
+    if not unused:
+        return ""
+    return f"look at {join_with_and(unused)} first, which may have its data, and which a restore over it can delete"

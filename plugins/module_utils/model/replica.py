@@ -50,6 +50,8 @@ class Replica:
     :ivar unsure: the attached disks that the replica may lack.
     :ivar blocking: IDs of volumes on the target that have no snapshot in common with the original. Each run fails
         until they are out of the way.
+    :ivar stale: IDs of volumes of the guest's VMID on the target that the guest lacks, and that the next run deletes or
+        may delete. After a restore, one may be all that is left of a disk.
     :ivar locked_by: encryption roots whose keys the target has not loaded.
     :ivar failure: why the last run failed, or why the next one will if the datasets show that; otherwise None.
     :ivar restarted: whether the target has booted since the last copy, and so may have been reinstalled.
@@ -63,6 +65,7 @@ class Replica:
     missing: tuple[Disk, ...] = ()
     unsure: tuple[Disk, ...] = ()
     blocking: tuple[str, ...] = ()
+    stale: tuple[str, ...] = ()
     locked_by: tuple[str, ...] = ()
     failure: JobFailure | None = None
     restarted: bool = False
@@ -72,6 +75,11 @@ class Replica:
     @property
     def node(self) -> str:
         return self.job.target
+
+    @property
+    def old_volumes(self) -> tuple[str, ...]:
+        """IDs of the volumes that a repair gets out of the way before the job runs."""
+        return (*self.blocking, *self.stale)
 
     @property
     def complete(self) -> bool | None:
@@ -158,6 +166,7 @@ def judge_replica(state: ClusterState, job: ReplicationJob) -> Replica:
         replica = _judge_datasets(state, job, disks)
     else:
         replica = _judge_volumes_and_log(state, job, disks)
+    replica = replace(replica, stale=_stale_volumes(state, job))
     if not job.fail_count:
         return replace(replica, failure=predict_failure(job, replica.blocking, replica.locked_by))
     failure = explain_failure(job, evidence.causes.get(job.id), replica.locked_by)
@@ -183,6 +192,30 @@ def volumes_on_target(state: ClusterState, job: ReplicationJob) -> list[str]:
         for disk in disks
         if dataset_of(state, disk.volid) in on_target or _is_listed(state, job.target, disk)
     ]
+
+
+def _stale_volumes(state: ClusterState, job: ReplicationJob) -> tuple[str, ...]:
+    """Return the IDs of the volumes that a run would delete on the target (pve-manager, ``prepare_local_job``).
+
+    Those are the volumes of the VMID that the guest lacks, and that have a snapshot with the job's ID. A new job gets
+    the ID of an old one. The API lists no snapshots, so without a shell each volume of the VMID counts.
+    """
+    config, evidence = state.config(job.guest), state.replica_evidence
+    if config is None:
+        return ()
+    known = {dataset_of(state, disk.volid) for disk in config.all_disks}
+    datasets = evidence.datasets.get(job.target)
+    stale: dict[str, str] = {}
+    for storage in (item for item in state.storages if item.type == ZFS):
+        if datasets is None:
+            listed = evidence.volumes.get((job.target, storage.id), ())
+            names = [name for name in listed if f"-{job.guest}-disk-" in name]
+        else:
+            own = (item for item in datasets.values() if f"-{job.guest}-" in item.name and item.owner == job.guest)
+            names = [item.leaf for item in own if item.parent == storage.where and item.has_snapshot_of(job.id)]
+        for volid in (f"{storage.id}:{name}" for name in sorted(names)):
+            stale.setdefault(dataset_of(state, volid), volid)
+    return tuple(volid for name, volid in stale.items() if name not in known)
 
 
 def _join_disk_keys(disks: Sequence[Disk]) -> str:

@@ -10,21 +10,23 @@ from __future__ import annotations
 import enum
 import re
 import shlex
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from functools import cached_property
+from functools import cached_property, partial
 
-from .disk import Disk, DiskKind, owner_of, volume_name
+from .disk import Disk, DiskKind, is_foreign, owner_of, volume_name
 from .grouped import group_by_key
 from .guest_config import GuestConfig
+from .quantity import join_with_and, singular_or_plural
 from .state import ClusterState
-from .storage import SeenVolume, Storage, storage_aliases
+from .storage import SeenVolume, Storage, may_be_same_volume, storage_aliases
 from .storage_types import ZFS
 
 Listings = Mapping[tuple[str, str], Collection[str]]
 """The names of the volumes that were listed, by node and storage ID."""
 
 _ANONYMOUS_DEVICE = re.compile(r"/dev/(?:zd|dm-)\d")
+_DISK_NAME = re.compile(r"(?:vm|base|subvol|basevol)-\d+-disk-\d+")
 _SIZE_TOLERANCE = 0.01
 """Share of a storage's size by which two nodes may disagree about it, because they are not asked at the same time."""
 
@@ -42,6 +44,12 @@ class VolumeUse(enum.Enum):
     UNKNOWN = "unknown"
     """A guest that may use the volume could not be read, or is being changed."""
     ABSENT = "absent"
+    HIDDEN = "hidden"
+    """No guest that the user may see needs a volume which its guest gives up, but there may be others."""
+
+
+Objections = Iterator[tuple[VolumeUse, str]]
+_HIDDEN_GUESTS = "not all guests can be seen (VM.Audit on /vms)"
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,6 +59,11 @@ class VolumeVerdict:
     volume: SeenVolume
     use: VolumeUse
     reason: str = ""
+
+    @property
+    def needed(self) -> bool:
+        """Whether something is known to name the volume. Otherwise it is unused, or that could not be proven."""
+        return self.use not in (VolumeUse.UNUSED, VolumeUse.UNKNOWN, VolumeUse.HIDDEN, VolumeUse.ABSENT)
 
     @property
     def delete_command(self) -> str:
@@ -75,29 +88,96 @@ class VolumeUsers:
 
     def judge(self, volume: SeenVolume) -> VolumeVerdict:
         """Return the first objection to deleting a volume, or that it is unused."""
+        return self._verdict(volume, self._objections)
+
+    def judge_source(self, volume: SeenVolume, vmid: int) -> VolumeVerdict:
+        """Return whether anything else needs a volume that a guest gives up, as it moves or is destroyed.
+
+        Linked clones do not count, because Proxmox VE itself keeps their base.
+        """
+
+        def stays(config: GuestConfig, disk: Disk) -> bool:
+            return config.vmid != vmid and disk.base != volume_name(volume.volid)
+
+        return self._verdict(volume, partial(self._objections_of_others, stays=stays))
+
+    def judge_entry(self, config: GuestConfig, entry: Disk) -> VolumeVerdict:
+        """Return whether anything needs the volume of an unused disk. Removing that entry destroys the volume."""
+        volume = SeenVolume(config.node, entry.volid)
+        if is_foreign(entry.volid, config.vmid):
+            return VolumeVerdict(volume, VolumeUse.IN_USE, f"it belongs to VMID {owner_of(entry.volid)}")
+        if config.snapshot is not None and config.snapshot_disks is None:
+            return VolumeVerdict(volume, VolumeUse.UNKNOWN, "it is unknown whether a snapshot uses it")
+        same = partial(may_be_same_volume, self.state.storages, entry.volid)
+        names = sorted(
+            {name for item in config.snapshot_disks or () if same(item.disk.volid) for name in item.snapshots}
+        )
+        if names:
+            subject, verb = singular_or_plural(names, "snapshot", "snapshots"), singular_or_plural(names, "uses", "use")
+            return VolumeVerdict(volume, VolumeUse.IN_USE, f"the {subject} {join_with_and(names)} still {verb} it")
+        for disk in config.all_disks:
+            if disk != entry and same(disk.volid):
+                return VolumeVerdict(volume, VolumeUse.IN_USE, f"{disk.key} is the same volume")
+
+        def stays(other: GuestConfig, _disk: Disk) -> bool:
+            return other.vmid != config.vmid
+
+        return self._verdict(volume, partial(self._objections_of_others, stays=stays))
+
+    def judge_vmid(self, vmid: int, node: str, storages: Iterable[Storage]) -> list[VolumeVerdict]:
+        """Return the verdicts on those volumes of a VMID, on these storages of a node, that something else uses."""
+        ids = [storage.id for storage in storages if storage.on(node)]
+        volids = {disk.volid for users in self._users.values() for _config, disk in users if disk.storage in ids}
+        by_path = {found[0] for _who, path in self._paths for found in _DISK_NAME.finditer(path.replace("--", "-"))}
+        volids |= {f"{storage}:{name}" for storage in ids for name in by_path}
+        own = sorted(volid for volid in volids if owner_of(volid) == vmid)
+        verdicts = (self.judge_source(SeenVolume(node, volid), vmid) for volid in own)
+        return [verdict for verdict in verdicts if verdict.use is VolumeUse.IN_USE]
+
+    def _verdict(self, volume: SeenVolume, objections: Callable[[SeenVolume, Storage], Objections]) -> VolumeVerdict:
         storage = self.state.storage(volume.volid.partition(":")[0])
         if storage is None:
             return VolumeVerdict(volume, VolumeUse.UNKNOWN, "the definition of its storage could not be read")
-        for use, reason in self._objections(volume, storage):
+        for use, reason in objections(volume, storage):
             return VolumeVerdict(volume, use, reason)
         return VolumeVerdict(volume, VolumeUse.UNUSED)
 
-    def _objections(self, volume: SeenVolume, storage: Storage) -> Iterator[tuple[VolumeUse, str]]:
+    def _objections(self, volume: SeenVolume, storage: Storage) -> Objections:
         """Yield each reason against deleting a volume, with the kind of use."""
         node, name = volume.node, volume_name(volume.volid)
         if self._is_listed(node, storage, name) is False:
             yield VolumeUse.ABSENT, f"{node} does not have it"
-        users = self._users_of(volume, storage)
+        yield from self._objections_of_users(volume, storage, self._users_of(volume, storage))
+        yield from self._objections_of_mounts(node, storage, name)
+        yield from self._objections_of_unread_guests(volume, storage)
+
+    def _objections_of_others(
+        self, volume: SeenVolume, storage: Storage, stays: Callable[[GuestConfig, Disk], bool]
+    ) -> Objections:
+        """Yield each reason against deleting a volume whose guest is known, and gives it up.
+
+        :param stays: whether a disk that names the volume will still do so.
+        """
+        users = [user for user in self._users_of(volume, storage) if stays(*user)]
+        yield from self._objections_of_users(volume, storage, users)
+        yield from self._objections_of_unread_nodes(volume, storage)
+        if not self._sees_all_guests:
+            yield VolumeUse.HIDDEN, _HIDDEN_GUESTS
+
+    def _objections_of_users(
+        self, volume: SeenVolume, storage: Storage, users: Sequence[tuple[GuestConfig, Disk]]
+    ) -> Objections:
+        """Yield the reasons to keep a volume that something names, by its ID or by a path."""
         for config, _disk in users:
-            if storage.shared or config.node == node:
+            if storage.shared or config.node == volume.node:
                 yield VolumeUse.IN_USE, f"{self._guest_label(config)} uses it"
+        # A dataset that was set aside has the time before its old name, and is another volume.
+        in_path = rf"(?<!-\d{{6}}-){re.escape(volume_name(volume.volid))}(?!\d)"
         for who, path in self._paths:
-            if re.search(rf"{re.escape(name)}(?!\d)", path.replace("--", "-")):
+            if re.search(in_path, path.replace("--", "-")):
                 yield VolumeUse.IN_USE, f"{who} uses it by its path"
         for config, disk in users:
             yield from self._objections_of_other_node(volume, storage, config, disk)
-        yield from self._objections_of_mounts(node, storage, name)
-        yield from self._objections_of_unread_guests(volume, storage)
 
     def _users_of(self, volume: SeenVolume, storage: Storage) -> list[tuple[GuestConfig, Disk]]:
         """Return the guests of all nodes that name a volume. Files of one name may lie in the folders of two guests."""
@@ -107,7 +187,7 @@ class VolumeUsers:
 
     def _objections_of_other_node(
         self, volume: SeenVolume, storage: Storage, config: GuestConfig, disk: Disk
-    ) -> Iterator[tuple[VolumeUse, str]]:
+    ) -> Objections:
         """Yield the reasons to keep a volume that has the name of a disk whose guest is on another node."""
         label = self._guest_label(config)
         jobs = self.state.jobs_of(config.vmid)
@@ -121,7 +201,7 @@ class VolumeUsers:
         if disk.kind is not DiskKind.CLOUDINIT and not self._has_disk(config, disk, storage):
             yield VolumeUse.ONLY_COPY, f"{label} needs it, and its node {config.node} is not known to have it"
 
-    def _objections_of_mounts(self, node: str, storage: Storage, name: str) -> Iterator[tuple[VolumeUse, str]]:
+    def _objections_of_mounts(self, node: str, storage: Storage, name: str) -> Objections:
         """Yield the reasons to keep a volume that guests of the node may reach through a path or device."""
         is_dataset = storage.type == ZFS and name.startswith(("subvol-", "basevol-"))
         mountpoint = self.mountpoints.get((node, f"{storage.where}/{name}"))
@@ -136,14 +216,12 @@ class VolumeUsers:
             elif f"{disk.volid}/".startswith(f"{mountpoint}/"):
                 yield VolumeUse.IN_USE, f"{label} uses it as {disk.volid}"
 
-    def _objections_of_unread_guests(self, volume: SeenVolume, storage: Storage) -> Iterator[tuple[VolumeUse, str]]:
+    def _objections_of_unread_guests(self, volume: SeenVolume, storage: Storage) -> Objections:
         """Yield the reasons to keep a volume whose possible users are unreadable, busy or elsewhere."""
         state = self.state
-        if not state.knows("guests") or not state.all_guests:
-            yield VolumeUse.UNKNOWN, "not all guests can be seen (VM.Audit on /vms)"
-        for node in self._unread_nodes:
-            if storage.shared or node == volume.node:
-                yield VolumeUse.UNKNOWN, f"the configurations of guests on {node} could not be read"
+        if not self._sees_all_guests:
+            yield VolumeUse.UNKNOWN, _HIDDEN_GUESTS
+        yield from self._objections_of_unread_nodes(volume, storage)
         owner = state.guest(owner_of(volume.volid) or 0)
         if owner is None:
             others = (node.name for node in state.nodes if node.name != volume.node and storage.on(node.name))
@@ -157,6 +235,15 @@ class VolumeUsers:
             yield VolumeUse.UNKNOWN, f"{owner.label} is locked, or has a running task"
         if not state.knows("replication"):
             yield VolumeUse.UNKNOWN, "the replication jobs could not be read"
+
+    def _objections_of_unread_nodes(self, volume: SeenVolume, storage: Storage) -> Objections:
+        for node in self._unread_nodes:
+            if storage.shared or node == volume.node:
+                yield VolumeUse.UNKNOWN, f"the configurations of guests on {node} could not be read"
+
+    @property
+    def _sees_all_guests(self) -> bool:
+        return self.state.knows("guests") and self.state.all_guests
 
     def _has_disk(self, config: GuestConfig, disk: Disk, storage: Storage) -> bool:
         """Return whether the node of a guest is known to have one of its disks."""
@@ -218,10 +305,7 @@ class VolumeUsers:
         """Each text in which a guest or a directory storage could name a volume by its path, and who has it."""
         paths = [(f"storage {item.id}", item.where or "") for item in self.state.storages if item.type == "dir"]
         for config in self.state.guest_configs:
-            texts = [disk.volid for disk in config.all_disks if disk.volid.startswith("/")]
-            texts += [device.value for device in config.devices if device.kind == "dev"]
-            texts += [config.args or "", config.ties.get("lxc.mount.entry", "")]
-            paths += [(self._guest_label(config), text) for text in texts if text]
+            paths += [(self._guest_label(config), text) for text in _path_texts(config)]
         for mapping in self.state.mappings:
             if mapping.kind == "dir":
                 paths += [(f"mapping {mapping.name}", device.path or "") for device in mapping.devices]
@@ -231,3 +315,16 @@ class VolumeUsers:
     def _unread_nodes(self) -> list[str]:
         """Nodes that have a guest whose configuration is not in the snapshot."""
         return sorted({guest.node for guest in self.state.guests if self.state.config(guest.vmid) is None})
+
+
+def may_use_volumes_of_others(config: GuestConfig) -> bool:
+    """Return whether a guest names a volume of another VMID, or a path. Few guests do."""
+    return any(is_foreign(disk.volid, config.vmid) for disk in config.all_disks) or bool(_path_texts(config))
+
+
+def _path_texts(config: GuestConfig) -> list[str]:
+    """Return each text of a configuration that could name a volume by its path."""
+    texts = [disk.volid for disk in config.all_disks if disk.volid.startswith("/")]
+    texts += [device.value for device in config.devices if device.kind == "dev"]
+    texts += [config.args or "", config.ties.get("lxc.mount.entry", "")]
+    return [text for text in texts if text]

@@ -9,6 +9,7 @@ from dataclasses import replace
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.model.disk import owner_of
+from ansible_collections.pve.mobility.plugins.module_utils.model.guest_config import parse_guest_config
 
 from .fixtures import Fixture, ids
 from .made import STORAGES, TANK, VM, job, move, scope
@@ -18,6 +19,15 @@ FOREIGN = OWN | {"scsi1": "tank:vm-9999-pvc-1a2b,size=1G"}
 CLONE = {"scsi0": "tank:base-900-disk-0/vm-104-disk-0,size=1G"}
 TWICE = OWN | {"unused0": "tank2:vm-104-disk-0"}
 
+
+def lent(volid):
+    """The move of a VM whose neighbour has attached a volume."""
+    facts = move(VM, OWN)
+    state, other = facts.state, parse_guest_config(999, "qemu", VM.node, {"scsi1": volid})
+    guests = (*state.guests, replace(VM, vmid=999))
+    return replace(facts, state=replace(state, guests=guests, guest_configs=(*state.guest_configs, other)))
+
+
 FIXTURES = [
     Fixture("volume-foreign", lambda: move(VM, FOREIGN), lambda: move(VM, OWN | {"scsi1": "ceph:vm-9999-pvc-1a2b"})),
     Fixture(
@@ -25,6 +35,7 @@ FIXTURES = [
         lambda: move(VM, TWICE, state={"storages": (*STORAGES, replace(TANK, id="tank2"))}),
         lambda: move(VM, TWICE, state={"storages": (*STORAGES, replace(TANK, id="tank2", where="other"))}),
     ),
+    Fixture("volume-in-use", lambda: lent("tank:vm-104-disk-0"), lambda: lent("tank:vm-104-disk-1")),
     Fixture(
         "replica-skipped",
         lambda: scope(VM, FOREIGN, replication_jobs=(job(),)),

@@ -28,6 +28,19 @@ MARKED = {"description": drill_steps.drill_guest_marker(9000100)}
 PURGE = (PATH, {"purge": True, "destroy-unreferenced-disks": True})
 
 
+@pytest.fixture(autouse=True)
+def gate(monkeypatch):
+    monkeypatch.setattr(drill_steps, "require_vmid_unused", Mock())
+    return drill_steps.require_vmid_unused
+
+
+def test_a_drill_destroys_no_volume_that_another_guest_uses(gate):
+    site, gate.side_effect = drill_site(MARKED, {"status": "stopped"}), Conflict("in use")
+    with pytest.raises(Conflict):
+        finish(drill_steps.Site.remove(site, PATH))
+    assert gate.call_args.args[1:] == (9000100, "pve1") and not site.session.delete.called
+
+
 def drill_site(*answers):
     session = Mock(**{"get.side_effect": [*answers, NotFound("gone")], "clock.monotonic.side_effect": count(step=50)})
     return SimpleNamespace(session=session, ask=ask, task=ask)
@@ -127,4 +140,7 @@ CREATED, STARTED = {"type": "qmcreate", "starttime": 20}, {"type": "qmstart", "s
 def test_an_import_may_be_used_if_it_has_run_or_got_another_disk(keys, tasks, used, monkeypatch):
     monkeypatch.setattr(existing, "guest_history", lambda *_given: parse_tasks(row | {"upid": ""} for row in tasks))
     session = Mock(**{"get.return_value": dict.fromkeys(keys, "tank:vm-100-disk-0,size=1G")})
+    monkeypatch.setattr(existing, "reason_to_keep_guest", lambda *_given: "")
     assert existing.may_be_used(session, "pve1", 100, ["scsi0"]) == used
+    monkeypatch.setattr(existing, "reason_to_keep_guest", lambda *_given: "101 uses it")
+    assert existing.may_be_used(session, "pve1", 100, ["scsi0"]) == bool(keys)

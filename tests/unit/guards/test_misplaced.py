@@ -13,7 +13,11 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.recovery im
 from ansible_collections.pve.mobility.plugins.module_utils.execution.recovery.old_disks import require_current_disks
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
 from ansible_collections.pve.mobility.plugins.module_utils.model.storage import Storage
-from ansible_collections.pve.mobility.plugins.module_utils.planning.recovery.misplaced import Holder, choose_holder
+from ansible_collections.pve.mobility.plugins.module_utils.planning.recovery.misplaced import (
+    Holder,
+    Traces,
+    choose_holder,
+)
 from ansible_collections.pve.mobility.plugins.module_utils.planning.recovery.plan import RescuePolicy, parse_casualty
 from ansible_collections.pve.mobility.plugins.module_utils.planning.recovery.shutdown import PastTask
 
@@ -60,6 +64,22 @@ REPLICA = Holder(node="pve2", datasets=(CLEAN,), is_target=True)
             {},
             "from different times",
         ),
+        ([Holder(node="pve1")], {}, "of unknown age"),
+        ([Holder(node="pve1")], {"policy": OLD_COPY}, "pve1"),
+        ([Holder(node="pve1")], {"policy": RescuePolicy(to=("pve1",))}, "accept_old_copy=100"),
+        ([Holder(node="pve1")], {"returned": "pve1"}, "pve1"),
+        ([Holder(node="pve1", ran_at=50)], {"traces": Traces(last_start=50)}, "pve1"),
+        ([Holder(node="pve1", ran_at=50)], {"traces": Traces(last_start=51), "returned": "pve1"}, "last started at"),
+        ([Holder(node="pve1"), Holder(node="pve2", ran_at=50)], {"traces": Traces(last_start=50)}, "pve2"),
+        ([replace(REPLICA, ran_at=50)], {"traces": Traces(last_start=50)}, "only has a copy"),
+        ([replace(REPLICA, is_target=False)], {}, "only has a copy"),
+        ([replace(REPLICA, is_target=False)], {"policy": OLD_COPY}, "pve2"),
+        ([REPLICA], {"returned": "pve2", "traces": Traces(replicated=False)}, "only has a copy"),
+        ([ORIGINAL], {"traces": Traces(last_start=1000)}, "pve1"),
+        ([ORIGINAL], {"traces": Traces(last_start=1001)}, "only has a copy"),
+        ([ORIGINAL], {"traces": Traces(replicated=False)}, "only has a copy"),
+        ([ORIGINAL], {"traces": Traces(inactive=("pve4",))}, "not active on pve4 (to start"),
+        ([], {"traces": Traces(inactive=("pve4",))}, "bring that storage back"),
         ([replace(REPLICA, datasets=(LATER, HELD))], {"policy": OLD_COPY}, "has a hold"),
     ],
 )

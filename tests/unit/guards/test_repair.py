@@ -87,3 +87,16 @@ def test_a_volume_is_only_deleted_if_it_is_named_and_proven_unused(change, delet
 def test_a_job_that_only_has_to_run_needs_no_shell():
     repair = planned(old=None, proofs={})
     assert (repair.refusal, repair.old, repair.send) == ("", (), ("tank:vm-100-disk-0",))
+
+
+def test_a_base_stays_under_the_replicas_of_its_linked_clones():
+    snapshot = DatasetSnapshot("__base__", guid=5, clones=("tank/vm-101-disk-0", "tank/mine"))
+    assert [clone.owner for clone in Dataset("tank/base-100-disk-0", (snapshot,)).linked_clones] == [101]
+    assert Dataset("tank/vm-100-disk-0", (snapshot,)).linked_clones == []
+
+
+@pytest.mark.parametrize(("job", "kept"), [("100-0", True), ("100-1", False)])
+def test_a_volume_that_the_next_run_would_delete_is_set_aside_also_with_discard(job, kept):
+    other = Dataset("tank/vm-100-disk-1", (replace(SNAPSHOT, name=f"__replicate_{job}_900__"),))
+    repair = planned(old=other)
+    assert [(old.dataset, bool(old.kept_as)) for old in repair.old] == [(other, True)] * kept

@@ -31,7 +31,8 @@ def scene(monkeypatch, change, module=deletion):
     it.attempt.configure_mock(switched=True, originals={DISK.volid}, **{"tunnel.id": "100", "log.upid.start": 10})
     it.received.configure_mock(later=(), started=False, running=False, **{"upid.node": "new1", "upid.start": 10})
     it.target.session.get.return_value = [{"node": "new1"}, {"node": "new2", "status": "online"}]
-    it.tasks = {}
+    it.tasks, it.needed = {}, ""
+    monkeypatch.setattr(deletion, "reason_to_keep_guest", lambda *_given: it.needed)
     it.configure_mock(**change)
     monkeypatch.setattr(module, "read_reception", lambda *_given: it.received)
     for name in ("deletion", "recognize"):
@@ -61,6 +62,7 @@ def scene(monkeypatch, change, module=deletion):
         ({"tasks": {"pve1": [LATER | {"type": "qmstart"}]}}, "was used after"),
         ({"tasks": {"pve1": [LATER | {"type": "qmstart", "starttime": 5}, LATER | {"type": "vzdump"}]}}, ""),
         ({"tasks": {"pve1": [LATER | {"type": "qmstart", "status": "failed", "endtime": 21}]}}, ""),
+        ({"needed": "101 uses it"}, "101 uses it"),
         ({"new.raw": {"vmgenid": "2"}}, "another vmgenid"),
         ({"received": None}, "no longer lists"),
         ({"received.later": ("qmrestore",)}, "was replaced"),

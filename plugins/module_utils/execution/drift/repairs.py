@@ -45,8 +45,8 @@ class RepairSteps:
                 REPLICAS,
                 _describe(repair),
                 partial(self._take, job.id),
-                facts=("repair", repair.guest.label, job.target, repair.replica.blocking),
-                needs=frozenset({REPAIRS}) if repair.replica.blocking else frozenset(),
+                facts=("repair", repair.guest.label, job.target, repair.replica.old_volumes),
+                needs=frozenset({REPAIRS}) if repair.replica.old_volumes else frozenset(),
                 why=repair_refusal_error(repair).message if repair.refusal else "",
                 bytes=repair.bytes,
                 seconds=repair.bytes / rate,
@@ -90,6 +90,6 @@ def _describe(repair: ReplicaRepair) -> str:
     The name of a kept dataset has the time of the repair, so it is not known in advance.
     """
     what = f"Repair the replica of {repair.guest.label} on {repair.replica.node}"
-    if repair.replica.blocking:
-        return f"{what}: set {', '.join(repair.replica.blocking)} aside there, and run its job"
+    if repair.replica.old_volumes:
+        return f"{what}: set {', '.join(repair.replica.old_volumes)} aside there, and run its job"
     return f"{what}: run its job"

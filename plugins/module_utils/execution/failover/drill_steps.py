@@ -17,6 +17,7 @@ from ...planning.failover.drill import drill_guest_marker
 from ...work.steps import ClusterSteps, Steps
 from ..guest.start import POLL
 from ..node.shell import Shell, ssh_command_to_node
+from ..volume_gate import require_vmid_unused
 
 PATIENCE = 120.0
 """Seconds for which the removal of a temporary guest is tried again. After a stop, a guest may be locked for 30 s."""
@@ -53,6 +54,7 @@ class Site(ClusterSteps):
         Return whether there was one. A guest that only has its number is left alone.
         """
         until = self.session.clock.monotonic() + PATIENCE
+        _root, _nodes, node, _type, vmid = path.split("/")
         found = False
         while True:
             try:
@@ -61,11 +63,12 @@ class Site(ClusterSteps):
                     # Its description is written last.
                     yield POLL
                     continue
-                if drill_guest_marker(int(path.rpartition("/")[2])) not in str(row.get("description")):
+                if drill_guest_marker(int(vmid)) not in str(row.get("description")):
                     return found
                 found = True
                 if (yield from self.ask(self.session.get, f"{path}/status/current"))["status"] != "stopped":
                     yield from self.task(self.session.post, f"{path}/status/stop")
+                yield from self.ask(require_vmid_unused, self.session, int(vmid), node)
                 yield from self.task(self.session.delete, path, {"purge": True, "destroy-unreferenced-disks": True})
             except NotFound as error:
                 log_ignored(error)

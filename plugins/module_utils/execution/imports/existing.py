@@ -18,9 +18,11 @@ from ...api.task_list import (
 from ...model.cluster import Guest
 from ...model.disk import VM_KEYS, DiskKind, parse_vm_disk
 from ...model.foreign_vm import ForeignVm, ImportNote, parse_import_note
+from ...model.guest_config import parse_guest_config
 from ...model.ignoring import log_ignored
 from ..locate import read_resources
 from ..snapshot.reader import Reader
+from ..volume_gate import reason_to_keep_guest
 from .request import ImportRequest
 
 _CREATION_S = 15
@@ -160,6 +162,8 @@ def may_be_used(session: Session, node: str, vmid: int, own: Collection[str]) ->
         return True
     if not disks:
         return False
+    if reason_to_keep_guest(session, Guest(vmid, "qemu", node), parse_guest_config(vmid, "qemu", node, config)):
+        return True
     history = guest_history(session, vmid, node)
     created = max((task.start for task in history.of_type("qmcreate")), default=0)
     return not created or bool(history.of_type("qmstart").since(created))

@@ -45,6 +45,7 @@ from ...planning.placement.options import Options
 from ..locate import find_guest, find_node, read_resources
 from ..selector import Selector
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
+from ..volume_gate import with_other_volume_users
 from . import conntrack
 from .handle import MoveHandle
 from .in_progress import (
@@ -162,8 +163,8 @@ def snapshot_for_moves(
     state = read_of(chosen)
     if any(wanted_device_counts(state.config(item.vmid)) for item in moving):
         # The VMs on a target may hold its mapped devices.
-        return read_of([*chosen, *(item for item in seen.guests if item.running and item.node in targets)])
-    return state
+        state = read_of([*chosen, *(item for item in seen.guests if item.running and item.node in targets)])
+    return with_other_volume_users(session, state, moving)
 
 
 def add_unmoved_guest_details(error: MobilityError, guest: Guest) -> None:

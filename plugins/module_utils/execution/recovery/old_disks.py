@@ -10,9 +10,9 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
-from functools import cached_property
+from functools import cached_property, partial
 
-from ...api.errors import TaskFailed
+from ...api.errors import Blocked, TaskFailed
 from ...model.cluster import Guest
 from ...model.datasets import Dataset, NodeDatasets, PoolRoom, SpaceNeed, locked_roots, unpin_commands
 from ...model.grouped import group_by_key
@@ -21,6 +21,7 @@ from ...model.quantity import format_short_list, format_size, join_with_and
 from ...model.replica_failure import load_key_command
 from ...planning.recovery.old_disks import Command, OldDisk, drop_reservation_commands, plan_old_disk
 from ...planning.recovery.plan import dataset_name
+from ..volume_gate import require_replica_unused
 from .clones import unused_clones
 from .context import Recovery
 from .details import with_details
@@ -103,6 +104,7 @@ def set_old_disks_aside(
     _require_pools(old, [*old_disks, *live_disks])
     now = run.records.now()
     plans = [plan_old_disk(disk, live.datasets.get(disk.name), discard=discard, now=now) for disk in old_disks]
+    _require_unneeded(run, guest, old, plans)
     needs = _require_space(run, guest, old, plans, live_disks if replicated else [])
     # An interrupted run may have left the reservation of a kept volume.
     for item in old.kept_of(guest.vmid):
@@ -113,6 +115,21 @@ def set_old_disks_aside(
             run.result.add_disk(guest.vmid, old.node, plan)
             run.result.notes += _why_kept(plan, old.node, discard=discard)
     old.room.take(needs)
+
+
+def _require_unneeded(run: Recovery, guest: Guest, old: NodeDisks, plans: Sequence[OldDisk]) -> None:
+    """Check that nothing on the node depends on old disks that are to be renamed, overwritten or destroyed.
+
+    :raises TaskFailed: another guest uses one, or has a linked clone of one that would be renamed.
+    """
+    for plan in plans:
+        if plan.kept_as and (clones := old.datasets[plan.dataset].linked_clones):
+            names = format_short_list([clone.name for clone in clones])
+            raise TaskFailed(f"{plan.dataset} cannot be set aside, because it is the base of {names}.")
+    try:
+        run.session.retry(partial(require_replica_unused, run.session, guest.vmid, old.node))
+    except Blocked as refusal:
+        raise TaskFailed(refusal.message) from None
 
 
 def _require_space(

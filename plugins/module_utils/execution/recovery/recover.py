@@ -43,7 +43,7 @@ from .receivers import WaitingReceivers
 from .redundancy import restore_redundancy
 from .reunion import misplaced_from_dead_node, move_guests_to_their_disks
 from .starts import Starter, owed_starts, unsettled_starts
-from .takeover import takeover_command
+from .takeover import may_take_over, takeover_command
 
 COPY_LEASE_S = 6 * 3600
 """Seconds of the lease during a copy. The lease cannot be renewed while a command copies a disk."""
@@ -393,7 +393,8 @@ def _start_in_rounds(run: Recovery, planned: Sequence[Rescue], owed: Sequence[Ca
 def _take_over_guests(run: Recovery, rescues: Sequence[Rescue]) -> list[Casualty]:
     """Move guests to their targets, and return those that have arrived."""
     taken = []
-    for target, group in group_by_key((rescue.target, rescue) for rescue in rescues).items():
+    possible = [rescue for rescue in rescues if may_take_over(run, rescue)]
+    for target, group in group_by_key((rescue.target, rescue) for rescue in possible).items():
         now = run.records.now()
         arrived = group if run.check else _move_to_target(run, target, group, now)
         for rescue in arrived:

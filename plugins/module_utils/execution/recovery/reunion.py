@@ -11,18 +11,21 @@ from functools import partial
 
 from ...api import read
 from ...api.errors import Lost
+from ...api.task_list import DELETIONS, MIGRATIONS, STARTS
 from ...model.ignoring import ignoring
-from ...model.recovery import unsaved_copies
-from ...planning.recovery.misplaced import Holder, Misplaced, choose_holder
+from ...model.recovery import holding_recovery_node, restore_warning, unsaved_copies
+from ...planning.recovery.misplaced import Holder, Misplaced, Traces, choose_holder
 from ...planning.recovery.plan import Rescue, RescuePolicy
+from ...planning.recovery.shutdown import PastTask
 from ..guest.debts import make_debt
 from .context import Recovery
 from .finder import DiskFinder
 from .ha import give_back_to_ha, take_from_ha
+from .live_moves import finished_tasks
 from .misplaced import find_misplaced
 from .receivers import WaitingReceivers
 from .starts import Starter
-from .takeover import takeover_command
+from .takeover import may_take_over, takeover_command
 
 
 def move_guests_to_their_disks(run: Recovery) -> list[Misplaced]:
@@ -37,6 +40,8 @@ def move_guests_to_their_disks(run: Recovery) -> list[Misplaced]:
     for one in misplaced:
         if plans[one.guest.vmid].state == "blocked":
             run.result.of(one.guest).notes += _notes_on_kept_disks(run, finder, one)
+            if warning := restore_warning(one.item.config):
+                run.result.of(one.guest).notes.append(warning)
     return misplaced
 
 
@@ -78,18 +83,40 @@ def _plan_move_to_disks(run: Recovery, finder: DiskFinder, one: Misplaced) -> Re
     item, state = one.item, run.state
     if one.obstacle:
         return Rescue(item=item, state="blocked", problem=one.obstacle)
-    targets = {job.target for job in state.jobs_of(item.guest.vmid)}
-    holders = []
+    jobs = state.jobs_of(item.guest.vmid)
+    targets = {job.target for job in jobs}
+    online = [node.name for node in state.nodes if node.online]
+    tasks = {node: finished_tasks(run, node, item.guest.vmid) for node in online}
+    holders, inactive = [], []
     try:
-        for node in (node.name for node in state.nodes if node.online and node.name != item.guest.node):
-            if not finder.lacking(item.config, node):
-                datasets = finder.present(item.config, node)
-                locked = tuple(finder.locked(item.config, node))
-                holders.append(Holder(node=node, datasets=datasets, is_target=node in targets, locked=locked))
+        for node in (node for node in online if node != item.guest.node):
+            if lacking := finder.lacking(item.config, node):
+                inactive += [node] if finder.inactive(lacking, node) else []
+                continue
+            holder = Holder(
+                node=node,
+                datasets=finder.present(item.config, node),
+                is_target=node in targets,
+                locked=tuple(finder.locked(item.config, node)),
+                ran_at=_last_start(tasks[node]),
+            )
+            holders.append(holder)
     except Lost as error:
         return Rescue(item=item, state="blocked", problem=f"a node cannot be searched: {error.message.rstrip('.')}")
     policy = RescuePolicy(to=run.request.to, discard=run.vmids_to_discard(), old_copy=run.vmids_accepting_old_copy())
-    return choose_holder(item, holders, returned=run.node, offline=sorted(state.offline), policy=policy)
+    traces = Traces(
+        last_start=max(map(_last_start, tasks.values())),
+        replicated=any(not job.disabled or holding_recovery_node(job) for job in jobs),
+        inactive=tuple(inactive),
+    )
+    return choose_holder(item, holders, returned=run.node, offline=sorted(state.offline), policy=policy, traces=traces)
+
+
+def _last_start(tasks: Sequence[PastTask]) -> int:
+    """Return when a guest was last started on a node; 0 if it never was, or has left the node since."""
+    started = max((task.start for task in tasks if task.type in STARTS), default=0)
+    has_left = any(task.type in (*MIGRATIONS, *DELETIONS) and task.start >= started for task in tasks)
+    return 0 if has_left else started
 
 
 def _notes_on_kept_disks(run: Recovery, finder: DiskFinder, one: Misplaced) -> list[str]:
@@ -128,6 +155,8 @@ def _take_over_guests(run: Recovery, plans: Sequence[Rescue]) -> list[Rescue]:
     run.save(stopped={*run.record.stopped, *(make_debt(plan.guest.vmid, run.node, plan.item.config) for plan in home)})
     arrived = []
     for plan in plans:
+        if not may_take_over(run, plan):
+            continue
         if not run.check:
             run.require_lease()
             now = run.records.now()

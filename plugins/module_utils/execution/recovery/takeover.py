@@ -1,14 +1,30 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The shell line that takes a guest from its node without a migration."""
+"""Taking a guest from its node without a migration: the gate for its replica, and the shell line."""
 
 from __future__ import annotations
 
 import shlex
+from functools import partial
 
+from ...api.errors import Blocked
 from ...model.guest_config import config_path
 from ...planning.recovery.plan import Rescue
 from ...planning.recovery.rollback import rollback_commands
+from ..volume_gate import require_replica_unused
+from .context import Recovery
+
+
+def may_take_over(run: Recovery, rescue: Rescue) -> bool:
+    """Return whether nothing else uses the replica that is to be rolled back. Otherwise the result says what does."""
+    if not any(step.needed for step in rescue.steps):
+        return True
+    try:
+        run.session.retry(partial(require_replica_unused, run.session, rescue.guest.vmid, rescue.target))
+    except Blocked as refusal:
+        run.result.of(rescue.guest).fail(refusal.message.rstrip("."))
+        return False
+    return True
 
 
 def takeover_command(rescue: Rescue, now: int) -> str:

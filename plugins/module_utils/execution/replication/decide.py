@@ -31,6 +31,7 @@ from ...model.replication import ReplicationJob
 from ...model.schedule import is_same_schedule
 from ...model.state import ClusterState
 from ...planning.replication.replica_set import GuestPlan, plan_guest_jobs
+from ..changes import refuse_blocking
 from ..locate import find_guest, find_node, read_resources
 from ..rights import explain_not_found
 from .read import (
@@ -45,7 +46,7 @@ from .read import (
 )
 from .replicator import awaited_targets
 from .request import ReplicationRequest
-from .writes import refuse_enabling_held_jobs
+from .writes import refuse_enabling_held_jobs, require_target_unused
 
 
 def decide_jobs(session: Session, request: ReplicationRequest) -> GuestPlan:
@@ -82,7 +83,7 @@ def decide_jobs(session: Session, request: ReplicationRequest) -> GuestPlan:
         check_schedule(session, schedule)
     if todo.changes or (request.sync_now and todo.kept):
         check_rights(session, [todo.guest])
-    if todo.wanted and (todo.created or todo.removed or request.awaits_copies):
+    if todo.wanted and (todo.created or todo.removed or todo.enabled or request.awaits_copies):
         todo = _add_copy_verdicts(session, resources, request, todo)
     if not todo.changes and not request.sync_now and any(job.last_sync for job in awaited_jobs(todo, request)):
         check_rights(session, [todo.guest])
@@ -91,6 +92,11 @@ def decide_jobs(session: Session, request: ReplicationRequest) -> GuestPlan:
     _refuse_unreachable(todo, request)
     _refuse_last_copy(todo, request)
     refuse_enabling_held_jobs(session, todo.changes)
+    if not request.repair:
+        stale = todo.stale_volumes(run_now=request.awaits_copies)
+        refuse_blocking(f"{todo.guest.label} cannot be replicated", stale, frozenset(), "enforce")
+    for change in todo.changes:
+        require_target_unused(session, change, todo.cleanup(change.job, request.cleanup))
     return todo
 
 

@@ -45,7 +45,7 @@ from .read import (
     with_copy_verdicts,
     with_gap_warnings,
 )
-from .writes import Raced, refuse_enabling_held_jobs, write_job_change
+from .writes import Raced, refuse_enabling_held_jobs, require_target_unused, write_job_change
 
 ROUNDS = 3
 """How often another user may change the same jobs at the same time."""
@@ -90,13 +90,13 @@ def run(session: Session, request: PolicyRequest, check: bool = False, report: R
         if newer is not session:
             session = newer
             first = plan_jobs(session, request)
-    todo = first
     unseen = _hidden_guest_warnings(rights, request, first.resources)
-    _check_before_writing(session, first)
+    _check_before_writing(session, first, repair=request.repair)
     refuse_enabling_held_jobs(session, (change for item in first.plans for change in item.changes))
     resources, rules, kind = read_ha(session) if request.ha != "ignore" else ([], [], "rule")
     repairs = PolicyRepairs(session, request, report)
     repairs.prepare(first.resources, first.ready, check=check)
+    first = todo = replace(first, plans=repairs.without_endangering_jobs(first.plans))
     done = [change for item in first.ready for change in item.due] if check else []
     failed: list[dict[str, Any]] = []
     if not check:
@@ -105,6 +105,7 @@ def run(session: Session, request: PolicyRequest, check: bool = False, report: R
             if _write_plans(session, todo.ready, done, failed):
                 break
             todo = plan_jobs(session, request)
+            todo = replace(todo, plans=repairs.without_endangering_jobs(todo.plans))
     broken = repairs.finish(todo.plans, check=check)
     holders = {
         item.guest.sid: _nodes_with_data(item) for item in todo.plans if item.replicas and _jobs_afterwards(item)
@@ -157,7 +158,9 @@ def plan_jobs(session: Session, request: PolicyRequest) -> PolicyPlan:
         for item in plans
         if item.migrating and item.changes
     ]
-    changing = [item for item in plans if item.created or item.removed or (request.repair and item.wanted)]
+    changing = [
+        item for item in plans if item.created or item.removed or item.enabled or (request.repair and item.wanted)
+    ]
     if changing:
         # Only the nodes of the guests know whether a superfluous copy is still needed.
         state = read_disks(session, resources, changing, "replication")
@@ -176,6 +179,7 @@ def plan_jobs(session: Session, request: PolicyRequest) -> PolicyPlan:
                 found += missing_base_findings(session, state, item.guest, targets, new_jobs)
             if not found and not request.repair:
                 found = [finding for finding in item.old_volumes() if finding.severity is Severity.BLOCK]
+                found = found or [finding for finding in item.stale_volumes() if finding.node in targets]
             # A finding without a node is about the guest itself.
             refused[item.guest.vmid] = frozenset(
                 target for target in targets if any(finding.node in (None, target) for finding in found)
@@ -196,7 +200,7 @@ def _with_known_copies(plan: GuestPlan, copies: Mapping[tuple[int, str], Replica
     return replace(plan, copies={job.id: copies[job.guest, job.target] for job in known})
 
 
-def _check_before_writing(session: Session, todo: PolicyPlan) -> None:
+def _check_before_writing(session: Session, todo: PolicyPlan, *, repair: bool) -> None:
     """Check privileges, removals, schedules and quorum before the first write.
 
     :raises PermissionDenied: a privilege is missing.
@@ -209,7 +213,12 @@ def _check_before_writing(session: Session, todo: PolicyPlan) -> None:
     check_rights(session, [plan.guest for plan in changing])
     removing_now = [item for item in changing if not item.wait_before_removal]
     objections = [found for item in removing_now for found in item.objections_to_removal()]
+    if not repair:
+        objections += [found for item in changing for found in item.stale_volumes()]
     refuse_blocking("The policy cannot be applied", objections, frozenset(), "enforce")
+    for item in changing:
+        for change in item.due:
+            require_target_unused(session, change, item.cleanup(change.job))
     rules = [todo.rules[item.guest.vmid] for item in changing]
     schedules = {settings.schedule for rule in rules for settings in (rule.settings, *rule.per_replica.values())}
     for schedule in sorted(filter(None, schedules)):

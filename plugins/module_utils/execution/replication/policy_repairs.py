@@ -5,7 +5,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any
 
@@ -54,6 +54,14 @@ class PolicyRepairs:
             return
         check_rights(self.session, [repair.guest for repair in self.done])
         clear_old_volumes(self.session, self.done, self.report, check=check)
+
+    def without_endangering_jobs(self, plans: Sequence[GuestPlan]) -> list[GuestPlan]:
+        """Return the plans without changes for guests whose stale volumes could not be set aside.
+
+        A new job would delete those, and the other copies have to stay until it works.
+        """
+        vmids = {repair.guest.vmid for repair in self.refused if repair.replica.stale}
+        return [replace(plan, after=plan.before) if plan.guest.vmid in vmids else plan for plan in plans]
 
     def finish(self, plans: Sequence[GuestPlan], *, check: bool) -> list[dict[str, Any]]:
         """Run the repaired jobs and wait for them. Return a row for each replica that is still broken."""

@@ -7,7 +7,8 @@ from __future__ import annotations
 import shlex
 from collections.abc import Collection, Sequence
 
-from ...api.errors import Blocked, Conflict, MobilityError, TaskFailed
+from ...api import read
+from ...api.errors import Blocked, Conflict, MobilityError, NotFound, TaskFailed
 from ...api.read import cluster_time
 from ...api.session import Session
 from ...model.left_behind import MOST_REMINDERS, kept_datasets, recorded_leftovers
@@ -18,7 +19,7 @@ from ...model.replication import ReplicationJob
 from ...model.state import ClusterState
 from ...model.streams import receiver_advice
 from ...model.zfs_facts import pool_errors
-from ...planning.replication.repair import NodeProof, OldVolume, RepairPlanner, ReplicaRepair
+from ...planning.replication.repair import HARMLESS_LOCKS, NodeProof, OldVolume, RepairPlanner, ReplicaRepair
 from ...work.engine import wait
 from ...work.record import Records
 from ...work.report import Report
@@ -28,6 +29,7 @@ from ..node.processes import LIST_GUESTS, running_guests
 from ..selector import Selector
 from ..snapshot.collect import SnapshotParts, collect_snapshot
 from ..snapshot.replicas import with_replica_evidence
+from ..volume_gate import require_replica_unused
 from ..zfs import output as zfs_output
 from .read import PARTS
 
@@ -57,7 +59,7 @@ def plan_repairs(
     current = [known.get(job.id, job) for job in jobs]
     state = with_replica_evidence(session, state, current)
     replicas = [judge_replica(state, job) for job in current]
-    blocked = {node for replica in replicas if replica.blocking for node in (replica.job.source, replica.node)}
+    blocked = {node for replica in replicas if replica.old_volumes for node in (replica.job.source, replica.node)}
     proofs = {node: _read_proof(session, node) for node in sorted(blocked & state.replica_evidence.datasets.keys())}
     planner = RepairPlanner(
         state, proofs, discard=discard, now=cluster_time(session, None) or 0, just_failed=just_failed
@@ -95,8 +97,26 @@ def clear_old_volumes(
         return
     _note_kept_datasets(session, repairs, report)
     for repair in repairs:
+        if repair.old:
+            _require_as_planned(session, repair)
         for old in repair.old:
             _clear_old_volume(session, repair, old)
+
+
+def _require_as_planned(session: Session, repair: ReplicaRepair) -> None:
+    """Look again just before old volumes go: the guest may have moved onto them, or another one may use them.
+
+    :raises Conflict: the guest has left its node, or is locked.
+    :raises Blocked: something on the target uses a volume of the guest.
+    """
+    guest = repair.guest
+    require_replica_unused(session, guest.vmid, repair.replica.node)
+    try:
+        lock = read.config(session, guest).lock
+    except NotFound:
+        raise Conflict(f"{guest.label} has left {guest.node} before its repair. Run this again.") from None
+    if lock not in HARMLESS_LOCKS:
+        raise Conflict(f"{guest.label} was locked ({lock}) before its repair. Run this again afterwards.")
 
 
 def _read_when_quiet(session: Session, jobs: Sequence[ReplicationJob]) -> ClusterState:

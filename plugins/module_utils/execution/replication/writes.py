@@ -16,6 +16,7 @@ from ...model.record import HELD
 from ...model.replication import ReplicationJob
 from ...planning.replication.replica_set import JobChange
 from ...work.record import Records
+from ..volume_gate import require_replica_unused
 
 JOBS = "/cluster/replication"
 TRIES = 5
@@ -33,7 +34,9 @@ def write_job_change(session: Session, change: JobChange, cleanup: str = "full")
 
     :param cleanup: how a job is removed: ``full``, ``keep`` or ``force``.
     :raises Raced: another user has changed the job, or the request was lost.
+    :raises Blocked: something on the job's target uses a volume that the change would overwrite or delete.
     """
+    require_target_unused(session, change, cleanup)
     for attempt in range(1, TRIES + 1):
         try:
             return _send(session, change, cleanup)
@@ -54,6 +57,18 @@ def write_job_change(session: Session, change: JobChange, cleanup: str = "full")
                 raise Raced(error.message) from None
             raise
         session.clock.sleep(PAUSE * attempt)
+
+
+def require_target_unused(session: Session, change: JobChange, cleanup: str) -> None:
+    """Pass the gate with a change that makes Proxmox VE overwrite or delete volumes on the job's target.
+
+    :raises Blocked: something there uses such a volume.
+    """
+    before, after = change.before, change.after
+    deletes = after is None and cleanup == "full"
+    starts = after is not None and not after.disabled and (before is None or before.disabled)
+    if deletes or starts:
+        require_replica_unused(session, change.job.guest, change.job.target)
 
 
 def refuse_enabling_held_jobs(session: Session, changes: Iterable[JobChange]) -> None:

@@ -119,6 +119,9 @@ def read_target_volumes(
     wanted = []
     for job in jobs:
         used = [disk.storage or "" for disk in replicated_disks(state, job.guest)]
+        if not job.last_sync:
+            # Its first run also deletes on the storages that an earlier job with its ID has used.
+            used = []
         wanted += [((job.target, storage), job.guest) for storage in used or every_storage]
     found: dict[tuple[str, str], frozenset[str]] = {}
 

@@ -17,7 +17,7 @@ from ...model.storage import DISKS, SeenVolume, accepted_disk_content
 from ...model.strays import judge_disks
 from ...model.unused import VolumeUse, VolumeUsers
 from ..rights import read_rights
-from .collect import EVERYTHING
+from .collect import EVERYTHING, SnapshotParts, collect_snapshot
 from .reader import Reader
 
 
@@ -52,10 +52,22 @@ def with_strays(session: Session, state: ClusterState) -> ClusterState:
 
     with Reader(session) as reader:
         reader.each([partial(search, name, node) for (name, _where), node in places.items()])
+    verdicts = list(judge_disks(VolumeUsers(state, listings), volumes))
+    if any(verdict.use is VolumeUse.UNUSED for verdict in verdicts):
+        verdicts = list(judge_disks(VolumeUsers(with_current_guests(session, state), listings), volumes))
     strays = []
-    for verdict in judge_disks(VolumeUsers(state, listings), volumes):
+    for verdict in verdicts:
         if verdict.use is VolumeUse.UNUSED:
             strays.append(verdict.volume)
         elif verdict.use is VolumeUse.MAYBE_SAME:
             unknown.add(verdict.volume.volid.partition(":")[0])
     return replace(state, strays=tuple(strays), unsearched=tuple(sorted(unknown)))
+
+
+def with_current_guests(session: Session, state: ClusterState) -> ClusterState:
+    """Return the snapshot with the guests as they are now.
+
+    Volumes have to be listed before their users are read. Otherwise the disk of a new guest looks unused.
+    """
+    now = collect_snapshot(session, SnapshotParts(frozenset({"nodes", "guests", "guest_configs"})))
+    return replace(state, guests=now.guests, guest_configs=now.guest_configs)

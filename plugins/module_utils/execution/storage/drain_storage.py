@@ -291,7 +291,7 @@ class StorageDrain:
         self._start_next_moves()
         if not self.movers.items and (not self.queue or self.closed):
             for row, mover in self._moved:
-                ended = finished_values(mover, FRESH, self.reading.state)
+                ended = finished_values(mover, FRESH)
                 row |= {key: ended[key] for key in ("orphans", "warnings")}
             self._moved.clear()
             self._replan()

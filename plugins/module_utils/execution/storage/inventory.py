@@ -29,6 +29,7 @@ from ...planning.storage.content import Inventory
 from ...work.record import Records
 from ..snapshot.collect import SnapshotParts, collect_snapshot
 from ..snapshot.layouts import with_layouts
+from ..snapshot.strays import with_current_guests
 from .orphans import snapshot_configs
 
 PARTS = frozenset({"nodes", "guests", "guest_configs", "replication", "running"})
@@ -87,11 +88,19 @@ def read_storage(session: Session, storage: str) -> StorageReading:
     for name, row in known.items():
         stored = next(iter(volumes.values()), ()) if shared else volumes.get(name, ())
         known[name] = with_layouts(session, name, row, sum(volume.size for volume in stored))
+    if _has_disks_without_guest(state, volumes):
+        state = with_current_guests(session, state)
     snapshots = _read_owner_snapshots(session, state, storage, volumes)
     return StorageReading(
         state,
         Inventory(storage=storage, shared=shared, places=known, volumes=volumes, snapshots=snapshots, unseen=unseen),
     )
+
+
+def _has_disks_without_guest(state: ClusterState, volumes: Mapping[str, tuple[StoredVolume, ...]]) -> bool:
+    """Return whether a listed disk is in no configuration. It may have been created since those were read."""
+    named = {disk.volid for config in state.guest_configs for disk in config.all_disks}
+    return any(item.content in DISKS and item.volid not in named for row in volumes.values() for item in row)
 
 
 def _read_volumes_by_node(

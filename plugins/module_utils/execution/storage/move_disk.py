@@ -19,7 +19,6 @@ from ...model.final_state import GuestStart
 from ...model.guest_config import GuestConfig
 from ...model.ignoring import ignoring, log_ignored
 from ...model.in_flight import MovesInFlight
-from ...model.state import ClusterState
 from ...work.claims import Claims
 from ...work.engine import poll_until_over
 from ...work.report import SILENT, Report
@@ -103,13 +102,13 @@ def _carry_out(
     if work is not None:
         check_rights(session, work)
     if work is None or check:
-        return result
+        return result | {"old_disks": old_disk_rows(session, decision.guest, decision.config, decision.request)}
     work.afterwards = afterwards
     mover = DiskMover(session, work)
     if not wait and work.steps:
         mover.poll()
         if work.over:
-            return result | finished_values(mover)
+            return result | finished_values(mover) | _old_disks(mover)
         result["restarted"] = False
         return result | {"task": work.step.task if work.step is not None else None, "progress": mover.rows()[-1]}
     return run_with_closing_look(session, read_guest_start(session, work), lambda: result | _run_mover(mover, report))
@@ -132,7 +131,7 @@ def _run_mover(mover: DiskMover, report: Report) -> dict[str, Any]:
     try:
         if not poll_until_over(mover, mover.session.clock, work.asked_at + timeout if timeout else None, report):
             _handle_timeout(mover)
-        return finished_values(mover)
+        return finished_values(mover) | _old_disks(mover)
     except TransientError as silence:
         raise disk_outcome.lost_disk_move_error(work, silence) from None
 
@@ -155,22 +154,27 @@ def check_rights(session: Session, work: DiskWork) -> None:
         raise
 
 
-def finished_values(mover: DiskMover, fresh: float = 0.0, others: ClusterState | None = None) -> dict[str, Any]:
+def finished_values(mover: DiskMover, fresh: float = 0.0) -> dict[str, Any]:
     """Return what finished work adds to the result.
 
     :param fresh: the age in seconds up to which lists of whole storages are used again, in the search for orphans.
-    :param others: a snapshot with the other guests, for that search; see :func:`find_orphans`.
     """
     work = mover.work
     config = mover.last_config()
-    left = disk_outcome.find_leftover_volumes(mover.session, work, config, fresh, others)
+    left = disk_outcome.find_leftover_volumes(mover.session, work, config, fresh)
     return {
         "changed": bool(work.moves) or work.restart,
         "moves": work.moves,
         "restarted": work.restart,
-        "old_disks": old_disk_rows(mover.session, work.guest, config, work.moves),
         **_unused_volume_values(work.guest, config, left, work.warnings),
     }
+
+
+def _old_disks(mover: DiskMover) -> dict[str, Any]:
+    """Return ``old_disks`` of the result of finished work."""
+    work = mover.work
+    sources = (str(row["from"]) for row in work.moves if not row["renamed"])
+    return {"old_disks": old_disk_rows(mover.session, work.guest, mover.last_config(), work.request, sources)}
 
 
 def _unused_volume_values(guest: Guest, config: GuestConfig, left: Orphans, warnings: list[str]) -> dict[str, Any]:

@@ -14,6 +14,7 @@ from typing import Any
 from ...api import tasks
 from ...api.errors import (
     ApiError,
+    Blocked,
     Conflict,
     Locked,
     Lost,
@@ -42,6 +43,7 @@ from ..move.start import find_started_task
 from . import outcome as disk_outcome
 from .in_progress import adopt_or_await_task, find_running_disk_move, ha_conflict_error, ha_will_start
 from .new_id import StorageIdChange, describe_current_ids
+from .old_disks import require_sources_unneeded
 from .work import DiskStep, DiskWork
 
 SETTLE = 10.0
@@ -312,6 +314,10 @@ class DiskMover:
         """Send the request that moves a disk, and store its task in the step."""
         require_controller()
         work, guest = self.work, self.work.guest
+        try:
+            require_sources_unneeded(self.session, work, [step])
+        except Blocked as refusal:
+            return self._give_up(disk_outcome.add_disk_location(work, step, refusal))
         step.asked_at = self.session.clock.monotonic()
         call, name = ("move_disk", "disk") if guest.type == "qemu" else ("move_volume", "volume")
         params = {name: step.disk.key, **disk_move_parameters(work, step)}

@@ -1,71 +1,79 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The sources that a move of disks has kept, and whether the operator can delete them."""
+"""The sources of moved disks: whether a move may delete them, and whether the operator can delete those it has kept."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from typing import Any
+from collections.abc import Iterable
 
-from ...api import read
 from ...api.errors import ApiError
 from ...api.session import Session
+from ...checks.finding import Finding
+from ...checks.sources import check_source_users
 from ...model.cluster import Guest
-from ...model.disk import is_foreign, owner_of
+from ...model.disk import DiskKind
 from ...model.guest_config import GuestConfig
 from ...model.ignoring import log_ignored
-from ...model.quantity import join_with_and, singular_or_plural
-from ...model.storage import Storage, may_be_same_volume
-from .orphans import snapshot_configs, volids
-from .outcome import find_unused_key
+from ...model.unused import VolumeUse, VolumeVerdict
+from .. import volume_gate
+from ..changes import refuse_blocking
+from .request import DiskRequest
+from .work import DiskStep, DiskWork
+
+
+def require_sources_unneeded(session: Session, work: DiskWork, steps: Iterable[DiskStep]) -> list[Finding]:
+    """Refuse moves that would delete a source which something else needs, also if the checks are skipped.
+
+    :return: the findings that do not stop the moves.
+    :raises Blocked: a source is needed, or may be, and that was not accepted.
+    """
+    guest, request = work.guest, work.request
+    deleted = [step.disk for step in steps if request.delete and step.task is None and not step.renamed]
+    findings = []
+    for disk in deleted:
+        findings += check_source_users(guest, disk, volume_gate.judge_source(session, guest, disk.volid))
+    refuse_blocking(f"Disks of {guest.label} cannot move to {request.storage}", findings, request.accept, "enforce")
+    return findings
 
 
 def old_disk_rows(
-    session: Session, guest: Guest, config: GuestConfig, moves: Sequence[Mapping[str, Any]]
+    session: Session, guest: Guest, config: GuestConfig, request: DiskRequest, sources: Iterable[str] = ()
 ) -> list[dict[str, str]]:
-    """Return the rows of ``old_disks``. Each has the command that deletes the disk, or the reason why there is none."""
-    sources = (str(row["from"]) for row in moves if not row["renamed"])
-    keys = {volid: key for volid in sources if (key := find_unused_key(config, volid))}
-    if not keys:
+    """Return the rows of ``old_disks``. Each has the command that deletes the disk, or the reason why there is none.
+
+    Nothing tells the source of an earlier move from a disk that somebody has detached. So ``delete`` only names them.
+
+    :param sources: the volumes that this run has copied.
+    """
+    copied = set(sources)
+    unused = [disk for disk in config.disks if disk.kind is DiskKind.UNUSED]
+    old = [disk for disk in unused if disk.volid in copied or _may_be_earlier_source(request, disk.storage)]
+    if not old:
         return []
     try:
-        snapshots, storages = snapshot_configs(session, guest), read.storages(session)
-        reasons = {volid: _reason_to_keep(config, volid, snapshots, storages) for volid in keys}
+        verdicts = volume_gate.judge_unused_disks(session, guest, (disk.volid for disk in old))
     except ApiError as error:
         log_ignored(error)
-        reasons = dict.fromkeys(keys, "it is unknown whether a snapshot uses it")
+        verdicts = {}
     tool = "qm" if guest.type == "qemu" else "pct"
     rows = []
-    for volid, key in keys.items():
-        command = "" if reasons[volid] else f"{tool} set {guest.vmid} --delete {key}"
-        rows.append({"key": key, "volid": volid, "command": command, "reason": reasons[volid]})
+    for disk in old:
+        reason = _reason_to_keep(config, disk.volid, verdicts.get(disk.key))
+        command = "" if reason else f"{tool} set {guest.vmid} --delete {disk.key}"
+        rows.append({"key": disk.key, "volid": disk.volid, "command": command, "reason": reason})
     return rows
 
 
-def _reason_to_keep(
-    config: GuestConfig, volid: str, snapshots: Mapping[str, GuestConfig], storages: Sequence[Storage]
-) -> str:
-    """Return why an old volume must not be deleted; empty if it may be.
+def _may_be_earlier_source(request: DiskRequest, storage: str | None) -> bool:
+    """Return whether an unused disk on this storage may be what a request with ``delete`` wants to be rid of."""
+    was_source = storage != request.storage or request.format is not None
+    return request.delete and was_source and request.from_storage in (None, storage)
 
-    With a snapshot, ``qm`` refuses. ``pct`` drops the entry and keeps the volume, which nothing lists any more.
-    """
-    holders = [
-        name
-        for name, snapshot in sorted(snapshots.items())
-        if any(may_be_same_volume(storages, volid, other) for other in volids(snapshot))
-    ]
-    if holders:
-        return (
-            f"the {singular_or_plural(holders, 'snapshot', 'snapshots')} {join_with_and(holders)} still"
-            f" {singular_or_plural(holders, 'uses', 'use')} it"
-        )
-    for disk in config.disks:
-        if disk.attached and may_be_same_volume(storages, volid, disk.volid):
-            return f"{disk.key} is the same volume"
-    if is_foreign(volid, config.vmid):
-        return f"it belongs to VMID {owner_of(volid)}"
-    if config.template:
-        return "linked clones of the template may use it"
-    if config.protection:
-        return "the guest has protection"
-    return ""
+
+def _reason_to_keep(config: GuestConfig, volid: str, verdict: VolumeVerdict | None) -> str:
+    """Return why an old volume must not be deleted, or why Proxmox VE would refuse that; empty if it may be."""
+    if verdict is None or verdict.volume.volid != volid:
+        return "it is unknown whether a snapshot or another guest uses it"
+    if verdict.use is not VolumeUse.UNUSED:
+        return verdict.reason
+    return "the guest has protection" if config.protection else ""

@@ -9,7 +9,7 @@ stays too. On the guest's own node such a volume is no replica: those are on oth
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 
 from ...api import read
 from ...api.errors import ApiError
@@ -52,13 +52,11 @@ def find_orphans(
     config: GuestConfig,
     storages: Iterable[str],
     fresh: float = 0.0,
-    others: ClusterState | None = None,
 ) -> Orphans:
     """Return the guest's volumes on the given storages of its node that nothing is known to use.
 
     :param fresh: the age in seconds up to which lists of whole storages are used again, which serve many guests; 0 to
         list only this guest's volumes.
-    :param others: a snapshot with the other guests. Without it, they are read if a volume is found.
     """
     known = volids(config)
     found: list[StoredVolume] = []
@@ -82,7 +80,7 @@ def find_orphans(
                 left.append(item)
     if not left:
         return Orphans(unseen=tuple(unseen))
-    users = VolumeUsers(_with_config(others or _read_other_guests(session, guest, left), config))
+    users = VolumeUsers(_read_other_guests(session, guest, left))
     verdicts = {item.volid: users.judge(SeenVolume(guest.node, item.volid)) for item in left}
     unused = [item for item in left if verdicts[item.volid].use is not VolumeUse.IN_USE]
     return Orphans(tuple(unused), tuple(unseen), verdicts)
@@ -95,15 +93,6 @@ def _read_other_guests(session: Session, guest: Guest, volumes: Sequence[StoredV
     if all(storage.can.node_local for storage in read.storages(session) if storage.id in names):
         nodes = frozenset({guest.node})
     return collect_snapshot(session, SnapshotParts(_PARTS, nodes=nodes))
-
-
-def _with_config(state: ClusterState, config: GuestConfig) -> ClusterState:
-    """Return the snapshot with the disks and the lock that a guest has now."""
-    configs = [
-        replace(item, disks=config.disks, lock=config.lock) if item.vmid == config.vmid else item
-        for item in state.guest_configs
-    ]
-    return replace(state, guest_configs=tuple(configs))
 
 
 def volids(config: GuestConfig) -> set[str]:

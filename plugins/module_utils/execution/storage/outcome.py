@@ -17,7 +17,6 @@ from ...model.disk import Disk, DiskKind
 from ...model.guest_config import GuestConfig
 from ...model.ignoring import log_ignored
 from ...model.move_failure import explain_disk_move, find_symptom
-from ...model.state import ClusterState
 from ...work.engine import OUTAGE
 from ..guest.disk_note import LATELY
 from .orphans import Orphans, find_orphans
@@ -111,14 +110,12 @@ def changed_options(before: Disk, after: Disk) -> list[str]:
     ]
 
 
-def find_leftover_volumes(
-    session: Session, work: DiskWork, config: GuestConfig, fresh: float = 0.0, others: ClusterState | None = None
-) -> Orphans:
+def find_leftover_volumes(session: Session, work: DiskWork, config: GuestConfig, fresh: float = 0.0) -> Orphans:
     """Return orphans of the guest on the storages that this work has used."""
     used = {work.request.storage} | {str(row["from"]).partition(":")[0] for row in work.moves}
     used |= {str(step.disk.storage) for step in work.steps}
     try:
-        return find_orphans(session, work.guest, config, used, fresh, others)
+        return find_orphans(session, work.guest, config, used, fresh)
     except ApiError as error:
         log_ignored(error)
         return Orphans((), tuple(sorted(used)))

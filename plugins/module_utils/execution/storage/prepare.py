@@ -52,6 +52,7 @@ from .in_progress import (
     was_stopped_by_earlier_run,
 )
 from .inventory import StorageReading
+from .old_disks import require_sources_unneeded
 from .orphans import Orphans, find_orphans
 from .request import DiskRequest, wanted_disks
 from .work import DiskStep, DiskWork
@@ -157,6 +158,7 @@ def _decide(
         decision.findings = list(judge_disks([move for move in moves if move.disk.key not in started]))
         what = f"Disks of {guest.label} cannot move to {request.storage}"
         refuse_blocking(what, decision.findings, request.accept, request.preflight)
+    decision.findings += require_sources_unneeded(session, work, work.steps)
     if request.planned is None:
         _require_volumes_on_target(session, work)
     _plan_shutdown(session, work, history)

@@ -24,7 +24,7 @@ from ...model.storage import SeenVolume
 from ...model.unused import VolumeUse, VolumeUsers
 
 Command = tuple[str, ...]
-_HARMLESS_LOCKS = (None, "backup")
+HARMLESS_LOCKS = (None, "backup")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -161,9 +161,10 @@ class RepairPlanner:
         repair = ReplicaRepair(guest=guest, replica=replica, send=send, bytes=sum(sizes))
         for objection in self._objections(guest, replica):
             return replace(repair, refusal=objection)
-        if not replica.blocking:
+        if not replica.old_volumes:
             return repair
-        repair = replace(repair, old=tuple(self._old_volume(guest, replica.node, volid) for volid in replica.blocking))
+        old = tuple(self._old_volume(guest, replica, volid) for volid in replica.old_volumes)
+        repair = replace(repair, old=old)
         return replace(repair, refusal=self._reserve_space(repair))
 
     def _volume_bytes(self, guest: Guest, volid: str) -> int:
@@ -182,7 +183,7 @@ class RepairPlanner:
             yield f"{replica.key_problem}, and then run this again"
         if guest.node in self._datasets:
             yield from self._objections_to_original(guest)
-        if not replica.blocking:
+        if not replica.old_volumes:
             return
         if guest.node not in self.proofs or target not in self.proofs:
             yield self._no_ssh_refusal(guest, replica)
@@ -190,15 +191,21 @@ class RepairPlanner:
         config = self.state.config(guest.vmid)
         if config is None or config.node != guest.node:
             yield f"its configuration on {guest.node} could not be read; run this again"
-        elif config.lock not in _HARMLESS_LOCKS:
+        elif config.lock not in HARMLESS_LOCKS:
             yield f"it is locked ({config.lock}), so its disks may be incomplete; run this again afterwards"
         if guest.vmid in self.proofs[target].running:
             yield f"it has a process on {target} too, which may use the volumes there; end that first"
         yield from self._objections_to_pools(guest)
-        for volid in replica.blocking:
+        for volid in replica.old_volumes:
             verdict = self._users.judge(SeenVolume(target, volid))
             if verdict.use not in (VolumeUse.UNUSED, VolumeUse.UNKNOWN):
                 yield f"{volid} on {target} has to stay, because {verdict.reason}"
+            elif clones := self._datasets[target][dataset_of(self.state, volid)].linked_clones:
+                vmids = join_with_and(sorted({str(clone.owner) for clone in clones}))
+                yield (
+                    f"{volid} on {target} has to stay, because the replicas of its linked clones ({vmids}) depend on"
+                    f" it; take {target} out of their replicas, run this again, and add it back"
+                )
 
     def _objections_to_original(self, guest: Guest) -> Iterator[str]:
         """Yield the guest's own disks that are missing or locked, as reasons against the repair.
@@ -222,17 +229,22 @@ class RepairPlanner:
 
     def _no_ssh_refusal(self, guest: Guest, replica: Replica) -> str:
         """Return the refusal for a repair that needs SSH to both nodes, with the manual commands."""
-        datasets = [Dataset(dataset_of(self.state, volid)) for volid in replica.blocking]
+        if guest.template:
+            return (
+                f"that needs {guest.node} and {replica.node} in the inventory, with SSH as root, because replicas of"
+                " linked clones may depend on its volumes"
+            )
+        datasets = [Dataset(dataset_of(self.state, volid)) for volid in replica.old_volumes]
         renames = [shlex.join(["zfs", "rename", item.name, item.kept_name(self.now)]) for item in datasets]
         return (
             f"that needs {guest.node} and {replica.node} in the inventory, with SSH as root. Add them, or run on"
             f" {replica.node} (`{' && '.join(renames)}`), and then run this again"
         )
 
-    def _old_volume(self, guest: Guest, target: str, volid: str) -> OldVolume:
-        """Decide whether a blocking volume on the target is deleted or set aside under a new name."""
-        dataset = self._datasets[target][dataset_of(self.state, volid)]
-        if self._may_delete(guest, SeenVolume(target, volid), dataset):
+    def _old_volume(self, guest: Guest, replica: Replica, volid: str) -> OldVolume:
+        """Decide whether an old volume is deleted or set aside. One that has no original is never deleted."""
+        dataset = self._datasets[replica.node][dataset_of(self.state, volid)]
+        if volid in replica.blocking and self._may_delete(guest, SeenVolume(replica.node, volid), dataset):
             return OldVolume(dataset, None)
         return OldVolume(dataset, dataset.kept_name(self.now))
 

@@ -16,7 +16,7 @@ from typing import cast
 from ...checks.effects import REPLICA_GOES
 from ...checks.finding import Finding
 from ...checks.replica_loss import ReplicaLoss
-from ...checks.replication_jobs import check_old_volumes
+from ...checks.replication_jobs import check_old_volumes, check_stale_volumes
 from ...model.cluster import Guest, Node
 from ...model.quantity import format_short_list
 from ...model.recovery import holding_recovery_node, recover_node_command
@@ -106,7 +106,16 @@ class GuestPlan:
     def to_repair(self) -> list[ReplicationJob]:
         """Jobs that fail or will fail, and those that have run without leaving a proven copy."""
         enabled = (job for job in self.wanted if job.id in self.copies and not self.after[job.id].disabled)
-        return [job for job in enabled if self.copies[job.id].broken or (job.last_sync and not self.proven(job))]
+        return [
+            job
+            for job in enabled
+            if self.copies[job.id].broken or (job.last_sync and not self.proven(job)) or self._endangers_volumes(job)
+        ]
+
+    @property
+    def enabled(self) -> list[ReplicationJob]:
+        """The existing jobs that are disabled, and are to be enabled."""
+        return [job for job in self.kept if job.disabled and not self.after[job.id].disabled]
 
     @property
     def held(self) -> list[ReplicationJob]:
@@ -181,6 +190,24 @@ class GuestPlan:
         holders = sorted({self.guest.node, *(job.target for job in self.after.values())})
         replicas = (self.copies[job.id] for job in self.created if job.id in self.copies)
         return [finding for replica in replicas for finding in check_old_volumes(self.guest, replica, holders)]
+
+    def stale_volumes(self, *, run_now: bool = False) -> list[Finding]:
+        """Report the volumes that the runs which this plan causes would delete, and that may be the last of a disk.
+
+        :param run_now: whether the existing jobs are run out of their schedule.
+        """
+        holders = sorted({self.guest.node, *(job.target for job in self.after.values())})
+        jobs = self.wanted if run_now else [*self.created, *self.enabled]
+        replicas = (self.copies[job.id] for job in jobs if self._endangers_volumes(job))
+        return [finding for replica in replicas for finding in check_stale_volumes(self.guest, replica, holders)]
+
+    def _endangers_volumes(self, job: ReplicationJob) -> bool:
+        """Return whether a run would delete volumes that are not known to be of the guest as it is now.
+
+        A job that goes on from its last copy only deletes the replicas of disks that somebody has removed.
+        """
+        replica = self.copies.get(job.id)
+        return replica is not None and bool(replica.stale) and (not job.last_sync or bool(replica.blocking))
 
     def objections_to_removal(self) -> list[Finding]:
         """Return a finding if removing jobs could delete the guest's last reachable copy.

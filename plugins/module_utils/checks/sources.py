@@ -1,0 +1,30 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The source of a moved disk, which Proxmox VE deletes without asking who else uses it (docs/proxmox-ve.md §3)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from ..model.cluster import Guest
+from ..model.disk import Disk
+from ..model.unused import VolumeUse, VolumeVerdict
+from .finding import Finding, Kind, Severity
+
+IN_USE = Kind("disk-in-use", Severity.BLOCK, "keep the source (delete: false), or let the other user give it up first")
+
+
+def check_source_users(guest: Guest, disk: Disk, verdict: VolumeVerdict) -> Iterator[Finding]:
+    """Report a source that is to be deleted, although something else needs it or may need it."""
+    if verdict.use is VolumeUse.UNUSED:
+        return
+    found = IN_USE.found(
+        f"{disk.volid} would be deleted after the move of {disk.key} of {guest.label}, but {verdict.reason}",
+        None if verdict.needed else "keep the source (delete: false), or make sure that no other guest uses it",
+        severity=Severity.WARN if verdict.use is VolumeUse.HIDDEN else None,
+        guest=guest.vmid,
+        storage=disk.storage,
+        volid=disk.volid,
+        use=verdict.use.value,
+    )
+    yield found if verdict.needed else found.unsure("no other guest is known to use it")
