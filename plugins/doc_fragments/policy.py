@@ -63,6 +63,15 @@ options:
       - The HA manager drops it before 9.3. From 9.3 on, V(true) makes M(pve.mobility.migrate) send the move of an HA
         guest to the HA manager directly, which needs C(Sys.Console) on C(/).
     type: bool
+  trim:
+    description:
+      - A live move to LVM-thin allocates the whole disk. With V(true), the guest agent of such a VM is asked to trim
+        its file systems after the moves, and C(thin_space) in the result says what that has freed.
+      - It needs the guest agent, C(discard=on) for the disk, and C(VM.GuestAgent.FileSystemMgmt) (the feature C(trim)).
+        A VM that cannot be trimmed is a warning. Without O(trim), the result says what the moves have cost.
+    type: bool
+    default: false
+    version_added: 1.4.0
   restart_timeout:
     description:
       - Seconds to wait for a container to shut down for its move. As with O(bwlimit), not for guests under HA.

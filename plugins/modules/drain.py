@@ -319,6 +319,15 @@ lost:
   type: list
   elements: dict
   sample: [{vmid: 104, what: backup, message: "104 db is backed up by job evening on pve1, but not on pve2"}]
+thin_space:
+  description:
+    - What live moves have cost on LVM-thin, where they allocate whole disks. C(filled) and C(trimmed) have VMIDs.
+    - C(cost_bytes) is what the pools hold more than before, and C(freed_bytes) what O(trim) has freed. They are null
+      if that is unknown. C(not_trimmed) has the reasons.
+  returned: when a running VM has moved to LVM-thin
+  type: dict
+  sample: {filled: [104], cost_bytes: 0, freed_bytes: 64424509440, trimmed: [104], not_trimmed: []}
+  version_added: 1.4.0
 warnings:
   description: Warnings of all moves, and volumes that failed moves left on their targets.
   returned: when there are any

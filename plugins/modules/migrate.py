@@ -226,6 +226,15 @@ lost:
   type: list
   elements: dict
   sample: [{vmid: 104, what: backup, message: "104 db is backed up by job evening on pve1, but not on pve2"}]
+thin_space:
+  description:
+    - What live moves have cost on LVM-thin, where they allocate whole disks. C(filled) and C(trimmed) have VMIDs.
+    - C(cost_bytes) is what the pools hold more than before, and C(freed_bytes) what O(trim) has freed. They are null
+      if that is unknown. C(not_trimmed) has the reasons.
+  returned: when a running VM has moved to LVM-thin
+  type: dict
+  sample: {filled: [104], cost_bytes: 0, freed_bytes: 64424509440, trimmed: [104], not_trimmed: []}
+  version_added: 1.4.0
 warnings:
   description: Warnings of a successful task, and problems after the guest had arrived.
   returned: when there are any
@@ -255,6 +264,7 @@ failure:
       sample: running
     lock: {description: A lock that is still set., type: str, sample: null}
     leftovers: {description: Volumes left behind., type: list, elements: str, sample: []}
+    halted: {description: VMs halted by a pool that the move has filled., type: list, elements: int, sample: [101]}
     died: {description: The VM has not survived its live move., type: bool, sample: true}
     task:
       description: UPID of the task that failed.
@@ -269,6 +279,7 @@ failure:
 
 from typing import Any
 
+from ..module_utils.api.errors import Invalid
 from ..module_utils.argument_spec import FINDINGS, spec
 from ..module_utils.execution.executor.several import migrate_all
 from ..module_utils.execution.locate import read_resources
@@ -307,6 +318,8 @@ def work(call: Call) -> dict[str, Any]:
     request = from_options({**call.params, "guest": "".join(guests[:1])}, call.session.connection)
     if len(guests) > 1 or singles is None:
         return migrate_all(call.session, request, call.report, guests, policy, call.check)
+    if request.trim and not call.params["wait"]:
+        raise Invalid("trim needs the end of the move, so it does not work with wait: false. Omit one of them.")
     return migrate(call.session, request, call.report, check=call.check, wait=call.params["wait"], policy=policy)
 
 

@@ -14,7 +14,7 @@ from ..module_utils.api.session import Session
 from ..module_utils.execution.snapshot.collect import EVERYTHING
 from ..module_utils.execution.snapshot.networks import Care, with_network_evidence
 from ..module_utils.execution.snapshot.replicas import with_evidence_for_plans, with_replica_evidence
-from ..module_utils.execution.zfs.encryption import is_encrypted
+from ..module_utils.execution.zfs.encryption import is_encrypted, locked_by
 from ..module_utils.inputs.files import read_document
 from ..module_utils.inputs.host_facts import zfs_by_node
 from ..module_utils.inputs.nodes import respell_nodes
@@ -46,7 +46,8 @@ class JudgingAction(InventoryAction):
         # An audit that was given no nodes to ask must work without SSH.
         may_connect = options.get("scope") != "cluster" or options.get("host_facts")
         if self._session is not None and may_connect:
-            state = replace(state, encrypted=partial(is_encrypted, self._session))
+            session = self._session
+            state = replace(state, encrypted=partial(is_encrypted, session), locked_by=partial(locked_by, session))
         if self._session is not None:
             state = with_replicas(self._session, state, options)
         if renamed := renamed_guests_in(options.get("placement"), state.guests):

@@ -76,6 +76,8 @@ class UpgradeTerminal:
             self.report.say(f"  Not in effect: {text}", "yellow")
         for text in (*journal.get("owed", ()), *journal.get("differences", ()), *journal.get("removed", ())):
             self.report.say(f"  {text}", "yellow")
+        if report["thin_space"]:
+            self.report.say(f"  {report['thin_space']['text']}")
         for text in report["balance"]:
             self.report.say(f"  {text}")
         if journal["paused"]:
@@ -83,7 +85,7 @@ class UpgradeTerminal:
         for text in report["canary"]:
             self.report.say(text)
         self._write(report, journal["plan"])
-        return {key: report[key] for key in ("title", "answer", "totals", "good", "outstanding", "load")}
+        return {key: report[key] for key in ("title", "answer", "totals", "good", "outstanding", "load", "thin_space")}
 
     def _write(self, report: Mapping[str, Any], plan: Mapping[str, Any]) -> None:
         for path in self.variables["reports"]:

@@ -24,7 +24,7 @@ _PROGRAMS = r"""
     qm\|pct qm pct qmrestore vzdump pvesm pvesr pvesh pvecm pveum pvenode pveceph pveversion pve-zsync ha-manager
     pve-network-interface-pinning proxmox-boot-tool zfs zpool ceph rbd lvremove systemctl journalctl chronyc dkms
     apt apt-get apt-mark apt-cache dpkg ifreload corosync-cfgtool ifup pkill ansible-playbook
-    dmsetup
+    dmsetup lvextend
 """.split()
 _GROUPS = "crm-command|rules|osd|mon|auth|qdevice|kernel|acl|disk"
 _COMMAND = re.compile(

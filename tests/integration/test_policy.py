@@ -187,7 +187,8 @@ def test_a_proof_that_failed_before_stops_nothing_but_counts_as_down(command):
 
 
 def test_no_option_is_left_out():
-    assert OBEYED.keys() == POLICY.keys()
+    # Replicated guests have no disks on LVM-thin, so test_thin_pools.py runs trim through the commands.
+    assert {*OBEYED, "trim"} == POLICY.keys()
 
 
 def test_the_record_of_an_upgrade_has_a_field_for_each_option_that_is_kept():

@@ -93,6 +93,8 @@ def _space(definition: dict[str, Any], status: dict[str, Map]) -> dict[str, Any]
     for node, place in found.items():
         if (health := status[node].text("health")) not in (None, "ONLINE"):
             place["health"] = health
+        if definition["type"] == "lvmthin" and (metadata := status[node].take("metadata")):
+            place |= {"metadata_size": metadata["size"], "metadata_used": metadata["used"]}
     if TYPES[definition["type"]].shared or definition.get("shared"):
         return {**usual, "per_node": {node: row for node, row in found.items() if "online" in row}}
     return {**usual, "per_node": {node: row for node, row in found.items() if row != usual}}

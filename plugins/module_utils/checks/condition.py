@@ -8,16 +8,18 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from ..model.cluster import Guest
-from ..model.condition import Condition
+from ..model.condition import IO_ERROR, Condition
 from ..model.final_state import describe_down_state
 from ..model.move import MoveFacts
 from ..model.quantity import format_short_list
 from ..model.start_command import start_command
 from .finding import Finding, Kind, Severity, finding
 from .locks import stale_lock_remedy
+from .scope import Scope
 
 STRANDED = Kind("guest-stranded", Severity.BLOCK)
 PAUSED = Kind("guest-paused", Severity.WARN, "resume it and shut it down, or move it live, which keeps it paused")
+HALTED = Kind("guest-halted", Severity.WARN)
 LIVE_MOVES_KILL = "live-moves-kill"
 MOST_DEATHS = 2
 """The most VMs that may die of their live moves in one run. The first death may be the fault of its target."""
@@ -30,6 +32,23 @@ def check_guest_condition(move: MoveFacts) -> Iterator[Finding]:
     elif move.guest.condition is Condition.PAUSED and not move.live:
         yield PAUSED.found(
             f"{move.guest.label} is paused, and an offline move loses its memory", status=move.guest.status
+        )
+
+
+def check_halted_vms(scope: Scope) -> Iterator[Finding]:
+    """Report VMs that QEMU has halted after an error of a disk. They stay so, also when the cause is gone."""
+    for guest in scope.guests():
+        if guest.status != IO_ERROR:
+            continue
+        config = scope.state.config(guest.vmid)
+        storages = sorted({disk.storage for disk in config.disks if disk.storage and disk.attached}) if config else []
+        named = f" ({', '.join(storages)})" if storages else ""
+        yield HALTED.found(
+            f"{guest.label} on {guest.node} is halted, because a disk was full or has failed (io-error)",
+            f"see that its storage{named} works and has space, then run on {guest.node}: qm resume {guest.vmid}",
+            guest=guest.vmid,
+            node=guest.node,
+            storages=storages,
         )
 
 
@@ -90,7 +109,7 @@ def failed_after_move_finding(guest: Guest) -> Finding:
     if guest.condition is Condition.UNKNOWN:
         state, remedy = "in an unknown state", f"bring {guest.node} back, or recover its guests with recover_node"
     else:
-        if guest.status == "io-error":
+        if guest.status == IO_ERROR:
             verb = "resume"
         elif guest.running:
             verb = "stop and start"

@@ -12,11 +12,12 @@ from ..model.disk_move import DiskMove
 from ..model.propstring import natural_sort_key
 from ..model.quantity import format_count, format_size
 from ..model.release import format_version
+from ..model.replica_failure import load_key_command
 from ..model.replication import ReplicationJob
 from ..model.storage import DISK_CONTENT, accepted_disk_content
 from ..model.storage_types import ZFS
 from ..model.zfs_space import SpaceNeed
-from . import disk_size, receiving_pool
+from . import disk_size, formats, receiving_pool, thin_pools
 from .devices import TPM_ADDRESS_SINCE
 from .finding import Finding, Kind, Severity
 
@@ -28,6 +29,10 @@ SPACE_UNSURE = Kind(
 SIZE = disk_size.SIZE
 HEADROOM = receiving_pool.HEADROOM
 UNHEALTHY = receiving_pool.UNHEALTHY
+METADATA = thin_pools.METADATA
+THIN_LOST = formats.THIN_LOST
+NO_SIZE = Kind("disk-no-size", Severity.BLOCK)
+KEY_NOT_LOADED = Kind("key-not-loaded", Severity.BLOCK)
 SNAPSHOTS_DELETE = Kind(
     "disk-snapshots", Severity.BLOCK, "delete the snapshots first, or keep the source (delete: false)"
 )
@@ -80,6 +85,8 @@ def check_each_disk(moves: Sequence[DiskMove]) -> Iterator[Finding]:
         check_disk_replication,
         check_disk_clones,
         check_disk_encryption,
+        check_volume_has_size,
+        check_disk_stays_thin,
     )
     for move in moves:
         checks = of_new_id if move.renamed else of_copy
@@ -207,6 +214,53 @@ def check_disk_encryption(move: DiskMove) -> Iterator[Finding]:
         f" on {move.target.id}",
         storage=move.target.id,
     )
+
+
+def key_not_loaded_finding(storage: str, node: str, root: str) -> Finding:
+    """Return the finding for a ZFS storage that looks active, but can neither create nor open volumes."""
+    return KEY_NOT_LOADED.found(
+        f"storage {storage} on {node} is encrypted, and the key of {root} is not loaded",
+        f"load it on {node}: {load_key_command([root])}",
+        node=node,
+        storage=storage,
+        root=root,
+    )
+
+
+def check_volume_has_size(move: DiskMove) -> Iterator[Finding]:
+    """Report a container's volume without a size. Proxmox VE gives its copy the size in the configuration."""
+    disk, place = move.disk, move.target
+    if move.guest.type != "lxc" or disk.size:
+        return
+    what = f"{disk.key} of {move.guest.label} has no size limit"
+    if place.type != ZFS and not place.can.files:
+        yield NO_SIZE.found(
+            f"{what}, and {place.id} ({place.type}) only has volumes of a fixed size",
+            "resize it first to a size that holds its data, or choose a storage of the type zfspool or dir",
+            storage=place.id,
+            key=disk.key,
+        )
+    elif not move.needs.most:
+        yield SPACE_UNSURE.found(
+            f"{what}, so it is unknown whether it fits into the {format_size(place.avail)} free on {place.id}",
+            node=move.guest.node,
+            storage=place.id,
+            free=place.avail,
+        )
+
+
+def check_disk_stays_thin(move: DiskMove) -> Iterator[Finding]:
+    """Report a thin disk that takes its full size on LVM-thin, because it moves while its VM runs."""
+    if move.fills and move.source is not None and move.source.thin:
+        yield THIN_LOST.found(
+            f"{move.disk.key} of {move.guest.label} is thin, but takes all of its {format_size(move.size)} on"
+            f" {move.target.id} ({move.target.type}), because a live move from a block device writes every block",
+            "trim inside the guest after the move (discard=on for the disk), or move it while the VM is off",
+            storage=move.target.id,
+            key=move.disk.key,
+            type=move.target.type,
+            size=move.size,
+        )
 
 
 def check_other_volume_users(move: DiskMove) -> Iterator[Finding]:
@@ -426,10 +480,12 @@ def check_disk_space(moves: Sequence[DiskMove]) -> Iterator[Finding]:
 
 
 def check_target_pool(moves: Sequence[DiskMove]) -> Iterator[Finding]:
-    """Report an unhealthy or nearly full target pool, unless the disks only get another storage ID."""
+    """Report an unhealthy, locked or nearly full target pool, unless the disks only get another storage ID."""
     copied = [move for move in moves if not move.renamed]
     place, guest = moves[0].target, moves[0].guest
     if copied and place.active:
+        if root := copied[0].target_locked_by:
+            yield key_not_loaded_finding(place.id, guest.node, root)
         keys = ", ".join(move.disk.key for move in copied)
         what = f"the move of {keys} of {guest.label}"
         target = receiving_pool.ReceivingPool.of_place(place, guest.node)

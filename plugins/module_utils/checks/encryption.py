@@ -18,11 +18,12 @@ from ..model.state import ClusterState
 from ..model.storage import Storage
 from ..model.storage_types import ZFS
 from ..model.volume_transfer import VolumeTransfer
-from .disks import DECRYPTED, ENCRYPTION_UNKNOWN
+from .disks import DECRYPTED, ENCRYPTION_UNKNOWN, KEY_NOT_LOADED, key_not_loaded_finding
 from .finding import Finding, Kind, Severity
 
 REPLICA_DECRYPTED = Kind("replica-decrypted", Severity.WARN, "encrypt that dataset, or replicate to another node")
 NO_STREAM = Kind("encryption-unsupported", Severity.BLOCK)
+LOCKED = KEY_NOT_LOADED
 
 
 def check_move_encryption(move: MoveFacts) -> Iterator[Finding]:
@@ -48,6 +49,19 @@ def check_move_encryption(move: MoveFacts) -> Iterator[Finding]:
                 node=target,
                 storage=volume.to,
             )
+
+
+def check_target_keys(move: MoveFacts) -> Iterator[Finding]:
+    """Report storages of the target that the guest needs, and whose key is not loaded there."""
+    state, source, target = move.state, move.guest.node, move.target.name
+    for name, volume in {volume.to: volume for volume in move.volumes if volume.copied}.items():
+        here, there = _zfs_dataset(volume.storage), _zfs_dataset(state.storage(name))
+        if there is None or state.offline & {source, target} or state.storage_on(name, target) is None:
+            continue
+        # If the source has no shell, a login to each possible target would most likely fail too, after its timeout.
+        has_shell = here is None or state.encrypted(source, here, None) is not None
+        if has_shell and (root := state.locked_by(target, there)):
+            yield key_not_loaded_finding(name, target, root)
 
 
 def check_replica_encryption(state: ClusterState, guest: Guest, target: str) -> Iterator[Finding]:

@@ -6,6 +6,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from ..model.disk_move import SMALL
 from ..model.move import MoveFacts
 from ..model.storage import Storage
 from ..model.volume_transfer import VolumeTransfer
@@ -25,6 +26,7 @@ THIN_LOST = Kind(
     Severity.WARN,
     "map it to thin storage; after a live move, trim inside the guest (discard=on for the disk)",
 )
+_TRIM = "trim inside the guest afterwards (in a cluster: trim=true, with discard=on for the disk), or move it offline"
 MAPPING_IGNORED = Kind(
     "mapping-ignored",
     Severity.WARN,
@@ -53,15 +55,28 @@ def check_volume_formats(move: MoveFacts) -> Iterator[Finding]:
             form = volume.disk.format or "raw"
             live_move_helps = move.guest.type == "qemu" and volume.mirrored(live=True)
             remedy = "map the storage to one of the same type, or move the disk to another storage first"
+            if _is_image_on_blocks(volume, source):
+                to = "any storage while the guest is off"
+                remedy = "move the disk to a storage with files or to shared storage first (move_disk)"
+                if live_move_helps and not volume.snapshots:
+                    remedy = f"move the VM while it is running, or {remedy}"
+            else:
+                to = f"{target.id} ({target.type})"
+                remedy = FORMAT.remedy if live_move_helps else remedy
             yield FORMAT.found(
-                f"{where} as {form}, which cannot be copied to {target.id} ({target.type})",
-                None if live_move_helps else remedy,
+                f"{where} as {form}, which cannot be copied to {to}",
+                remedy,
                 node=move.target.name,
                 storage=target.id,
                 source_type=source.type,
                 target_type=target.type,
                 format=form,
             )
+
+
+def _is_image_on_blocks(volume: VolumeTransfer, source: Storage) -> bool:
+    """Return whether the volume is qcow2 on LVM, which has no format in which it could send that."""
+    return volume.disk.format == "qcow2" and not source.can.files
 
 
 def _can_copy_format(move: MoveFacts, volume: VolumeTransfer, source: Storage, target: Storage) -> bool:
@@ -74,7 +89,7 @@ def _can_copy_format(move: MoveFacts, volume: VolumeTransfer, source: Storage, t
     if source.type != target.type and form not in target.can.formats:
         return False
     if form in ("qcow2", "vmdk"):
-        return target.can.files
+        return source.can.files and target.can.files
     if has_snapshots and source.can.snapshots_travel:
         # Snapshots that other types could not send at all are reported as such.
         return target.type == source.type
@@ -89,12 +104,12 @@ def check_thin_provisioning(move: MoveFacts) -> Iterator[Finding]:
             continue
         mirrored = volume.mirrored(move.live)
         thick = target.can.thin == "never" or (target.can.thin == "sparse" and not target.sparse and mirrored)
-        if not thick and not (mirrored and target.can.filled_by_mirror):
+        if volume.disk.kind in SMALL or not (thick or (mirrored and target.can.filled_by_mirror)):
             continue
         why = "which allocates the full size" if thick else "and a live move writes every block"
         yield THIN_LOST.found(
             f"{volume.disk.key} of {move.guest.label} is thin and moves to {target.id} ({target.type}), {why}",
-            None if thick else "trim inside the guest after the move (discard=on for the disk), or move it offline",
+            None if thick else _TRIM,
             node=move.target.name,
             storage=target.id,
             key=volume.disk.key,

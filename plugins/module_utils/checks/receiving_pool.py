@@ -13,9 +13,11 @@ from dataclasses import dataclass, replace
 from ..model.cluster import Guest
 from ..model.disk_move import StoragePlace
 from ..model.state import ClusterState
+from ..model.storage import ThinMetadata
 from ..model.thresholds import Thresholds
 from ..model.zfs_space import SpaceNeed
 from .finding import Finding, Kind, Severity
+from .thin_pools import judge_metadata
 
 HEADROOM = Kind("space-headroom", Severity.WARN, "free space on the target, or choose another one")
 UNHEALTHY = Kind("target-pool-health", Severity.WARN, "repair the pool first (zpool status), or choose another target")
@@ -29,6 +31,7 @@ class ReceivingPool:
     :ivar total: the size of the storage in bytes; 0 if unknown.
     :ivar avail: bytes that are free now.
     :ivar health: the health of the storage's ZFS pool; None if that is unknown, or it has no such pool.
+    :ivar thin_pool, metadata: the name and the metadata of its pool of LVM-thin, if they are known.
     """
 
     storage: str
@@ -36,6 +39,8 @@ class ReceivingPool:
     total: int
     avail: int
     health: str | None
+    thin_pool: str | None = None
+    metadata: ThinMetadata | None = None
 
     @classmethod
     def of_state(cls, state: ClusterState, storage: str, node: str) -> ReceivingPool | None:
@@ -43,12 +48,34 @@ class ReceivingPool:
         status = state.storage_on(storage, node)
         if status is None or not status.active:
             return None
-        return cls(storage=storage, node=node, total=status.total, avail=status.avail, health=status.health)
+        defined = state.storage(storage)
+        return cls(
+            storage=storage,
+            node=node,
+            total=status.total,
+            avail=status.avail,
+            health=status.health,
+            thin_pool=defined.where if defined is not None and defined.can.filled_by_mirror else None,
+            metadata=status.metadata,
+        )
 
     @classmethod
     def of_place(cls, place: StoragePlace, node: str) -> ReceivingPool:
         """Return the receiving pool for the target storage of a disk move."""
-        return cls(storage=place.id, node=node, total=place.total, avail=place.avail, health=place.health)
+        return cls(
+            storage=place.id,
+            node=node,
+            total=place.total,
+            avail=place.avail,
+            health=place.health,
+            thin_pool=place.thin_pool,
+            metadata=place.metadata,
+        )
+
+    def growth(self, need: SpaceNeed) -> float:
+        """Return the factor by which the data grows; 1 for a pool so empty that its metadata is mostly overhead."""
+        used = self.total - self.avail
+        return 1 + need.least / used if 10 * used > self.total else 1.0
 
 
 def is_unhealthy(health: str | None) -> bool:
@@ -64,7 +91,7 @@ def usable_bytes(total: int, avail: int, headroom: float) -> int:
 def judge_pool(
     pool: ReceivingPool, need: SpaceNeed, what: str, headroom: float = DEFAULT_HEADROOM
 ) -> Iterator[Finding]:
-    """Warn if a pool that receives data is unhealthy, or would be left with too little free space.
+    """Report a pool that receives data and is unhealthy, lacks metadata, or would be left with too little free space.
 
     :param need: the space for all that the same work brings to the pool. If that may not fit, the caller reports the
         shortage instead of the headroom.
@@ -79,7 +106,9 @@ def judge_pool(
             storage=pool.storage,
             health=pool.health,
         )
-    if not pool.total or not need.most or need.shortage(pool.avail):
+    if pool.thin_pool is not None and pool.metadata is not None:
+        yield from judge_metadata(pool.storage, pool.node, pool.thin_pool, pool.metadata, pool.growth(need))
+    if not pool.total or need.shortage(pool.avail):
         return
     if need.lasting > usable_bytes(pool.total, pool.avail, headroom):
         left = 100 * max(0, pool.avail - need.lasting) // pool.total

@@ -291,8 +291,15 @@ def _check_target_storages(
                     yield formats.FORMAT.found(
                         f"{disk.key} of {guest.label} is on {old} ({origin.type}) as {disk.format}, which cannot be"
                         f" copied offline to {new} ({usable[new].type})",
-                        None if mirrors else "map the storage to one of the same type, or move the disk first",
+                        _format_remedy(disk, origin, mirrors),
                     )
+
+
+def _format_remedy(disk: Disk, source: Storage, mirrors: bool) -> str | None:
+    """Return the remedy for a disk that cannot be copied offline; None for the usual one."""
+    if disk.format == "qcow2" and not source.can.files:
+        return "move the VM while it is running, or move the disk to a storage with files first"
+    return None if mirrors else "map the storage to one of the same type, or move the disk first"
 
 
 def _can_stream_disk(disk: Disk, source: Storage, target: Storage) -> bool:

@@ -31,6 +31,8 @@ SPACE_UNSURE = Kind(
 HEADROOM = receiving_pool.HEADROOM
 UNHEALTHY = receiving_pool.UNHEALTHY
 SOURCE = Kind("space-source", Severity.WARN)
+_FULL_BYTES = 2**30
+"""A pool with no more free space than this and than one per cent is full: it would soon halt a guest that arrives."""
 
 
 @dataclass(slots=True)
@@ -58,8 +60,11 @@ def check_move_space(move: MoveFacts) -> Iterator[Finding]:
         if need.space.most:
             usable = usable_bytes(pool.total, pool.avail, move.thresholds.storage_headroom)
             together += _space_needed_by_others(move, name, usable - need.space.most)
-        yield from _check_shortages(move, pool, need, together)
-        yield from judge_pool(pool, together, f"the move of {move.guest.label}", move.thresholds.storage_headroom)
+        shortages = list(_check_shortages(move, pool, need, together))
+        yield from shortages
+        for found in judge_pool(pool, together, f"the move of {move.guest.label}", move.thresholds.storage_headroom):
+            if not shortages or found.id != HEADROOM.id:
+                yield found
 
 
 def _check_shortages(move: MoveFacts, pool: ReceivingPool, need: StorageNeed, together: SpaceNeed) -> Iterator[Finding]:
@@ -68,9 +73,9 @@ def _check_shortages(move: MoveFacts, pool: ReceivingPool, need: StorageNeed, to
     :param together: the sum of ``need`` and the needs of the other guests that the same work brings.
     """
     name, free = pool.storage, pool.avail
-    if not free and need.replicas:
+    if need.replicas and free <= min(_FULL_BYTES, pool.total // 100):
         yield SPACE.found(
-            f"storage {name} on {move.target.name} is full, but has to take the changes of"
+            f"storage {name} on {move.target.name} is full ({format_size(free)} free), but has to take the changes of"
             f" {', '.join(need.replicas)} of {move.guest.label} since the last replication",
             node=move.target.name,
             storage=name,
@@ -126,7 +131,7 @@ def needs_by_storage(route: Route, volumes: Iterable[VolumeTransfer]) -> dict[st
     """Return what the volumes need, by their storage on the target."""
     found: dict[str, StorageNeed] = {}
     for volume in volumes:
-        if route.state.storage(volume.to) is None or not (volume.full_copy or volume.replica):
+        if route.state.storage(volume.to) is None or not volume.copied:
             continue
         need = found.setdefault(volume.to, StorageNeed())
         if volume.replica:

@@ -14,6 +14,8 @@ import enum
 from collections.abc import Mapping
 from typing import Any
 
+IO_ERROR = "io-error"
+"""The status of a VM that QEMU has halted because a disk was full or has failed."""
 AT_REST = frozenset({"stopped", "unknown"})
 """Statuses of guests without a process. All others use memory, can only move live, and have to leave their node before
 it restarts."""

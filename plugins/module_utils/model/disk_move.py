@@ -15,8 +15,8 @@ from .options import ClusterOptions
 from .propstring import parse_bool, parse_int
 from .release import Version
 from .replication import ReplicationJob
-from .storage import Storage, parse_storage
-from .storage_types import ZFS, StorageType, storage_type
+from .storage import Storage, ThinMetadata, parse_storage
+from .storage_types import LVM_THIN, ZFS, StorageType, storage_type
 from .zfs_space import Layout, SpaceNeed, VolumeCopy, ZfsPlace, block_size, zfs_space
 
 MIB = 2**20
@@ -50,6 +50,7 @@ class StoragePlace:
     :ivar pool: the dataset of a ZFS storage.
     :ivar vdevs: the kinds of vdevs in the storage's ZFS pool; empty if they were not read.
     :ivar health: the health of the storage's ZFS pool; None if it is unknown.
+    :ivar thin_pool, metadata: the pool of LVM-thin, such as ``pve/data``, and its metadata if that was read.
     """
 
     id: str
@@ -70,6 +71,8 @@ class StoragePlace:
     pool: str | None = None
     vdevs: Layout = ()
     health: str | None = None
+    thin_pool: str | None = None
+    metadata: ThinMetadata | None = None
 
     @property
     def can(self) -> StorageType:
@@ -141,6 +144,7 @@ def _parse_storage_place(row: Mapping[str, Any], definition: Mapping[str, Any]) 
         backing=_backing(defined, definition) if definition else frozenset(),
         layout=layout,
         pool=defined.where if kind == ZFS else None,
+        thin_pool=defined.where if kind == LVM_THIN else None,
     )
 
 
@@ -215,6 +219,7 @@ class DiskMove:
     :ivar balancing: the options of the cluster, which matter if HA manages the guest; None if they are unknown.
     :ivar encrypted: whether ZFS encrypts the volume; None if that is unknown.
     :ivar target_encrypted: whether ZFS would encrypt a new volume on the target; None if that is unknown.
+    :ivar target_locked_by: the encryption root of the target, if its key is not loaded.
     :ivar offsite_jobs: the names of the pve-zsync jobs that copy the guest, as the role ``offsite_copies`` has noted
         them.
     """
@@ -237,6 +242,7 @@ class DiskMove:
     balancing: ClusterOptions | None = field(default_factory=ClusterOptions)
     encrypted: bool | None = False
     target_encrypted: bool | None = False
+    target_locked_by: str = ""
     offsite_jobs: tuple[str, ...] = ()
 
     @property
@@ -291,6 +297,8 @@ class DiskMove:
         used = self.volume.used if self.volume is not None and self.disk.base is None else None
         if used is not None and size:
             used = min(used, size)
+        if not size:
+            return SpaceNeed.between(used or 0, used or 0, used or 0)
         if self.target.zfs is not None:
             copy = VolumeCopy(
                 size=size,

@@ -124,6 +124,9 @@ USES: tuple[Use, ...] = (
     )),
     Use("migrate", "sync", "an existing replica is updated first (``sync_first``)", needs=(REPLICATE,)),
     Use("migrate", "proof", "``proof`` runs inside a VM", needs=(Need("VM.GuestAgent.Unrestricted", GUEST),)),
+    Use("migrate", "trim", "with ``trim``, also in a drain or an upgrade", needs=(
+        _optional_need("VM.GuestAgent.FileSystemMgmt", GUEST, "the VM is moved, but not trimmed"),
+    )),
     Use("move_disk", needs=(
         SEE,
         Need("VM.Config.Disk", GUEST),
@@ -304,6 +307,7 @@ FEATURES: dict[str, tuple[str, ...]] = {
     "target_storage": ("migrate.target_storage", "drain.target_storage"),
     "sync": ("migrate.sync", "drain.sync"),
     "proof": ("migrate.proof", "drain.proof"),
+    "trim": ("migrate.trim",),
     "move_disk": _MOVE_DISK,
     "stop": ("move_disk.stop", "drain_storage.stop", "drain.stop", "record"),
     "drain": ("drain", *_MOVE, "cluster_info", "record"),

@@ -36,10 +36,10 @@ from .storage import SeenVolume, Storage, StorageStatus
 from .unknown import Unknown
 from .votes import Votes
 
-SCHEMA = 4
+SCHEMA = 5
 """The version of a snapshot's shape. It grows when a reader of the old shape would misunderstand the new one.
 
-Schemas 1 to 3 lack only fields that have defaults.
+Schemas 1 to 4 lack only fields that have defaults.
 """
 
 PARTS: dict[str, tuple[str, ...]] = {
@@ -80,6 +80,14 @@ It returns None if that is unknown.
 def _encryption_unknown(_node: str, _dataset: str, _volid: str | None) -> None:
     """Return None for every volume: the default when encryption cannot be looked up."""
     return None
+
+
+LockedBy = Callable[[str, str], str]
+"""A function of node and dataset that returns the dataset's encryption root if its key is known not to be loaded."""
+
+
+def _lock_unknown(_node: str, _dataset: str) -> str:
+    return ""
 
 
 def _lookup_by_key(pairs: _Pairs[_Key, _Item]) -> Callable[[ClusterState, _Key], _Item | None]:
@@ -168,6 +176,7 @@ class ClusterState:
     :ivar failed_moves: the recent migrations that have failed for a known cause. They are only read for moves.
     :ivar encrypted: a function that tells whether ZFS encrypts a volume. It reads on demand, because each node costs a
         login by SSH. A saved snapshot does not have it.
+    :ivar locked_by: a function that tells which key a dataset lacks. It reads like ``encrypted``.
     :ivar replica_evidence: the datasets, volumes and logs by which :func:`replica.judge_replica` judges replicas. A
         saved snapshot does not have them.
     :ivar projected: the guests that a plan has moved, and whose volumes it has counted with their full size.
@@ -212,6 +221,7 @@ class ClusterState:
     history: tuple[ObservedMove, ...] = ()
     unknown: tuple[Unknown, ...] = ()
     encrypted: Encrypted = field(default=_encryption_unknown, compare=False, repr=False, metadata=UNSAVED)
+    locked_by: LockedBy = field(default=_lock_unknown, compare=False, repr=False, metadata=UNSAVED)
     replica_evidence: ReplicaEvidence = field(default=ReplicaEvidence(), compare=False, repr=False, metadata=UNSAVED)
     projected: frozenset[int] = field(default=frozenset(), compare=False, repr=False, metadata=UNSAVED)
 

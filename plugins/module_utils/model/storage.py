@@ -12,7 +12,7 @@ from typing import Any
 from .codec import from_api_row
 from .names import Address, NodeName, Path, StorageName, VolumeId
 from .propstring import parse_bool, parse_list, parse_properties
-from .storage_types import ZFS, StorageType, storage_type
+from .storage_types import LVM_THIN, ZFS, StorageType, storage_type
 from .zfs_space import Vdev, ZfsPlace, block_size
 
 DISK_CONTENT = {"qemu": "images", "lxc": "rootdir"}
@@ -104,11 +104,29 @@ def may_be_same_volume(storages: Iterable[Storage], one: str, other: str) -> boo
 
 
 @dataclass(frozen=True, slots=True)
+class ThinMetadata:
+    """The bytes in which a pool of LVM-thin notes its chunks. The status of its storage does not show them."""
+
+    size: int
+    used: int
+
+    @property
+    def per_cent(self) -> int:
+        return 100 * self.used // self.size
+
+    @property
+    def refuses_volumes(self) -> bool:
+        """Whether LVM creates no more volumes: it wants 4 MiB free, or a quarter of small metadata."""
+        return self.size - self.used <= min(4 * 2**20, self.size // 4)
+
+
+@dataclass(frozen=True, slots=True)
 class StorageStatus:
     """A storage as one node sees it. Sizes are in bytes, and all 0 when the storage is not active.
 
     :ivar layout: the kinds of vdevs in a ZFS pool. They are only read where space may get short.
     :ivar health: the health of a ZFS pool, such as ``ONLINE`` or ``DEGRADED``; None if it is unknown.
+    :ivar metadata: the metadata of a pool of LVM-thin; None if it is unknown, and for other types.
     """
 
     storage: StorageName
@@ -120,6 +138,7 @@ class StorageStatus:
     avail: int = 0
     layout: tuple[Vdev, ...] = ()
     health: str | None = None
+    metadata: ThinMetadata | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -138,7 +157,7 @@ def parse_storage(row: Mapping[str, Any]) -> Storage:
     """Read a row of ``GET /storage``."""
     kind = str(row.get("type", ""))
     where = next((str(row[key]) for key in _WHERE if row.get(key)), "rbd" if kind == "rbd" else None)
-    if kind == "lvmthin" and row.get("vgname"):
+    if kind == LVM_THIN and row.get("vgname"):
         where = f"{row['vgname']}/{row.get('thinpool', '')}"
     below = row.get("namespace") or row.get("subdir")
     if where and below:

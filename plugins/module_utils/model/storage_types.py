@@ -9,6 +9,7 @@ from typing import Literal
 
 ZFS = "zfspool"
 """The type that Proxmox VE replicates, and whose volumes the collection handles as datasets."""
+LVM_THIN = "lvmthin"
 ESXI = "esxi"
 _MIB = 2**20
 _IMAGES = frozenset({"raw", "qcow2", "vmdk"})
@@ -80,7 +81,7 @@ TYPES: dict[str, StorageType] = {
     "glusterfs": replace(_SHARE, exports_containers=False),
     "cephfs": replace(_SHARE, exports_containers=False, formats=frozenset({"raw"})),
     "lvm": replace(_BLOCKS, movable=True, thin="never", io_uring_trouble=True, rounds_to=4 * _MIB),
-    "lvmthin": replace(_BLOCKS, node_local=True, movable=True, filled_by_mirror=True, rounds_to=4 * _MIB),
+    LVM_THIN: replace(_BLOCKS, node_local=True, movable=True, filled_by_mirror=True, rounds_to=4 * _MIB),
     "rbd": replace(_BLOCKS, shared=True, rounds_to=_MIB, shows_holes="yes"),
     ZFS: StorageType(
         node_local=True,

@@ -94,6 +94,9 @@ class Route:
     def space(self, volume: VolumeTransfer) -> SpaceNeed:
         """Return what the copy of a volume needs on the target."""
         storage, size = self.state.storage(volume.to), volume.full_copy
+        if storage is not None and not size and volume.used and not volume.replica:
+            # A container's volume without a limit. Nothing but its data says how much it needs.
+            return SpaceNeed.between(0, volume.used, volume.used)
         if storage is None or not size:
             return SpaceNeed(full=size)
         copy = self.copy_of(volume)

@@ -50,7 +50,11 @@ def of_journal(journal: Mapping[str, Any]) -> dict[str, Any]:
         headline = f"{_failed(journal)} {headline}"
     sentences = [headline, *(["Not in effect:", *outstanding] if outstanding else []), *journal.get("owed", ())]
     sentences += [*journal.get("differences", ()), *journal.get("removed", ())]
+    thin_space = journal.get("thin_space", {})
+    if thin_space.get("text"):
+        sentences.append(thin_space["text"])
     return report | {
+        "thin_space": thin_space if thin_space.get("text") else {},
         "outstanding": outstanding,
         "load": journal.get("load", {}),
         "balance": _balance(journal),

@@ -23,6 +23,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.disk_move impor
 )
 from ansible_collections.pve.mobility.plugins.module_utils.model.options import ClusterOptions
 from ansible_collections.pve.mobility.plugins.module_utils.model.replication import ReplicationJob
+from ansible_collections.pve.mobility.plugins.module_utils.model.storage import ThinMetadata
 
 GIB = 2**30
 VM = Guest(104, "qemu", "pve1", "billing-db")
@@ -50,7 +51,21 @@ TPM = "tpmstate0: tank:vm-104-disk-1,size=4M,version=v2.0"
 CLOUDINIT = "ide2: nfs:104/vm-104-cloudinit.qcow2,media=cdrom"
 REBALANCING = ClusterOptions(rebalance_on_start=True)
 UNDER_HA = replace(VM, status="running", hastate="started")
+THIN = StoragePlace("thin", "lvmthin", BOTH, total=100 * GIB, avail=50 * GIB, thin_pool="pve/data")
+ON_TANK = "scsi0: tank:vm-104-disk-0,size=32G"
 CASES: dict[str, tuple[str, DiskMove, DiskMove]] = {
+    "full metadata": (
+        "thin-metadata",
+        move(target=replace(THIN, metadata=ThinMetadata(GIB, GIB))),
+        move(target=replace(THIN, metadata=ThinMetadata(GIB, GIB // 2))),
+    ),
+    "live from a block device": ("thin-lost", move(ON_TANK, THIN, running=True), move(target=THIN, running=True)),
+    "no key": ("key-not-loaded", move(target=TANK, target_locked_by="tank"), move(target=TANK)),
+    "no size": (
+        "disk-no-size",
+        replace(move("scsi0: tank:subvol-200-disk-0,size=0T", THIN), guest=CT),
+        replace(move("scsi0: tank:subvol-200-disk-0,size=0T", NFS), guest=CT),
+    ),
     "degraded pool": (
         "target-pool-health",
         move(target=replace(TANK, health="DEGRADED")),

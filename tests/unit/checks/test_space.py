@@ -72,7 +72,7 @@ FIXTURES = [
     Fixture(
         "space",
         lambda: disk("tank", 0, state={"replication_jobs": (job(),)}),
-        lambda: disk("tank", 1, state={"replication_jobs": (job(),)}),
+        lambda: disk("tank", 2, state={"replication_jobs": (job(),)}),
     ),
     Fixture("space-headroom", lambda: disk("tank", 36), lambda: disk("tank", 40)),
 ]

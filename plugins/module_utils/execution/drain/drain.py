@@ -37,6 +37,7 @@ from ..guest.paused import Repairs, resume_left_paused
 from ..guest.stopped import guest_row, restart_containers, start_stopped
 from ..move.in_progress import may_be_moving
 from ..move.policy import read_proofs
+from ..move.thin_space import ThinSpace, settle_thin_space
 from ..rights import hidden_guests_path
 from .earlier_moves import EarlierMoves, await_earlier_moves
 from .prepare import PreparedDrain, prepare_drain, resolve_guests
@@ -300,6 +301,14 @@ class DrainRun:
         lease.save(**changes)
         return state
 
+    def _settle_thin_space(self, state: RunState, before: ClusterState) -> ThinSpace:
+        """Trim the VMs whose disks the moves have filled, on request, and return what the moves have cost."""
+        moved = {entry.move.guest: entry.row["target"] for entry in state.arrived}
+        keep_alive = self.work.require_lease().keep_alive
+        return settle_thin_space(
+            self.session, before, moved, self.request.move, report=self.report, keep_alive=keep_alive
+        )
+
     def _carry_out(self, state: RunState, warnings: list[str]) -> dict[str, Any]:
         """Run the step, take the closing look, record the verdict, and return the result.
 
@@ -307,12 +316,14 @@ class DrainRun:
         """
         work = self.work
         step = DrainStep(work, self.request, state, view=self.view, other_runs=self.other_runs, report=self.report)
-        repairs = Repairs()
+        repairs, thin_space = Repairs(), ThinSpace()
         flags: list[RecordFlag] = []
         error = None
         try:
+            before = self.view.cached_state()
             step.run(self.started)
             repairs = self._finish_writes(state)
+            thin_space = self._settle_thin_space(state, before)
             flags = self.session.retry(self._emptied_node_flags)
         except NotOwner:
             raise
@@ -320,6 +331,7 @@ class DrainRun:
             error = interruption
         verdict = self._verdict(state, cut_short=error is not None)
         result = repairs.added_to(drain_result(verdict, state, self.session.clock.monotonic() - self.started))
+        result = thin_space.added_to(result)
         result["resumed"] = self.interrupted
         result["warnings"] = [
             *work.warnings,

@@ -238,6 +238,9 @@ class StepMoves:
     def _record_arrival(self, entry: DrainMove, row: Mapping[str, Any]) -> None:
         self.view.forget()
         row = {**entry.common_row_fields(), **row, "attempts": len(entry.failed) + 1}
+        if entry.error is not None and entry.error.details.get("halted"):
+            # The guest has found another target, but those on the pool that it has filled still wait.
+            row["warnings"] = [*row.get("warnings", ()), entry.error.message]
         self.state.change(entry, stage=DONE, row=row, handle=None, target=row["target"])
         self._news.append({**row, "state": "there" if row["state"] == "there" else "done"})
 
@@ -296,7 +299,7 @@ class StepMoves:
         lost |= status == "paused" and node != entry.move.source
         lost |= bool(entry.harm)
         # Other targets are only tried because of the first failure, unless this one has left the guest worse off.
-        if entry.error is None or lost:
+        if entry.error is None or lost or error.details.get("halted"):
             entry.error = error
         repeated = {why for why in entry.failed.values() if cause(why) == cause(error.message)}
         if (

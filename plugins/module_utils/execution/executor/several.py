@@ -35,6 +35,7 @@ from ..move.migrate import require_budgets, run
 from ..move.policy import read_proofs, resolve_placement
 from ..move.prepare import MoveContext, MoveDecision, add_unmoved_guest_details, snapshot_for_moves
 from ..move.request import MoveRequest
+from ..move.thin_space import ThinSpace, settle_thin_space
 from .journal import UnsavedJournal
 from .moves import StepMoves
 from .other_runs import OtherRuns
@@ -81,6 +82,7 @@ def migrate_all(
         except MobilityError as error:
             rows[name] = _failed_row({}, error)
     warnings: list[str] = []
+    thin_space = ThinSpace()
     starts = {guest.vmid: GuestStart(guest, ran=False) for guest in found.values()}
     if pending := {name: guest for name, guest in found.items() if name not in rows}:
         away = {guest.vmid: guest for guest in pending.values()}
@@ -91,6 +93,8 @@ def migrate_all(
         moves = _BatchMove(session, request, policy, report=report, seen=seen, guests=list(away.values()))
         with noting_running_vms(session, () if check else away.values()):
             moved = moves.run(check)
+        arrivals = {vmid: row["node"] for vmid, row in moved.items() if row["moved"]}
+        thin_space = settle_thin_space(session, moves.state, arrivals, request, report=report)
         rows |= {name: moved[guest.vmid] for name, guest in pending.items()}
         starts |= moves.starts
     # Resuming a VM that is already on its target is work too.
@@ -99,7 +103,7 @@ def migrate_all(
         rows |= {name: _with_closing_look(rows[name], ends[guest.vmid]) for name, guest in found.items()}
         warnings += notes
     result = _combined_result([{"name": name, **rows[name]} for name in typed])
-    return result | {"warnings": [*warnings, *result["warnings"]]}
+    return thin_space.added_to(result | {"warnings": [*warnings, *result["warnings"]]})
 
 
 class _BatchMove:

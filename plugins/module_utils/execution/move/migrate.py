@@ -17,6 +17,7 @@ from ...model.cluster import Guest, Resources
 from ...model.final_state import GuestStart
 from ...model.in_flight import MovesInFlight
 from ...model.move import Mode, MoveFacts
+from ...model.state import ClusterState
 from ...planning.placement.budgets import budget_refusals
 from ...planning.placement.policy import Policy
 from ...work.claims import Claims
@@ -38,6 +39,7 @@ from .prepare import MoveContext, MoveDecision, decide_move
 from .request import MoveRequest
 from .start import start_move
 from .sync import await_replication_idle, job_to_sync, not_synced_finding, sync_replica
+from .thin_space import settle_thin_space
 
 LONGEST_SYNC_S = 86400.0
 """Seconds to wait for replication when there is no time limit."""
@@ -173,11 +175,13 @@ def _start_and_follow(
     if not wait:
         return result | {"follow": moving.as_dict()}
     try:
-        return result | follow_to_end(MoveFollower(session, moving), request.timeout, request.on_timeout, report)
+        result |= follow_to_end(MoveFollower(session, moving), request.timeout, request.on_timeout, report)
     except TaskFailed as failure:
         if LOCK_IS_TAKEN not in failure.message:
             raise
         return run(session, request, report, policy=policy)
+    before = decision.facts.state if decision.facts is not None else ClusterState()
+    return settle_thin_space(session, before, {moving.vmid: moving.target}, request, report=report).added_to(result)
 
 
 def follow_to_end(follower: MoveFollower, timeout: float, on_timeout: str, report: Report) -> dict[str, Any]:

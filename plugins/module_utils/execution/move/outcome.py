@@ -20,6 +20,7 @@ from ...model.protection import lost_by_move
 from ...model.streams import busy_disk, receiver_advice
 from ...work.engine import OUTAGE, wait
 from ..guest.find import read_guest_now
+from ..guest.full_pool import find_full_pool, target_storages_in_log
 from ..guest.halted import halted_by
 from ..locate import is_node_offline
 from .leftovers import MoveLeftovers, find_move_leftovers
@@ -151,6 +152,11 @@ def failed_move_error(follower: MoveObserver, verdict: MoveVerdict) -> MobilityE
     if remedy or moving.cancelled_at_ms or verdict.final or "died" in facts:
         # Another target would not help.
         facts["retry"] = False
+    storages = target_storages_in_log(follower.lines)
+    if not target_lost and (full := find_full_pool(follower.session, moving.target, storages, follower.lines)):
+        # Drains and upgrades show only the cause of a move that another target has made up for.
+        why = why.rstrip(".") + f".{full.sentences}"
+        facts |= full.details
     if target_lost:
         why = f"{moving.target} went offline: {why}"
     return TaskFailed(

@@ -54,6 +54,7 @@ POLICY = {
     "bwlimit": PolicyOption("str", unit=parse_rate_kib),
     "target_storage": PolicyOption("raw"),
     "with_conntrack_state": PolicyOption("bool"),
+    "trim": PolicyOption("bool", False),
     "restart_timeout": PolicyOption("str", unit=parse_seconds),
     "sync_first": PolicyOption("bool"),
     "sync_max_age": PolicyOption("str", "15m", unit=parse_seconds),

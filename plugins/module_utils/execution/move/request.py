@@ -68,6 +68,7 @@ class MoveRequest:
         what ``with_conntrack_state: true`` means for many guests.
     :ivar timeout: the time limit of the move in seconds; 0 for none.
     :ivar max_pause: the longest allowed pause of a live move in seconds; 0 for no limit.
+    :ivar trim: whether to trim the VMs whose disks a live move has filled on LVM-thin.
     """
 
     guest: str
@@ -88,6 +89,7 @@ class MoveRequest:
     timeout: float = 3600.0
     on_timeout: str = "leave"
     max_pause: float = 0.0
+    trim: bool = False
     proofs: Proofs = field(default_factory=Proofs)
 
     @property

@@ -31,7 +31,7 @@ from ...model.storage import Storage
 from ...model.unknown import Unknown
 from ..locate import read_resources
 from ..selector import Selector
-from ..zfs.encryption import is_encrypted
+from ..zfs.encryption import is_encrypted, locked_by
 from .ceph import read_ceph_part
 from .cluster import ClusterReading
 from .guests import GuestReading
@@ -105,6 +105,7 @@ def collect_snapshot(session: Session, wanted: SnapshotParts, seen: Resources | 
     state = ClusterState(
         parts=tuple(part for part in PARTS if part in wanted.parts),
         encrypted=partial(is_encrypted, session),
+        locked_by=partial(locked_by, session),
         all_guests=len(chosen) == len(seen.guests),
         unknown=tuple(unknown),
         **{name: value for name, value in fields.items() if name in kept},

@@ -19,7 +19,7 @@ from ...model.ignoring import log_ignored
 from ...model.storage import Storage, StorageStatus
 from ...model.storage_types import ZFS
 from ...model.zfs_space import MOST_PER_BYTE, Layout, layout_of_tree
-from .pool_health import recent_health
+from .pool_health import FRESH, read_thin_metadata, recent_health
 from .reader import Reader
 
 
@@ -33,7 +33,7 @@ def read_layout(session: Session, node: str, dataset: str) -> Layout:
 
 
 def with_layouts(session: Session, node: str, places: Mapping[str, StoragePlace], size: int) -> dict[str, StoragePlace]:
-    """Return the storages of a node with the health and layout of their pools.
+    """Return the storages of a node with the health, layout and metadata of their pools.
 
     :param size: bytes of the disks that may be copied.
     """
@@ -44,7 +44,9 @@ def with_layouts(session: Session, node: str, places: Mapping[str, StoragePlace]
         name = str(place.pool).partition("/")[0]
         vdevs = read_layout(session, node, name) if may_be_short else place.vdevs
         found[place.id] = replace(place, vdevs=vdevs, health=recent_health(session, node).get(name))
-    return found
+    thin = [place for place in places.values() if place.thin_pool and place.active]
+    metadata = read_thin_metadata(session, node, FRESH) if thin else {}
+    return found | {place.id: replace(place, metadata=metadata.get(place.thin_pool or "")) for place in thin}
 
 
 class LayoutReading:

@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The health of ZFS pools: one request for each node.
+"""The health of ZFS pools and the metadata of LVM-thin: one request for each node and each of the two that it has.
 
 It needs Sys.Audit on ``/``. Without that, or without an answer, the health is unknown and nothing is reported.
 """
@@ -8,15 +8,16 @@ It needs Sys.Audit on ``/``. Without that, or without an answer, the health is u
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
 from functools import partial
 
 from ...api.errors import ApiError
 from ...api.session import Session
 from ...model.ignoring import log_ignored
-from ...model.storage import Storage, StorageStatus
-from ...model.storage_types import ZFS
+from ...model.propstring import parse_int
+from ...model.storage import Storage, StorageStatus, ThinMetadata
+from ...model.storage_types import LVM_THIN, ZFS
 from .reader import Reader
 
 FRESH = 60.0
@@ -43,31 +44,57 @@ def recent_health(session: Session, node: str) -> dict[str, str]:
     return health
 
 
-class PoolHealthReading:
-    """Reads the health of ZFS pools for a snapshot of the cluster."""
+def read_thin_metadata(session: Session, node: str, fresh: float = 0.0) -> dict[str, ThinMetadata]:
+    """Return the metadata of each thin pool of a node, by a name such as ``pve/data``."""
+    try:
+        rows = session.get(f"/nodes/{node}/disks/lvmthin", fresh=fresh) or ()
+    except ApiError as error:
+        log_ignored(error)
+        return {}
+    return {
+        f"{row.get('vg')}/{row.get('lv')}": ThinMetadata(size, parse_int(row, "metadata_used"))
+        for row in rows
+        if (size := parse_int(row, "metadata_size"))
+    }
 
-    def __init__(self, reader: Reader, storages: Iterable[Storage]) -> None:
+
+class PoolHealthReading:
+    """Reads the health of ZFS pools and the metadata of thin pools for a snapshot of the cluster."""
+
+    def __init__(self, reader: Reader, storages: Collection[Storage]) -> None:
         self._reader = reader
         self._pools = {item.id: item.where.partition("/")[0] for item in storages if item.type == ZFS and item.where}
-        self._found: dict[str, Mapping[str, str]] = {}
+        self._thin_pools = {item.id: item.where for item in storages if item.type == LVM_THIN and item.where}
+        self._health: dict[str, Mapping[str, str]] = {}
+        self._metadata: dict[str, Mapping[str, ThinMetadata]] = {}
 
-    def steps(self, statuses: Mapping[str, Iterable[StorageStatus]]) -> list[Callable[[], None]]:
-        """Return the functions that read the health of the pools, one for each node.
+    def steps(self, statuses: Mapping[str, Iterable[StorageStatus]]) -> Iterator[Callable[[], None]]:
+        """Yield the functions that read the pools of each node.
 
-        :param statuses: the statuses of the storages, by node. Only nodes with an active ZFS storage are asked.
+        :param statuses: the statuses of the storages, by node. Only nodes with such an active storage are asked.
         """
-        return [partial(self._read, node) for node, rows in statuses.items() if any(map(self._is_active_zfs, rows))]
+        for node, rows in statuses.items():
+            active = {row.storage for row in rows if row.active}
+            if not active.isdisjoint(self._pools):
+                yield partial(self._read_health, node)
+            if not active.isdisjoint(self._thin_pools):
+                yield partial(self._read_metadata, node)
 
     def completed(self, statuses: Iterable[StorageStatus]) -> tuple[StorageStatus, ...]:
-        """Return the statuses of storages with the health of their pools."""
-        return tuple(replace(row, health=self._health(row)) if self._is_active_zfs(row) else row for row in statuses)
+        """Return the statuses of storages with what was read of their pools."""
+        return tuple(map(self._completed, statuses))
 
-    def _is_active_zfs(self, row: StorageStatus) -> bool:
-        return row.active and row.storage in self._pools
+    def _completed(self, row: StorageStatus) -> StorageStatus:
+        if row.active and row.storage in self._pools:
+            return replace(row, health=self._health.get(row.node, {}).get(self._pools[row.storage]))
+        if row.active and row.storage in self._thin_pools:
+            return replace(row, metadata=self._metadata.get(row.node, {}).get(self._thin_pools[row.storage]))
+        return row
 
-    def _health(self, row: StorageStatus) -> str | None:
-        return self._found.get(row.node, {}).get(self._pools[row.storage])
-
-    def _read(self, node: str) -> None:
+    def _read_health(self, node: str) -> None:
         if node not in self._reader.dead:
-            self._found[node] = read_health(self._reader.session(), node)
+            self._health[node] = read_health(self._reader.session(), node)
+
+    def _read_metadata(self, node: str) -> None:
+        if node not in self._reader.dead:
+            self._metadata[node] = read_thin_metadata(self._reader.session(), node)

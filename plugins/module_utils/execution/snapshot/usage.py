@@ -60,7 +60,9 @@ class UsageReading:
             for disk in disks:
                 name = disk.storage or ""
                 most = size * MOST_PER_BYTE if types[name] == ZFS else size
-                if most > least_free.get(types[name], math.inf) and self._cluster.sees_volumes(name, config.vmid):
+                has_no_limit = config.type == "lxc" and not disk.size
+                may_not_fit = has_no_limit or most > least_free.get(types[name], math.inf)
+                if may_not_fit and self._cluster.sees_volumes(name, config.vmid):
                     yield partial(self._read, config, disk)
 
     def with_usage(self, config: GuestConfig) -> GuestConfig:

@@ -27,7 +27,7 @@ from ...model.storage import DISKS, may_be_same_volume, parse_storage
 from ...model.storage_types import ZFS
 from ...work.record import Records
 from ..snapshot.layouts import with_layouts
-from ..zfs.encryption import is_encrypted
+from ..zfs.encryption import is_encrypted, locked_by
 from .inventory import StorageReading
 from .orphans import snapshot_configs, volids
 from .request import DiskRequest
@@ -51,8 +51,9 @@ def read_disk_moves(
     defined = [parse_storage(row) for row in rows]
     known = storage_places_for(request, status, rows)
     sources = {str(disk.storage) for disk in disks}
-    if request.storage in known and known[request.storage].zfs is not None:
-        concerned = {name: place for name, place in known.items() if name in (*sources, request.storage)}
+    if request.storage in known:
+        names = (*sources, request.storage) if known[request.storage].zfs is not None else (request.storage,)
+        concerned = {name: place for name, place in known.items() if name in names}
         known |= with_layouts(session, guest.node, concerned, sum(disk.size or 0 for disk in disks))
     target = _find_target_storage(guest, request, known)
     already_read = reading.of(guest, config) if reading is not None else None
@@ -164,9 +165,13 @@ def with_qemu_server(session: Session, move: DiskMove) -> DiskMove:
 
 def with_encryption(session: Session, move: DiskMove) -> DiskMove:
     """Return the move with what ZFS says of its source and its target."""
-    if move.renamed or move.source is None or move.source.pool is None:
+    if move.renamed:
         return move
     node, target = move.guest.node, move.target.pool
+    if target is not None:
+        move = replace(move, target_locked_by=locked_by(session, node, target))
+    if move.source is None or move.source.pool is None:
+        return move
     move = replace(move, encrypted=is_encrypted(session, node, move.source.pool, move.disk.volid))
     if move.encrypted and target is not None:
         return replace(move, target_encrypted=is_encrypted(session, node, target, None))

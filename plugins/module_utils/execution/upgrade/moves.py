@@ -31,6 +31,7 @@ from ..executor.ha_rules import enable_rules, rules_to_reenable
 from ..executor.trial import TriedQemu
 from ..guest.debts import debts_for_departures
 from ..move.policy import resolve_placement
+from ..move.thin_space import add_up_thin_space
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
 from .effect import old_vms
 from .readiness import wait_for_backups, wait_for_moves, wait_until_listed
@@ -348,6 +349,9 @@ def _note_drain_result(run: UpgradeRun, names: Sequence[str], result: Mapping[st
 
     The first node also gets the guests that made room elsewhere.
     """
+    if thin_space := result.get("thin_space"):
+        run.journal["thin_space"] = add_up_thin_space(run.journal.get("thin_space", {}), thin_space)
+        _warn(run, names[0], thin_space["not_trimmed"])
     where = {guest.vmid: guest.node for guest in run.task.resources().guests} if len(names) > 1 else {}
     for key in result.keys() & {"moves", "misses", "stopped", "left"}:
         rows: dict[str, list[Any]] = {name: [] for name in names}

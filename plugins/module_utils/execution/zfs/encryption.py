@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Which datasets ZFS encrypts. The API does not tell, so this asks the shell of a node."""
+"""Which datasets ZFS encrypts, and which keys are not loaded. Only the shell of a node can tell."""
 
 from __future__ import annotations
 
@@ -8,8 +8,9 @@ from collections.abc import Callable
 
 from ...api.errors import MobilityError
 from ...api.session import Session
-from ...model.ignoring import log_ignored
+from ...model.ignoring import ignoring, log_ignored
 from ..node.host import Host
+from ..node.keys import LIST_KEYS, unloaded_keys
 
 HostOf = Callable[[Session, str], Host]
 
@@ -25,12 +26,25 @@ def is_encrypted(session: Session, node: str, dataset: str, volid: str | None) -
     :param dataset: the dataset of the storage.
     :param volid: the ID of the volume; None for a new one, which inherits from the dataset.
     """
-    if node not in session.encryption:
-        session.encryption[node] = _read_encryption(session, node)
-    listed = session.encryption[node]
+    listed = _encryption_on(session, node)
     # The ID of a linked clone begins with that of its base.
     name = (volid or "").partition(":")[2].rpartition("/")[2]
     return listed.get(f"{dataset}/{name}", listed.get(dataset))
+
+
+def locked_by(session: Session, node: str, dataset: str) -> str:
+    """Return the encryption root of a dataset if the node is known not to have loaded its key; otherwise empty."""
+    if session.host_of is None or not _encryption_on(session, node).get(dataset):
+        return ""
+    with ignoring(MobilityError):
+        return unloaded_keys(session.host_of(session, node).run(LIST_KEYS)[0]).get(dataset, "")
+    return ""
+
+
+def _encryption_on(session: Session, node: str) -> dict[str, bool]:
+    if node not in session.encryption:
+        session.encryption[node] = _read_encryption(session, node)
+    return session.encryption[node]
 
 
 def _read_encryption(session: Session, node: str) -> dict[str, bool]:
