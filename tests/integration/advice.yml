@@ -25,6 +25,10 @@ checks/disks.py:
   pct set --protection: test_advice_data::test_what_stops_a_new_storage_id[protection]
   pvesm status: looks
   zfs set: test_advice_data::test_a_volume_that_stays_thick_under_a_thin_storage_id
+checks/thin_pools.py:
+  lvextend --poolmetadatasize: test_thin_pools::test_full_metadata_is_refused_until_it_is_enlarged_as_advised
+execution/guest/full_pool.py:
+  qm resume: test_thin_pools::test_a_move_that_has_filled_a_pool_names_the_halted_vms_and_their_cure
 checks/ha.py:
   ha-manager add: test_advice_guests::test_an_ha_manager_that_is_stuck
   ha-manager remove: test_advice_guests::test_an_ha_manager_that_is_stuck

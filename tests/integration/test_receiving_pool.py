@@ -13,6 +13,7 @@ import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.planning.access import AccessScope, least_grants
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
+from pve_lab.remote_shell import run_line
 from pve_lab.snapshot import document
 from tests.chaos import drift_world as world
 from tests.conformance.client import Lab
@@ -163,3 +164,34 @@ def test_the_check_before_a_move_keeps_the_replica_that_the_plan_has_chosen():
         lab = with_pools(guests)
         assert not run(lab, module, placement=[rule], **options).get("failed")
         assert lab.cluster.fs.vmlist[200].node == "pve2"
+
+
+@pytest.mark.parametrize(("used", "findings"), [("89900G", []), ("97000G", ["space-headroom"]), ("99990G", ["space"])])
+def test_the_pool_under_a_replica_is_judged_too(used, findings):
+    lab = with_pools({100: FULL_DISK | {"replicate": ["pve2"]}}, size="100000G", used=used)
+    result = run(lab, "migrate", check=True, **TO_PVE2)
+    assert [row["id"] for row in result["findings"] if "space" in row["id"]] == findings
+
+
+@pytest.mark.parametrize(("name", "options"), [*MOVES, *DISK_MOVES[:1]])
+def test_a_pool_without_its_key_is_refused_until_the_key_is_loaded(name, options):
+    node, storage = ("pve1", "fast") if name == "move_disk" else ("pve2", "tank")
+    lab = with_pools({100: VM})
+    pool = lab.cluster.storages.backing(storage, node)
+    pool.encrypted, pool.key_loaded = True, False
+    result = run(lab, name, **options)
+    assert result.get("failed") and not lab.get("/nodes/pve1/tasks")
+    run_line(lab.cluster, lab.cluster.nodes[node], re.search(r"zfs load-key [\w/]+", json.dumps(result))[0])
+    assert not run(lab, name, **options).get("failed")
+
+
+@pytest.mark.parametrize(("storage", "finding"), [("thin", "disk-no-size"), ("fast", "disk-space-unsure")])
+def test_a_volume_without_a_size_is_judged_before_its_container_stops(storage, finding):
+    config = {"rootfs": "tank:subvol-200-disk-0,size=4G", "mp0": "tank:subvol-200-disk-1,mp=/srv,size=0T"}
+    thin = {"type": "lvmthin", "vgname": "pve", "thinpool": "data"}
+    lab = cluster(
+        {200: {"node": "pve1", "type": "ct", "config": config}}, {"thin": thin, "fast": ZFS | {"pool": "nvme"}}
+    )
+    result = run(lab, "move_disk", guest=200, disk="mp0", storage=storage, allow_stop=True)
+    assert finding in [row["id"] for row in result["findings"]]
+    assert bool(lab.get("/nodes/pve1/tasks")) == (storage == "fast")

@@ -5,18 +5,26 @@
 from __future__ import annotations
 
 import json
+import re
 
 import pytest
 
+from ansible_collections.pve.mobility.plugins.module_utils.checks.judge import judge_scope
+from ansible_collections.pve.mobility.plugins.module_utils.checks.scope import Scope
 from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot.collect import (
     SnapshotParts,
     collect_snapshot,
 )
+from ansible_collections.pve.mobility.plugins.module_utils.planning.access import AccessScope, least_grants
 from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.projection import after_moves
+from pve_lab.remote_shell import run_line
 from tests.chaos import drift_world as world
+from tests.chaos.wire import connected
+from tests.integration.as_user import call, grant
 from tests.integration.drift_case import EVERYTHING, run
 from tests.integration.inprocess import LabSession, reading
 from tests.integration.test_apply import _own_folder, cluster
+from tests.integration.upgrade_job import Job
 
 __all__ = ["_own_folder"]
 GIB = 2**30
@@ -44,6 +52,26 @@ def vm(storage="thin", **more):
 def with_thin(guest, more=None, **per_node):
     storages = {"thin": THIN | {"per_node": per_node}, "files": {"type": "dir", "path": "/srv", "content": "images"}}
     return cluster({100: guest, 101: NEIGHBOUR, **(more or {})}, storages)
+
+
+def snapshot(lab):
+    session = LabSession(lab)
+    with reading(session):
+        return collect_snapshot(session, SnapshotParts())
+
+
+def audit(lab, finding):
+    return [found for found in judge_scope(Scope(snapshot(lab))) if found.id == finding]
+
+
+def paste(lab, node, pattern, result):
+    """Run the command that a result prints."""
+    run_line(lab.cluster, lab.cluster.nodes[node], re.search(pattern, json.dumps(result))[0])
+    lab.advance(15)
+
+
+def allocated(lab):
+    return lab.cluster.storages.find("thin:vm-100-disk-0", world.node_of(lab, 100)).used
 
 
 def tasks(lab):
@@ -86,14 +114,12 @@ def test_a_live_disk_move_from_a_block_device_counts_in_full(name, options):
 def test_a_copy_that_stays_thin_is_made(name, options, guest):
     lab = with_thin(guest, pve1={"size": "6G"} if name == "move_disk" else {}, pve2={"size": "6G"})
     assert not run(lab, name, **options).get("failed")
-    assert lab.cluster.storages.find("thin:vm-100-disk-0", world.node_of(lab, 100)).used == GIB
+    assert allocated(lab) == GIB
 
 
 def test_a_plan_does_not_count_on_space_that_a_leaving_disk_never_took():
     stays = {"node": "pve1", "running": False, "disk": {"storage": "thin", "size": "4G", "used": "4G"}}
-    session = LabSession(with_thin(vm(), {102: stays}, pve1={"size": "10G"}))
-    with reading(session):
-        state = collect_snapshot(session, SnapshotParts())
+    state = snapshot(with_thin(vm(), {102: stays}, pve1={"size": "10G"}))
     away = after_moves(state, {100: "pve2"})
     assert away.storage_on("thin", "pve1").avail == 6 * GIB
     onward = after_moves(away, {100: "pve3"})
@@ -104,3 +130,112 @@ def test_linked_clones_and_their_template_leave_a_node():
     lab = with_thin(vm(template=True, running=False), {102: {"node": "pve1", "clone_of": 100}})
     assert not run(lab, "drain", node="pve1").get("failed")
     assert "pve1" not in {world.node_of(lab, 100), world.node_of(lab, 102)}
+
+
+@pytest.mark.parametrize(("name", "options"), [*MOVES, *DISK_MOVES])
+def test_full_metadata_is_refused_until_it_is_enlarged_as_advised(name, options):
+    node, source = ("pve1", "tank") if (name, options) in DISK_MOVES else ("pve2", "thin")
+    lab = with_thin(vm(source), **{node: {"metadata_size": "128M", "metadata_used": "125M"}})
+    result = run(lab, name, **options)
+    assert "thin-metadata" in json.dumps(result) or "metadata of storage thin" in result["msg"]
+    assert not tasks(lab)
+    (warning,) = audit(lab, "thin-pool-full")
+    paste(lab, node, r"lvextend \S+ \S+ [\w/]+", warning.remedy if name == "drain_storage" else result)
+    assert not audit(lab, "thin-pool-full")
+    assert not run(lab, name, **options).get("failed")
+    assert lab.cluster.storages.find("thin:vm-100-disk-0", node)
+
+
+def test_a_plan_prefers_the_pool_whose_metadata_has_room():
+    busy = {103: {"node": "pve3", "memory": "8G", "disk": "tank:1G"}}
+    for used, target in (("20M", "pve2"), ("120M", "pve3")):
+        lab = with_thin(vm(), busy, pve2={"metadata_size": "128M", "metadata_used": used})
+        assert not run(lab, "drain", node="pve1").get("failed")
+        assert world.node_of(lab, 100) == target
+
+
+@pytest.mark.parametrize(
+    ("name", "options", "guest"),
+    [
+        ("migrate", TO_PVE2 | {"accept": ["space"]}, vm()),
+        ("migrate", TO_PVE2, vm(running=False, disk={"storage": "thin", "size": "8G", "used": "7G"})),
+        (
+            "move_disk",
+            TO_THIN | {"accept": ["disk-space"]},
+            vm(node="pve2", disk={"storage": "tank", "size": "8G", "volume": "vm-100-disk-7"}),
+        ),
+    ],
+)
+def test_a_move_that_has_filled_a_pool_names_the_halted_vms_and_their_cure(name, options, guest):
+    elsewhere = {102: {"node": "pve2", "disk": "tank:1G", "running": {"qmpstatus": "io-error"}}}
+    lab = with_thin(guest, elsewhere, pve2={"size": "6G"})
+    result = run(lab, name, **options)
+    assert result["failure"]["halted"] == [101]
+    assert "storage thin on pve2" in result["msg"]
+    lab.advance(15)
+    assert [found.guest for found in audit(lab, "guest-halted")] == [101, 102]
+    paste(lab, "pve2", r"qm resume \d+", result)
+    paste(lab, "pve2", r"qm resume \d+", audit(lab, "guest-halted")[0].remedy)
+    assert not audit(lab, "guest-halted")
+
+
+def test_a_drain_that_finds_another_target_still_names_the_halted_vms():
+    guest = vm(running=False, disk={"storage": "thin", "size": "8G", "used": "7G"})
+    lab = with_thin(guest, {103: {"node": "pve3", "memory": "8G", "disk": "tank:1G"}})
+    pool = lab.cluster.storages.backing("thin", "pve2")
+
+    def fill_when_the_move_has_begun():
+        if any(row.write and row.path.endswith("/migrate") for row in lab.gateway.log.since(0)):
+            pool.size = 6 * GIB
+
+    result = run(lab, "drain", node="pve1", to=["pve2", "pve3"], step=fill_when_the_move_has_begun)
+    assert world.node_of(lab, 100) == "pve3"
+    assert any("qm resume 101" in text for text in result["warnings"])
+
+
+@pytest.mark.parametrize("trim", [False, True])
+@pytest.mark.parametrize(("name", "options"), MOVES)
+def test_each_command_trims_on_request_or_says_the_cost(name, options, trim):
+    lab = with_thin(vm(agent=1))
+    result = run(lab, name, trim=trim, **options)
+    assert allocated(lab) == (GIB if trim else 8 * GIB)
+    assert ("has cost about 7 GiB" in json.dumps(result)) != trim
+    if name != "apply":
+        space = result["thin_space"]
+        assert (space["cost_bytes"], space["freed_bytes"]) == ((0, 7 * GIB) if trim else (7 * GIB, None))
+
+
+def test_a_trim_needs_no_checks():
+    lab = with_thin(vm(agent=1))
+    assert run(lab, "migrate", trim=True, preflight="skip", **TO_PVE2)["thin_space"]["freed_bytes"] == 7 * GIB
+
+
+@pytest.mark.parametrize("trim", [False, True])
+def test_an_upgrade_with_homing_says_what_all_its_moves_have_cost(trim):
+    storages = {"thin": THIN}
+    lab = cluster({100: vm(agent=1)}, storages, node_defaults={"release": "9.1", "upgrade": "9.2"})
+    with connected(lab):
+        job = Job(lab, nodes=["pve1"], homing="end", policy={"trim": trim}).succeed()
+    assert (world.node_of(lab, 100), allocated(lab)) == ("pve1", GIB if trim else 8 * GIB)
+    space = job.report["thin_space"]
+    assert (space["cost_bytes"], space["freed_bytes"]) == ((0, 14 * GIB) if trim else (7 * GIB, 0))
+
+
+@pytest.mark.parametrize(
+    "guest", [vm(), vm(agent=1, guest_agent=False), vm(agent=1, disk={"storage": "thin", "size": "8G", "used": "1G"})]
+)
+def test_a_vm_that_cannot_be_trimmed_is_moved_with_a_warning(guest):
+    result = run(with_thin(guest), "migrate", trim=True, **TO_PVE2)
+    space = result["thin_space"]
+    assert (result["moved"], space["trimmed"], space["cost_bytes"]) == (True, [], 7 * GIB)
+    assert space["not_trimmed"][0] in result["warnings"]
+
+
+@pytest.mark.parametrize("features", [["migrate"], ["migrate", "trim"]])
+def test_the_feature_trim_lets_a_token_trim(features):
+    lab = with_thin(vm(agent=1))
+    rights = [(item.path, right) for item in least_grants(features, AccessScope(), "") for right in item.privileges]
+    outcome = call(lab, "migrate", TO_PVE2 | {"trim": True}, grant(lab, rights))
+    assert not outcome.failed
+    assert (allocated(lab) == GIB) == ("trim" in features)
+    assert ("VM.GuestAgent.FileSystemMgmt" in outcome.said) != ("trim" in features)

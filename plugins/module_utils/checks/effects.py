@@ -78,6 +78,7 @@ GUEST_CHANGES_NODE: Effect[MoveFacts] = Effect(
         placement.check_placement_rules,
         protection.check_protection_for_move,
         encryption.check_move_encryption,
+        encryption.check_target_keys,
         devices.check_passthrough,
         devices.check_mappings,
         devices.check_mapped_devices_free,

@@ -16,6 +16,7 @@ from . import (
     backup,
     capacity,
     cluster,
+    condition,
     cpu,
     devices,
     disk_size,
@@ -45,6 +46,7 @@ from . import (
     storage,
     strays,
     tasks,
+    thin_pools,
     unjudged,
     work,
     zfs,
@@ -59,6 +61,8 @@ ScopeCheck = Callable[[Scope], Iterable[Finding]]
 SCOPE_CHECKS: tuple[ScopeCheck, ...] = (
     cluster.check_quorum,
     nodes.check_clocks,
+    condition.check_halted_vms,
+    thin_pools.check_thin_pools,
     tasks.check_running_backups,
     work.check_unfinished_work,
     left_behind.check_left_behind,
@@ -86,7 +90,7 @@ SCOPE_CHECKS: tuple[ScopeCheck, ...] = (
 )
 """Checks of the cluster, its nodes, and guests, whatever their target."""
 
-HARMS = frozenset(kind.id for kind in (cpu.VENDOR, capacity.MEMORY, space.SPACE_UNSURE))
+HARMS = frozenset(kind.id for kind in (cpu.VENDOR, capacity.MEMORY, space.SPACE_UNSURE, thin_pools.METADATA))
 """Warnings that a move may harm the guest or its neighbours. No such move is made only to repair a placement rule."""
 RISKS = HARMS | {
     kind.id for kind in (cpu.HOST, disk_size.SIZE, network.BRIDGE, migration_network.NO_ADDRESS, migration_network.MANY)

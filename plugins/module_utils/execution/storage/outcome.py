@@ -19,6 +19,7 @@ from ...model.ignoring import log_ignored
 from ...model.move_failure import explain_disk_move, find_symptom
 from ...work.engine import OUTAGE
 from ..guest.disk_note import LATELY
+from ..guest.full_pool import find_full_pool
 from .orphans import Orphans, find_orphans
 from .work import DiskStep, DiskWork
 
@@ -133,13 +134,16 @@ def failed_disk_error(
         rest = f"could not check {', '.join(left.unseen)} for leftover volumes"
     disk = config.disk(key)
     where = f"It is still {disk.volid}" if disk is not None else f"The configuration no longer has {key}"
+    full = find_full_pool(session, work.guest.node, [work.request.storage], lines)
+    cause = full.sentences if full is not None else _explain_known_failure(work, step, lines)
     return TaskFailed(
         f"The move of {key} of {work.guest.label} to {work.request.storage} failed: {why.rstrip('.')} (task"
-        f" {step.task}). {where}; {rest}.{_explain_known_failure(work, step, lines)}{_describe_moved_disks(work)}",
+        f" {step.task}). {where}; {rest}.{cause}{_describe_moved_disks(work)}",
         task=step.task,
         disk=key,
         log_tail=tasks.tail(lines),
         leftovers=volumes,
+        **(full.details if full is not None else {}),
     )
 
 

@@ -36,9 +36,11 @@ def locked_by(session: Session, node: str, dataset: str) -> str:
     """Return the encryption root of a dataset if the node is known not to have loaded its key; otherwise empty."""
     if session.host_of is None or not _encryption_on(session, node).get(dataset):
         return ""
-    with ignoring(MobilityError):
-        return unloaded_keys(session.host_of(session, node).run(LIST_KEYS)[0]).get(dataset, "")
-    return ""
+    if node not in session.unloaded_keys:
+        session.unloaded_keys[node] = {}
+        with ignoring(MobilityError):
+            session.unloaded_keys[node] = unloaded_keys(session.host_of(session, node).run(LIST_KEYS)[0])
+    return session.unloaded_keys[node].get(dataset, "")
 
 
 def _encryption_on(session: Session, node: str) -> dict[str, bool]:
