@@ -148,6 +148,13 @@ plan:
     moves:
       [{guest: 104, name: billing-db, node: pve1, disk: scsi0, from_storage: tank-pve1, storage: tank, size:
       34359738368, bytes: 21474836480, stop: false, delete: true}]
+by_guest:
+  description: The moves of RV(plan), joined into one call of M(pve.mobility.move_disk) for each guest and target.
+  returned: success
+  type: list
+  elements: dict
+  version_added: 1.4.0
+  sample: [{guest: 104, name: billing-db, disks: [scsi0, scsi1], storage: tank, stop: false, delete: true}]
 failure:
   description: Details. C(kind) is one of R(these errors, ansible_collections.pve.mobility.docsite.errors).
   returned: failure

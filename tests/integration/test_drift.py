@@ -9,12 +9,13 @@ import itertools
 import json
 import shlex
 import subprocess
+from functools import partial
 from unittest import mock
 from xml.etree import ElementTree
 
 import pytest
 
-from ansible_collections.pve.mobility.plugins.module_utils.execution.drift import departure
+from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import snapshot_ids
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
 from tests.chaos import drift_world as world
 from tests.chaos.judge import running
@@ -277,10 +278,11 @@ def test_the_real_sed_changes_volumes_and_nothing_else(tmp_path):
     lines = ["#a.b:x", "name: a.b", "scsi0: {}:vm-1-disk-0,size=1G", "[s]", "vmstate: {}:vm-1-state-s", "scsi1: axb:v"]
     lines += ["vmstatestorage: {}"]
     (tmp_path / "1.conf").write_text("\n".join(lines).format(*["a.b"] * 3))
-    with mock.patch.dict(departure._FILES, qemu=(f"{tmp_path}/lock", f"{tmp_path}/{{1}}.conf")):
-        subprocess.run(
-            shlex.split(departure.storage_rename_command(Guest(1, "qemu", "pve1"), "a.b", "new")), check=True
-        )
+    with mock.patch.dict(snapshot_ids._FILES, qemu=(f"{tmp_path}/lock", f"{tmp_path}/{{1}}.conf")):
+        rename = partial(snapshot_ids.storage_rename_command, Guest(1, "qemu", "pve1"), "a.b", "new")
+        subprocess.run(shlex.split(rename(["vm-1-disk-0", "vm-1-state", "1/x.raw"])), check=True)
+        assert (tmp_path / "1.conf").read_text() == "\n".join(lines).format("new", "a.b", "a.b")
+        subprocess.run(shlex.split(rename()), check=True)
     assert (tmp_path / "1.conf").read_text() == "\n".join(lines).format(*["new"] * 3)
 
 

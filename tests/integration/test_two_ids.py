@@ -164,7 +164,10 @@ def test_a_snapshot_that_names_the_other_id_still_needs_the_volume() -> None:
     stopped = DRIFTED["guests"][100] | {"snapshots": ["before"], "running": False}
     ceph = {"type": "rbd", "pool": "vms", "content": "images,rootdir"}
     lab = Lab.from_dict({**DRIFTED, "guests": {100: stopped}, "storages": {**DRIFTED["storages"], "ceph": ceph}})
-    assert [row["id"] for row in move(lab, 100)["findings"]] == ["disk-same-storage", "disk-snapshots-stay"]
+    with pytest.raises(Blocked, match="Add the node to the inventory"):
+        move(lab, 100)
+    accepted = move(lab, 100, accept=frozenset({"disk-snapshots-stay"}))
+    assert [row["id"] for row in accepted["findings"]] == ["disk-same-storage", "disk-snapshots-stay"]
     with pytest.raises(Blocked, match="disk-snapshots"):
         move(lab, 100, storage="ceph")
 

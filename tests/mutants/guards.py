@@ -14,7 +14,7 @@ BY_STEP = {
         "execution/storage/move_disk.py": "_handle_timeout",
     },
     "shut-down-pinned": {"execution/drain/stop.py": "_budget_excess"},
-    "shut-down-for-disk": {"execution/storage/prepare.py": "_plan_shutdown"},
+    "shut-down-for-disk": {"execution/storage/shutdown.py": "plan_shutdown"},
     "delete-moved-disk": {
         "checks/disks.py": "check_other_volume_users",
         "execution/storage/prepare.py": "_require_volumes_on_target",

@@ -27,6 +27,8 @@ from .snapshot.collect import SnapshotParts, collect_snapshot
 
 FRESH_S = 30.0
 """Seconds for which one reading serves further volumes."""
+FRESH_IN_WAVE_S = 3600.0
+"""The same for a wave of guests that go to another cluster. A new reading for each of them would be quadratic."""
 FRESH_PER_GUEST_S = 0.1
 """A reading of many guests serves longer, so that the gate never sends more than ten requests a second."""
 _PARTS = frozenset({"nodes", "guests", "guest_configs"})
@@ -65,13 +67,16 @@ def reason_to_keep_guest(session: Session, guest: Guest, config: GuestConfig, fr
     return ""
 
 
-def require_replica_unused(session: Session, vmid: int, node: str) -> None:
+def require_replica_unused(session: Session, vmid: int, node: str, fresh_s: float = FRESH_S) -> None:
     """Refuse to overwrite or delete the replica of a guest on a node, if something there uses one of its volumes.
 
     :raises Blocked: another guest uses such a volume, as after somebody has attached a replica to read from it.
     """
-    storages = [storage for storage in read.storages(session) if storage.type == ZFS]
-    for verdict in _ask(session, node, lambda users: users.judge_vmid(vmid, node, storages)):
+
+    def objections(users: VolumeUsers) -> list[VolumeVerdict]:
+        return users.judge_vmid(vmid, node, (storage for storage in users.state.storages if storage.type == ZFS))
+
+    for verdict in _ask(session, node, objections, fresh_s):
         raise Blocked(
             f"The replica {verdict.volume.volid} of guest {vmid} on {node} would be overwritten or deleted, but"
             f" {verdict.reason}. Detach it there, or give that guest a copy of it with move_disk.",

@@ -9,7 +9,7 @@ argument_specs:
     description:
       - Checks that each storage of the standard uses the same dataset on every node, that pools are healthy and not
         full, and that all guest disks are on these storages. It repairs what is safe, and lists which disks to move.
-      - It never takes a storage from a node or a guest, never removes a storage, and moves no disks.
+      - It never takes a storage from a guest. It only moves disks and removes storage IDs with O(zfs_storage_move_disks).
       - Set the connection in the environment, in variables such as C(pve_api_host), or in C(module_defaults) for
         the group C(pve.mobility.api).
     options:
@@ -17,7 +17,8 @@ argument_specs:
         description:
           - The standard. Maps the ID of each storage to its C(pool) and, optionally, C(content) (default images and
             rootdir), C(nodes) (default all), C(sparse), C(blocksize), C(mountpoint), C(bwlimit) and C(disable) (default
-            false). A storage with C(state=absent) is left to the playbook C(apply).
+            false). A storage with C(state=absent) is only removed with O(zfs_storage_move_disks), and its disks go to
+            its C(move_to).
         type: dict
         required: true
       zfs_storage_nodes:
@@ -30,6 +31,21 @@ argument_specs:
         description: Whether to repair storage definitions. Otherwise the role only reports problems.
         type: bool
         default: true
+      zfs_storage_move_disks:
+        description:
+          - Whether to finish the job, which includes the repair of definitions. Disks and snapshots on another ID of a
+            standard dataset get the standard ID, and the other ID is removed. Disks on other ZFS storages are copied,
+            and their sources deleted.
+        type: bool
+        default: false
+        version_added: 1.4.0
+      zfs_storage_allow_stop:
+        description:
+          - Whether O(zfs_storage_move_disks) may shut guests down, one at a time, and start them again. A new storage
+            ID, a container and a TPM state need that. Otherwise the role names those guests, and fails.
+        type: bool
+        default: false
+        version_added: 1.4.0
       zfs_storage_create_datasets:
         description: Whether to create missing datasets in existing pools, on O(zfs_storage_nodes).
         type: bool

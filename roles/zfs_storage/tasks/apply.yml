@@ -69,12 +69,19 @@
     bwlimit: "{{ item.bwlimit | default(omit) }}"
     disable: "{{ item.disable | default(omit) }}"
     # With --check, datasets that would have been created are still missing.
-    accept: "{{ zfs_storage_accept + (['dataset-missing'] if ansible_check_mode and zfs_storage_found.commands else []) }}"
+    accept: &accept "{{ zfs_storage_accept + (['dataset-missing'] if ansible_check_mode and zfs_storage_found.commands else []) }}"
   loop: "{{ zfs_storage_found.repairs }}"
   loop_control:
     label: "{{ item.storage }}"
   register: zfs_storage_repaired
-  when: zfs_storage_repair
+  when: zfs_storage_repair and not zfs_storage_move_disks
+
+- name: Define the storages, and move the disks to them
+  ansible.builtin.include_tasks: move.yml
+  vars:
+    zfs_storage_facts: *facts
+    zfs_storage_accepted: *accept
+  when: zfs_storage_move_disks
 
 - name: Check what is left
   pve.mobility.zfs_storage_info:
@@ -84,7 +91,7 @@
     recent: "{{ zfs_storage_recent }}"
   register: zfs_storage_left
   when:
-    - zfs_storage_repaired is changed or zfs_storage_found.commands | length > 0
+    - zfs_storage_repaired is changed or zfs_storage_move_disks or zfs_storage_found.commands | length > 0
     - not ansible_check_mode
 
 - name: Set the result
@@ -98,6 +105,8 @@
     mode: "0644"
   delegate_to: localhost
   vars: {ansible_become: false}
+  # It is a report, which differs after each move.
+  changed_when: false
   when: zfs_storage_plan | length > 0
 
 - name: Show what is left
@@ -114,4 +123,6 @@
   vars:
     zfs_storage_bad: "{{ zfs_storage_result.findings | pve.mobility.failing(zfs_storage_fail_on, zfs_storage_accept + zfs_storage_repairable) }}"
     # With --check, what the role repairs is still there.
-    zfs_storage_repairable: "{{ ['storage-drift', 'storage-undefined'] if ansible_check_mode and zfs_storage_repair else [] }}"
+    zfs_storage_repairable: "{{ (zfs_storage_definitions + zfs_storage_ids) if ansible_check_mode else [] }}"
+    zfs_storage_definitions: "{{ ['storage-drift', 'storage-undefined'] if zfs_storage_repair or zfs_storage_move_disks else [] }}"
+    zfs_storage_ids: "{{ ['storage-twice', 'storage-per-node', 'disks-not-standard'] if zfs_storage_move_disks else [] }}"

@@ -17,7 +17,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.task_list import 
 from ansible_collections.pve.mobility.plugins.module_utils.execution.drain.stop import Shutdowns
 from ansible_collections.pve.mobility.plugins.module_utils.execution.offsite import restore_guest
 from ansible_collections.pve.mobility.plugins.module_utils.execution.replication import decide
-from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import prepare, zfs_storage
+from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import prepare, shutdown, zfs_storage
 from ansible_collections.pve.mobility.plugins.module_utils.execution.upgrade import lock_pool
 from ansible_collections.pve.mobility.plugins.module_utils.model.cluster import Guest
 from ansible_collections.pve.mobility.plugins.module_utils.planning.offsite import jobs
@@ -104,14 +104,14 @@ def test_a_disk_only_gets_an_id_that_lists_it(monkeypatch):
     [("qemu", True, True, True), ("lxc", False, True, True), ("qemu", False, True, False), ("lxc", True, False, False)],
 )
 def test_a_guest_is_only_shut_down_if_that_is_needed_and_allowed(kind, renamed, running, stops, monkeypatch):
-    monkeypatch.setattr(prepare.read, "is_running", lambda *_given: running)
-    monkeypatch.setattr(prepare, "was_stopped_by_earlier_run", lambda *_given, unmoved: not unmoved)
+    monkeypatch.setattr(shutdown.read, "is_running", lambda *_given: running)
+    monkeypatch.setattr(shutdown, "was_stopped_by_earlier_run", lambda *_given, unmoved: not unmoved)
     work = disk_work(kind, renamed)
-    prepare._plan_shutdown(None, work, TaskList())
+    shutdown.plan_shutdown(None, work, Mock(), TaskList())
     assert (work.phase == "stop", work.restart) == (stops, stops)
     if stops:
         with pytest.raises(Invalid, match="two IDs" if renamed else "running container"):
-            prepare._plan_shutdown(None, disk_work(kind, renamed, allow_stop=False), TaskList())
+            shutdown.plan_shutdown(None, disk_work(kind, renamed, allow_stop=False), Mock(), TaskList())
 
 
 def test_no_more_guests_are_shut_down_than_max_down_allows():

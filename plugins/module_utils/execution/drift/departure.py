@@ -4,18 +4,15 @@
 
 from __future__ import annotations
 
-import shlex
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
-from functools import partial
 from typing import Any
 
 from ...api import read
-from ...api.errors import Blocked, Conflict, MobilityError, NotFound, TimedOut
+from ...api.errors import Conflict, MobilityError, TimedOut
 from ...model.cluster import Guest, Resources
 from ...model.final_state import GuestStart
 from ...model.move import Mode
-from ...model.quantity import format_short_list
 from ...model.record import RecordFlag
 from ...planning.drift.storages import GuestOnStorage
 from ...planning.replication.replica_set import JobChange, Settings
@@ -25,7 +22,6 @@ from ..guest.debts import make_debt
 from ..guest.stopped import start_stopped
 from ..locate import find_guest, read_resources
 from ..move.migrate import require_budgets
-from ..node.host import Host
 from ..replication import job as replication_job
 from ..replication.read import check_rights
 from ..replication.request import ReplicationRequest
@@ -33,17 +29,13 @@ from ..replication.writes import write_job_change
 from ..storage import move_disk
 from ..storage.prepare import DiskDecision, decide_disks
 from ..storage.request import DiskRequest
+from ..storage.snapshot_ids import plan_rewrite
 from .debts import pause_flag
 from .resuming import resume_jobs
 from .run import ApplyRun
 
 _FRESH_S = 10.0
 """Seconds for which one list of all guests is used again while a plan is made."""
-_FILES = {
-    "qemu": ("/var/lock/qemu-server/lock-{}.conf", "/etc/pve/nodes/{}/qemu-server/{}.conf"),
-    "lxc": ("/run/lock/lxc/pve-config-{}.lock", "/etc/pve/nodes/{}/lxc/{}.conf"),
-}
-"""By type of guest, the paths of the lock that Proxmox VE holds while it writes a configuration, and of that file."""
 
 
 @dataclass(slots=True)
@@ -78,13 +70,13 @@ class DiskDeparture:
         if self.item.keys:
             decision = decide_disks(self.run.session, replace(self._request(), allow_stop=True, planned=planned), seen)
         work = decision.work if decision is not None else None
-        self.stops = work is not None and work.restart and work.phase in ("stop", "foreign")
+        self.stops = work is not None and (work.stops_later or (work.restart and work.phase in ("stop", "foreign")))
         if work is not None:
             move_disk.check_rights(self.run.session, replace(work, restart=self.stops))
         if self.is_replicated:
             check_rights(self.run.session, [self.item.guest])
         self._require_may_stop(seen)
-        self._shell()
+        self._plan_rewrite()
         return decision
 
     def leave(self) -> None:
@@ -96,11 +88,11 @@ class DiskDeparture:
         seen = read_resources(self.run.session)
         self._require_as_planned(seen)
         self._require_may_stop(seen)
-        host = self._shell()
+        rewrite = self._plan_rewrite()
         flags = self._disable_jobs() if self.needs_jobs_paused else []
         try:
             self._await_quiet_jobs()
-            self._move(host)
+            self._move(rewrite)
         except NotOwner:
             raise
         except MobilityError:
@@ -148,21 +140,12 @@ class DiskDeparture:
             require_budgets(seen, self.run.policy, self.item.guest, Mode.RESTART)
             self.run.proofs.require_possible([self.item.guest])
 
-    def _shell(self) -> Host | None:
-        """Return the shell of the guest's node if the guest has volumes that the API cannot reach; otherwise None."""
-        run, item, guest = self.run, self.item, self.item.guest
+    def _plan_rewrite(self) -> Callable[[], object] | None:
+        """Return the function that renames the volumes which the API cannot reach; None if the guest has none."""
+        item = self.item
         if not item.rest:
             return None
-        try:
-            if run.session.host_of is None:
-                raise NotFound("the task does not run on the controller")
-            host: Host = run.session.host_of(run.session, guest.node)
-            return host
-        except MobilityError as problem:
-            raise Blocked(
-                f"Only root on {guest.node} can change the storage ID in {format_short_list(item.rest)} of"
-                f" {guest.label}: {problem.message.rstrip('.')}. Add the node to the inventory, with SSH as root."
-            ) from None
+        return plan_rewrite(self.run.session, item.guest, item.rest, old=item.source, new=item.target)
 
     def _disable_jobs(self) -> list[RecordFlag]:
         """Record and disable the guest's replication jobs, and return their flags."""
@@ -192,18 +175,13 @@ class DiskDeparture:
         ):
             raise TimedOut(f"The replication of {guest.label} is still running. Run this again.")
 
-    def _move(self, host: Host | None) -> None:
+    def _move(self, rewrite: Callable[[], object] | None) -> None:
         """Move the disks, and rewrite the storage ID of the volumes that the API cannot reach."""
         run, item, guest = self.run, self.item, self.item.guest
         lease = run.require_lease()
         if self.stops:
             debt = make_debt(guest.vmid, guest.node, run.seen.found.state.config(guest.vmid))
             lease.save(step=f"moving disks of {guest.vmid}", stopped=tuple({*lease.record.stopped, debt}))
-        rewrite = None
-        if host is not None:
-            rewrite = partial(
-                host.shell, run.session, guest.node, storage_rename_command(guest, item.source, item.target)
-            )
         if item.keys:
             result = move_disk.run(run.session, self._request(), run, afterwards=rewrite)
             run.warnings += result["warnings"]
@@ -220,23 +198,6 @@ class DiskDeparture:
         lease = self.run.require_lease()
         others = [other.vmid for other in lease.record.stopped if other.vmid != self.item.guest.vmid]
         start_stopped(self.run.session, lease, but=others, proofs=self.run.proofs)
-
-
-def storage_rename_command(guest: Guest, old: str, new: str) -> str:
-    """Return the command that changes the storage ID of volumes that are not in use: the API cannot reach them."""
-    lock, config = _FILES[guest.type]
-    pattern = old.replace(".", r"\.")
-    edit = [
-        "sed",
-        "-i",
-        "-E",
-        "-e",
-        rf"s/^([a-z]+[0-9]*): {pattern}:/\1: {new}:/",
-        "-e",
-        rf"s/^vmstatestorage: {pattern}$/vmstatestorage: {new}/",
-        config.format(guest.node, guest.vmid),
-    ]
-    return shlex.join(["flock", "-w", "10", lock.format(guest.vmid), *edit])
 
 
 def _replicate_now(run: ApplyRun, guest: Guest) -> None:

@@ -73,6 +73,11 @@ def _acquire_note(session: Session, guest: Guest) -> Lease:
     return Records(session).acquire(REMINDER, NoteKind.DISK_MOVE.subject(guest.vmid), take_over=True, discard=True)
 
 
+def has_shutdown_note(session: Session, guest: Guest) -> bool:
+    """Whether a move of disks has noted a shutdown of the guest, where this run can see it."""
+    return Records(session).find(REMINDER, NoteKind.DISK_MOVE.subject(guest.vmid)) is not None
+
+
 def may_be_off_for_disk_move(session: Session, guest: Guest) -> bool:
     """Whether a move of disks may have shut the guest down. Its user may have done that, with the same token."""
     records = Records(session)

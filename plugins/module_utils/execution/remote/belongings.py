@@ -26,6 +26,7 @@ from ...work.user_cfg import ApiHosts
 from ..datacenter.newest_node import newest_first
 from ..replication.policy import RESOURCES, RULES
 from ..replication.writes import Raced, write_job_change
+from ..volume_gate import FRESH_IN_WAVE_S
 from . import backup_jobs
 from .side import Side
 
@@ -135,7 +136,7 @@ def _jobs(side: Side, guest: Guest) -> list[ReplicationJob]:
 def _remove_jobs(side: Side, guest: Guest) -> None:
     for job in _jobs(side, guest):
         if not job.removing:
-            side.write(write_job_change, side.session, JobChange(job, None))
+            side.write(write_job_change, side.session, JobChange(job, None), "full", FRESH_IN_WAVE_S)
 
 
 def _add_job(side: Side, guest: Guest, job: ReplicationJob) -> None:
@@ -143,7 +144,7 @@ def _add_job(side: Side, guest: Guest, job: ReplicationJob) -> None:
     job = job.moved(guest.node)
     present = next((item for item in _jobs(side, guest) if item.target == job.target), None)
     if present is None:
-        side.write(write_job_change, side.session, JobChange(None, job))
+        side.write(write_job_change, side.session, JobChange(None, job), "full", FRESH_IN_WAVE_S)
     elif present.removing:
         side.write(write_job_change, side.session, JobChange(present, replace(present, removing=None)))
         # A removal that has started ends anyway, so look again.

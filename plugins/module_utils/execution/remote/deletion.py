@@ -9,14 +9,12 @@ from ...api.task_list import (
 )
 from ...model.quantity import format_short_list
 from ...model.remote import GuestCopy, Transfer
-from ..volume_gate import reason_to_keep_guest
+from ..volume_gate import FRESH_IN_WAVE_S, reason_to_keep_guest
 from .attempt import Attempt, read_reception
 from .side import Side
 
 _USING = ("start", "resume", "restore", "create", "rollback")
 """Endings of the types of tasks after which the disks of a source are not as the move left them."""
-_USERS_FRESH_S = 900.0
-"""Seconds for which one reading of the other guests serves. A new one for each guest of a wave would be quadratic."""
 
 
 def reason_to_keep_source(source: Side, target: Side, transfer: Transfer, attempt: Attempt | None) -> str:
@@ -38,7 +36,7 @@ def reason_to_keep_source(source: Side, target: Side, transfer: Transfer, attemp
     for task in history.after(attempt.log.upid.start).not_failed():
         if task.type.endswith(_USING):
             return f"it was used after the move (task {task.type})"
-    needed = reason_to_keep_guest(source.session, old.guest, old.config, _USERS_FRESH_S)
+    needed = reason_to_keep_guest(source.session, old.guest, old.config, FRESH_IN_WAVE_S)
     return needed or why_target_may_be_replaced(target, old, new, attempt)
 
 

@@ -16,7 +16,7 @@ from ...model.record import HELD
 from ...model.replication import ReplicationJob
 from ...planning.replication.replica_set import JobChange
 from ...work.record import Records
-from ..volume_gate import require_replica_unused
+from ..volume_gate import FRESH_S, require_replica_unused
 
 JOBS = "/cluster/replication"
 TRIES = 5
@@ -29,14 +29,15 @@ class Raced(MobilityError):
     kind = "conflict"
 
 
-def write_job_change(session: Session, change: JobChange, cleanup: str = "full") -> None:
+def write_job_change(session: Session, change: JobChange, cleanup: str = "full", fresh_s: float = FRESH_S) -> None:
     """Create, change or remove a job; try again while it is locked.
 
     :param cleanup: how a job is removed: ``full``, ``keep`` or ``force``.
+    :param fresh_s: the age in seconds up to which the gate uses a reading of the target's guests again.
     :raises Raced: another user has changed the job, or the request was lost.
     :raises Blocked: something on the job's target uses a volume that the change would overwrite or delete.
     """
-    require_target_unused(session, change, cleanup)
+    require_target_unused(session, change, cleanup, fresh_s)
     for attempt in range(1, TRIES + 1):
         try:
             return _send(session, change, cleanup)
@@ -59,7 +60,7 @@ def write_job_change(session: Session, change: JobChange, cleanup: str = "full")
         session.clock.sleep(PAUSE * attempt)
 
 
-def require_target_unused(session: Session, change: JobChange, cleanup: str) -> None:
+def require_target_unused(session: Session, change: JobChange, cleanup: str, fresh_s: float = FRESH_S) -> None:
     """Pass the gate with a change that makes Proxmox VE overwrite or delete volumes on the job's target.
 
     :raises Blocked: something there uses such a volume.
@@ -68,7 +69,7 @@ def require_target_unused(session: Session, change: JobChange, cleanup: str) -> 
     deletes = after is None and cleanup == "full"
     starts = after is not None and not after.disabled and (before is None or before.disabled)
     if deletes or starts:
-        require_replica_unused(session, change.job.guest, change.job.target)
+        require_replica_unused(session, change.job.guest, change.job.target, fresh_s)
 
 
 def refuse_enabling_held_jobs(session: Session, changes: Iterable[JobChange]) -> None:

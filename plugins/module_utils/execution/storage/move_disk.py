@@ -103,7 +103,7 @@ def _carry_out(
         check_rights(session, work)
     if work is None or check:
         return result | {"old_disks": old_disk_rows(session, decision.guest, decision.config, decision.request)}
-    work.afterwards = afterwards
+    work.afterwards = afterwards or work.afterwards
     mover = DiskMover(session, work)
     if not wait and work.steps:
         mover.poll()
@@ -142,7 +142,7 @@ def check_rights(session: Session, work: DiskWork) -> None:
     :raises PermissionDenied: a move would be refused, perhaps after the guest was shut down for it.
     """
     uses = ["move_disk"] if any(step.task is None for step in work.steps) else []
-    if work.restart:
+    if work.restarts:
         uses.append("move_disk.stop")
     rights = read_rights(session)
     vmid, storage = [work.guest.vmid], [work.request.storage]
@@ -207,7 +207,7 @@ def _initial_result(decision: DiskDecision) -> dict[str, Any]:
         "moves": [disk_outcome.planned_row(step, storage) for step in steps],
         "old_disks": [],
         "there": [disk.key for disk in decision.there],
-        "restarted": work is not None and work.restart,
+        "restarted": work is not None and work.restarts,
         **_unused_volume_values(guest, decision.config, decision.orphans, decision.warnings),
         "findings": [finding.as_dict() for finding in decision.findings],
         "diff": {"before": before, "after": before | after},

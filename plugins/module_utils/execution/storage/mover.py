@@ -217,8 +217,9 @@ class DiskMover:
         limit = work.request.stop_timeout
         failure = self._shut_down(limit)
         if failure is not None:
+            rest = "no further volume" if work.moves else "no volume"
             failure.message = (
-                f"{work.guest.label} could not be shut down within {limit} s ({failure.message}), so no volume was"
+                f"{work.guest.label} could not be shut down within {limit} s ({failure.message}), so {rest} was"
                 " moved. It is still running. Shut it down by hand, or increase stop_timeout."
             )
             raise failure
@@ -282,6 +283,8 @@ class DiskMover:
         step = self.work.step
         if step is None:
             self._complete()
+        elif step.offline and not self.work.restart:
+            self.work.restart, self.work.phase = True, "stop"
         elif step.task is None and step.renamed:
             self._rename(step)
         elif step.task is None:

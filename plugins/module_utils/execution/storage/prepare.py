@@ -16,14 +16,13 @@ from ...api import read
 from ...api.errors import (
     ApiError,
     Conflict,
-    Invalid,
     Locked,
     MobilityError,
     NodeUnreachable,
     Unsupported,
 )
 from ...api.session import Session
-from ...api.task_list import TaskList
+from ...checks.disks import SNAPSHOTS_STAY
 from ...checks.finding import Finding
 from ...checks.judge import judge_disks
 from ...checks.locks import lock_remedy
@@ -31,11 +30,14 @@ from ...checks.node_dependencies import stops_controller_finding
 from ...model.cluster import Guest, Resources
 from ...model.disk import Disk, DiskKind
 from ...model.disk_move import DiskMove, parse_storage_places
+from ...model.grouped import group_by_key
 from ...model.guest_config import GuestConfig
 from ...model.ignoring import log_ignored
 from ...model.in_flight import MovesInFlight
 from ...model.spelling import suggest_name
-from ...model.storage import accepted_disk_content, storage_aliases
+from ...model.storage import accepted_disk_content
+from ...model.storage_types import ZFS
+from ...planning.placement.options import Options
 from ...work.claims import Claim, Claims
 from ..changes import refuse_blocking
 from ..controller import is_controller
@@ -46,15 +48,15 @@ from .facts import read_disk_moves, storage_places_for
 from .in_progress import (
     adopt_or_await_task,
     find_running_disk_move,
-    find_running_shutdown,
     ha_conflict_error,
     ha_will_start,
-    was_stopped_by_earlier_run,
 )
 from .inventory import StorageReading
 from .old_disks import require_sources_unneeded
 from .orphans import Orphans, find_orphans
 from .request import DiskRequest, wanted_disks
+from .shutdown import keys_that_need_shutdown, plan_pending_restart, plan_shutdown, with_offer_to_stop
+from .snapshot_ids import plan_rewrite
 from .work import DiskStep, DiskWork
 
 _NO_MOVES = MovesInFlight()
@@ -128,7 +130,7 @@ def _decide(
     decision = DiskDecision(guest, config=config, request=request, there=there)
     if not to_move:
         decision.warnings = _unknown_source_warnings(session, guest, request) if not disks else []
-        decision.work = _plan_pending_restart(session, decision)
+        decision.work = plan_pending_restart(session, guest, config, request)
         if request.preflight != "skip":
             decision.orphans = _find_orphans_on_node(session, guest, config)
         return decision
@@ -152,17 +154,13 @@ def _decide(
     )
     if upid is not None:
         adopt_or_await_task(session, work, upid)
-    if request.preflight != "skip":
-        # A move that is in progress was checked before it started; the others are checked here.
-        started = {step.disk.key for step in work.steps if step.task is not None}
-        decision.findings = list(judge_disks([move for move in moves if move.disk.key not in started]))
-        what = f"Disks of {guest.label} cannot move to {request.storage}"
-        refuse_blocking(what, decision.findings, request.accept, request.preflight)
+    _plan_snapshot_ids(session, decision, work)
+    _judge(decision, work)
     decision.findings += require_sources_unneeded(session, work, work.steps)
     if request.planned is None:
         _require_volumes_on_target(session, work)
-    _plan_shutdown(session, work, history)
-    if work.phase == "stop" and is_controller(config.name, config.nics):
+    plan_shutdown(session, work, config, history)
+    if (work.phase == "stop" or work.stops_later) and is_controller(config.name, config.nics):
         decision.findings.append(replace(stops_controller_finding(guest.label), guest=guest.vmid))
     return decision
 
@@ -200,7 +198,7 @@ def claim_disks(claims: Claims, decision: DiskDecision) -> None:
     guest, work = decision.guest, decision.work
     if work is not None:
         storages = {str(step.disk.storage): work.request.storage for step in work.steps if not step.renamed}
-        stops = work.restart
+        stops = work.restarts
         claims.add(
             Claim(guest.vmid, guest.name, guest.node, target=guest.node, ran=stops, stops=stops, storages=storages)
         )
@@ -256,50 +254,49 @@ def _require_volumes_on_target(session: Session, work: DiskWork) -> None:
             )
 
 
-def _plan_shutdown(session: Session, work: DiskWork, history: TaskList) -> None:
-    """Plan the stop of a container, or of a VM if only the storage ID of a disk changes.
+def _plan_snapshot_ids(session: Session, decision: DiskDecision, work: DiskWork) -> None:
+    """Let the snapshots get the new storage ID with their disks, unless the user accepts that they keep the old one.
 
-    A guest that an interrupted run has stopped is started again at the end.
+    :raises Blocked: the task has no shell on the guest's node.
     """
-    guest, request = work.guest, work.request
-    renamed = next((step.disk for step in work.steps if step.renamed), None)
-    if guest.type != "lxc" and renamed is None:
+    request = decision.request
+    held = [move for move in decision.moves if move.renamed and move.snapshots]
+    if not held or request.only_new_id or SNAPSHOTS_STAY.id in request.accept:
         return
-    if not read.is_running(session, guest):
-        work.restart = request.allow_stop and was_stopped_by_earlier_run(session, guest, history, unmoved=True)
-        return
-    if not request.allow_stop:
-        why = f"{guest.label} is a running container, and Proxmox VE only moves volumes of stopped containers."
-        if renamed is not None:
-            why = (
-                f"{guest.label} is running. {renamed.storage} and {request.storage} are two IDs of one storage. Nothing"
-                f" has to be copied, but {renamed.key} can only change its ID while the guest is stopped."
-            )
-        raise Invalid(
-            f"{why} Shut it down first, or set allow_stop: true to shut it down and start it again afterwards."
-        )
-    work.restart = True
-    if work.phase == "move":
-        work.phase = "stop"
-        work.power_task = find_running_shutdown(session, history)
-        work.power_since = session.clock.monotonic() if work.power_task else None
+    places = sorted({f"snapshot {name}" for move in held for name in move.snapshots})
+    renamed = {move.disk.key for move in decision.moves if move.renamed}
+    rewrites = []
+    for old, moves in group_by_key((str(move.disk.storage), move) for move in held).items():
+        others_stay = any(disk.storage == old and disk.key not in renamed for disk in decision.config.disks)
+        # Otherwise the saved memory, and disks that only snapshots have, go along.
+        is_partial = others_stay or moves[0].target.type != ZFS
+        only = [move.disk.volid.partition(":")[2] for move in moves] if is_partial else []
+        rewrites.append(plan_rewrite(session, work.guest, places, old=old, new=request.storage, only=only))
+    work.afterwards = lambda: [rewrite() for rewrite in rewrites]
+    decision.moves = [replace(move, snapshots=()) if move.renamed else move for move in decision.moves]
 
 
-def _plan_pending_restart(session: Session, decision: DiskDecision) -> DiskWork | None:
-    """Return work that only starts the guest, if an interrupted run has left it stopped."""
-    guest, config, request = decision.guest, decision.config, decision.request
-    if not request.allow_stop or read.is_running(session, guest):
-        return None
-    # A change of the storage ID leaves no task.
-    renamed = len(storage_aliases(read.storages(session), request.storage)) > 1
-    if guest.type != "lxc" and not renamed:
-        return None
-    history, upid = find_running_disk_move(session, guest)
-    if upid is None and config.lock is not None:
-        return None
-    if not was_stopped_by_earlier_run(session, guest, history, unmoved=renamed):
-        return None
-    return DiskWork(guest, request, [], digest=config.digest, phase="look", restart=True)
+def _judge(decision: DiskDecision, work: DiskWork) -> None:
+    """Run the checks. With ``allow_stop``, disks that only move while their VM is off are put last, for a shutdown."""
+    request = decision.request
+    # A move that is in progress was checked before it started.
+    started = {step.disk.key for step in work.steps if step.task is not None}
+    moves = [move for move in decision.moves if move.disk.key not in started]
+    offline = keys_that_need_shutdown(moves, request)
+    if offline and request.allow_stop:
+        moves = [replace(move, running=False) if move.disk.key in offline else move for move in moves]
+        for step in work.steps:
+            step.offline = step.disk.key in offline
+        work.steps.sort(key=lambda step: step.offline)
+    if request.preflight == "skip":
+        return
+    decision.findings = list(judge_disks(moves))
+    if offline and not request.allow_stop:
+        stopped = judge_disks([replace(move, running=False) for move in moves])
+        if not Options(request.accept).blocking(stopped):
+            decision.findings = with_offer_to_stop(decision.findings, request)
+    what = f"Disks of {work.guest.label} cannot move to {request.storage}"
+    refuse_blocking(what, decision.findings, request.accept, request.preflight)
 
 
 def _find_orphans_on_node(session: Session, guest: Guest, config: GuestConfig) -> Orphans:

@@ -22,6 +22,7 @@ class DiskStep:
     :ivar disk: the disk as it was before the move.
     :ivar format: the format after the move; None for containers, where Proxmox VE decides.
     :ivar renamed: whether only the storage ID changes, and nothing is copied.
+    :ivar offline: whether the disk of a running VM can only move after its shutdown. Such disks come last.
     :ivar task: the UPID of the task that moves the disk.
     :ivar asked_at: the time on the monotonic clock when the move was requested.
     :ivar tries: how often another change of the guest came first.
@@ -30,6 +31,7 @@ class DiskStep:
     disk: Disk
     format: str | None = None
     renamed: bool = False
+    offline: bool = False
     task: str | None = None
     adopted: bool = False
     asked_at: float = 0.0
@@ -79,6 +81,16 @@ class DiskWork:
     @property
     def over(self) -> bool:
         return self.phase == "over"
+
+    @property
+    def stops_later(self) -> bool:
+        """Whether the guest runs while its first disks move, and is shut down for the others."""
+        return not self.restart and any(step.offline for step in self.steps)
+
+    @property
+    def restarts(self) -> bool:
+        """Whether the work shuts the guest down at some time, or starts it."""
+        return self.restart or self.stops_later
 
     @property
     def off(self) -> bool:

@@ -17,7 +17,7 @@ from ...api.session import Session
 from ...api.tasks import strip_timestamp
 from ...checks.finding import Finding, Severity, finding, warn
 from ...inputs.values import names_in, options_in, yes_or_no
-from ...model.cluster import Guest, Resources
+from ...model.cluster import Resources
 from ...model.codec import serialize
 from ...model.datacenter import PROPERTIES
 from ...model.disk import Disk, DiskKind
@@ -28,7 +28,7 @@ from ...model.storage import parse_storage
 from ...model.storage_types import ZFS
 from ...model.unknown import remedy_for
 from ...model.zfs_storage import ZfsDefinition, parse_zfs_definition
-from ...planning.storage.zfs_standard import Audit, DiskOn, Standard, Stray, audit_zfs_storages
+from ...planning.storage.zfs_standard import Audit, DiskOn, Standard, Stray, audit_zfs_storages, moves_by_guest
 from ..datacenter.newest_node import newest_host
 from ..locate import read_resources
 from ..rights import describe_hidden_parts, read_rights, require_privileges
@@ -221,7 +221,7 @@ def _read_stray_disks(
                     storage=disk.storage,
                     size=size,
                     bytes=used.get((guest.node, dataset)) or size,
-                    stays=_reason_disk_stays(guest, config, disk),
+                    stays=_reason_disk_stays(config, disk),
                     # A running VM keeps its cloud-init drive open; move_disk then creates another one.
                     keeps_source=disk.kind is DiskKind.CLOUDINIT and guest.running,
                 )
@@ -229,7 +229,7 @@ def _read_stray_disks(
     return disks
 
 
-def _reason_disk_stays(guest: Guest, config: GuestConfig, disk: Disk) -> str:
+def _reason_disk_stays(config: GuestConfig, disk: Disk) -> str:
     """Return why ``move_disk`` cannot move a disk, and how to fix it; empty if it can."""
     if disk.kind is DiskKind.CDROM:
         return "it is a CD image: eject it"
@@ -237,8 +237,6 @@ def _reason_disk_stays(guest: Guest, config: GuestConfig, disk: Disk) -> str:
         return "its guest is a template: recreate the template on a standard storage"
     if config.snapshot is not None:
         return "snapshots of its guest need it: remove them first"
-    if disk.kind is DiskKind.TPMSTATE and guest.running:
-        return "the TPM state can only move while the VM is off: shut it down first"
     return ""
 
 
@@ -343,4 +341,5 @@ def _result(found: Audit, held: Sequence[Standard], strays: Sequence[Stray]) -> 
         "repairs": found.repairs,
         "create": found.create,
         "plan": {"moves": found.moves, "bytes": total},
+        "by_guest": moves_by_guest(found.moves),
     }

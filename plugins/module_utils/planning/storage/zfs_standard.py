@@ -28,6 +28,7 @@ from ...model.zfs_storage import (
 from .zfs_storage import StorageOnNode, check_node
 
 UNSET = "not set"
+_BY_THE_ROLE = "the role zfs_storage does that with zfs_storage_move_disks: true"
 _WRONG = frozenset({"storage-wrong-pool", "storage-wrong-type"})
 """The IDs of the findings that an existing storage has the wanted ID, and cannot become the wanted storage."""
 
@@ -52,6 +53,12 @@ class Standard:
     def here(self) -> list[StorageOnNode]:
         """The state on each node that should have the storage."""
         return [item for item in self.nodes if not self.wanted.nodes or item.node in self.wanted.nodes]
+
+    @property
+    def working(self) -> list[StorageOnNode]:
+        """The state on each node where the storage is active, or will be once its definition is repaired."""
+        gained = [item for item in self.here if item.dataset and not item.enabled and not self.wanted.disable]
+        return [item for item in self.nodes if item.active or item in gained]
 
 
 @dataclass(frozen=True, slots=True)
@@ -265,7 +272,7 @@ def _check_duplicate_ids(standards: Sequence[Standard], strays: Sequence[Stray])
             yield warn(
                 "storage-twice",
                 f"{dataset} is known as {' and '.join(names)} on {', '.join(shared)}",
-                "move the disks to one of the IDs, which copies nothing, and remove the others",
+                f"keep one ID, which copies nothing: {_BY_THE_ROLE}",
                 storage=names[0],
                 dataset=dataset,
                 storages=names,
@@ -276,7 +283,7 @@ def _check_duplicate_ids(standards: Sequence[Standard], strays: Sequence[Stray])
                 "storage-per-node",
                 f"{dataset} has a different ID on each node: {', '.join(names)}; replication and plain"
                 " migrations between them are impossible",
-                "use one ID on all of them, and move the disks to it",
+                f"use one ID on all of them: {_BY_THE_ROLE}",
                 storage=names[0],
                 dataset=dataset,
                 storages=names,
@@ -314,7 +321,11 @@ def _plan_disk_moves(
 ) -> None:
     """Add a move to a standard storage to ``result`` for each disk, or a finding if it cannot move."""
     where = {stray.storage.id: str(stray.storage.where) for stray in strays}
-    room = {(item.wanted.id, node.node): node.avail for item in standards for node in item.nodes if node.active}
+    room = {
+        (item.wanted.id, node.node): node.avail if node.active else node.pool_size - node.pool_alloc
+        for item in standards
+        for node in item.working
+    }
     for disk in sorted(disks, key=lambda item: (item.guest.vmid, item.disk)):
         guest, dataset = disk.guest, where.get(disk.storage, "")
         target = _target_storage(standards, disk, dataset)
@@ -361,7 +372,7 @@ def _plan_disk_moves(
                 "storage": storage,
                 "size": disk.size,
                 "bytes": copied,
-                "stop": guest.running and (guest.type == "lxc" or same),
+                "stop": guest.running and (guest.type == "lxc" or same or disk.disk == "tpmstate0"),
                 "delete": not disk.keeps_source,
             }
         )
@@ -373,7 +384,7 @@ def _plan_disk_moves(
             warn(
                 "disks-not-standard",
                 f"{disk_count} of {guest_count} must leave storages that are not in the standard: {', '.join(sources)}",
-                "carry out the plan with move_disk",
+                "let the role zfs_storage move them, with zfs_storage_move_disks: true",
                 storages=sources,
                 disks=len(result.moves),
                 bytes=sum(move["bytes"] for move in result.moves),
@@ -384,6 +395,17 @@ def _plan_disk_moves(
 def _target_storage(standards: Sequence[Standard], disk: DiskOn, dataset: str) -> Standard | None:
     """Return the standard storage for a disk: on the same dataset, else in the same pool, else the first that works."""
     content = DISK_CONTENT[disk.guest.type]
-    active = (item for item in standards if any(node.node == disk.guest.node and node.active for node in item.nodes))
+    active = (item for item in standards if any(node.node == disk.guest.node for node in item.working))
     fit = (item for item in active if content in accepted_disk_content(item.wanted.content or CONTENT))
     return min(fit, key=lambda item: storage_preference_key(item.wanted, dataset), default=None)
+
+
+def moves_by_guest(moves: Iterable[Mapping[str, Any]]) -> list[dict[str, Any]]:
+    """Return the moves joined into calls of ``move_disk``, so that a guest is not shut down for each of its disks."""
+    calls: dict[tuple[int, str, bool], dict[str, Any]] = {}
+    for move in moves:
+        first = {key: move[key] for key in ("guest", "name", "storage", "delete")} | {"disks": [], "stop": False}
+        call = calls.setdefault((move["guest"], move["storage"], move["delete"]), first)
+        call["disks"].append(move["disk"])
+        call["stop"] |= move["stop"]
+    return list(calls.values())

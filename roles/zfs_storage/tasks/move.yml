@@ -1,0 +1,68 @@
+---
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+#
+# Storage IDs change as in the playbook apply. What is then left on other datasets is copied.
+- name: Give each dataset its one storage ID
+  pve.mobility.apply:
+    wanted:
+      zfs_storage_standard: "{{ zfs_storage_standard }}"
+      zfs_storage_accept: "{{ zfs_storage_accepted }}"
+    allow: "{{ ['moves', 'removals'] + (['stops'] if zfs_storage_allow_stop else []) }}"
+    timeout: "0"
+  register: zfs_storage_applied
+  # Steps that were not allowed are named below, with the variable of this role.
+  failed_when: zfs_storage_applied is failed and 'steps' not in zfs_storage_applied.failure | default({})
+
+- name: Make sure that all steps were taken
+  ansible.builtin.assert:
+    that: zfs_storage_stuck | length == 0
+    fail_msg: "{{ lookup('ansible.builtin.template', 'stuck.txt.j2') | trim }}"
+    quiet: true
+  vars:
+    zfs_storage_steps: "{{ (zfs_storage_applied.failure | default(zfs_storage_applied)).steps }}"
+    zfs_storage_stuck: "{{ zfs_storage_steps | rejectattr('state', 'in', ['planned', 'done']) }}"
+
+- name: Make sure that all guests are well
+  ansible.builtin.assert:
+    that: zfs_storage_applied.failure.kind | default('') != 'task_failed'
+    fail_msg: "{{ zfs_storage_applied.msg | default('') }}"
+    quiet: true
+
+- name: Find the disks on other datasets
+  pve.mobility.zfs_storage_info:
+    storages: "{{ zfs_storage_standard }}"
+    node_facts: "{{ zfs_storage_facts }}"
+    assume_created: "{{ zfs_storage_create_datasets and ansible_check_mode }}"
+    recent: 0
+  register: zfs_storage_elsewhere
+
+- name: Make sure that guests may be shut down for that
+  ansible.builtin.assert:
+    that: zfs_storage_allow_stop or zfs_storage_stopping | length == 0
+    fail_msg: >-
+      To move their disks, these guests have to be shut down and started again: {{ zfs_storage_stopping | join(', ') }}.
+      To allow that, set zfs_storage_allow_stop: true.
+    quiet: true
+  vars:
+    zfs_storage_stopping: "{{ zfs_storage_elsewhere.by_guest | selectattr('stop') | map(attribute='name') | unique }}"
+
+- name: Copy the disks
+  pve.mobility.move_disk:
+    guest: "{{ item.guest }}"
+    disk: "{{ item.disks }}"
+    storage: "{{ item.storage }}"
+    delete: "{{ item.delete }}"
+    allow_stop: "{{ item.stop }}"
+    timeout: "0"
+  loop: "{{ zfs_storage_elsewhere.by_guest }}"
+  loop_control:
+    label: "{{ item.guest }} {{ item.name }}"
+  # With --check, the target may not be defined yet. The report lists these disks.
+  when: not ansible_check_mode
+
+- name: Say that disks would move
+  ansible.builtin.debug:
+    msg: "{{ zfs_storage_elsewhere.summary }}"
+  changed_when: true
+  when: ansible_check_mode and zfs_storage_elsewhere.by_guest | length > 0
