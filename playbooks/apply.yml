@@ -100,5 +100,6 @@
         - name: Send a notification about a change or a failure
           ansible.builtin.include_tasks: tasks/notify.yml
           vars:
+            notify_failed: "{{ applied is failed }}"
             notify_text: "Repair of drift: {{ applied.summary | default(applied.msg) }}"
           when: not ansible_check_mode and (applied is changed or applied is failed)

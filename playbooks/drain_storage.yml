@@ -38,6 +38,7 @@
       ansible.builtin.include_tasks: tasks/notify.yml
       vars:
         notify_subject: "{{ variables.given.storage | default('') }}"
+        notify_failed: "{{ not notify_finished }}"
         notify_text: >-
           {{ drain_storage_run.msg if drain_storage_run.msg is defined else 'it was not emptied'
              if drain_storage_result is not defined else 'it is empty' if drain_storage_result.empty
@@ -62,7 +63,7 @@
       register: variables
 
     - name: Send a notification at the end
-      ansible.builtin.assert: {that: true, quiet: true}
+      ansible.builtin.set_fact: {notify_finished: false}
       changed_when: true
       notify: Send a notification
       when: pve_notify_url is defined and not ansible_check_mode
@@ -82,3 +83,7 @@
         drain_storage_accept: "{{ variables.given.accept }}"
         drain_storage_report: "{{ variables.given.report }}"
         drain_storage_require_empty: "{{ variables.given.require_empty }}"
+
+    - name: Note that the work has not failed
+      ansible.builtin.set_fact: {notify_finished: true}
+      when: notify_finished is defined

@@ -35,41 +35,45 @@
           link_nodes: [auto]
       register: variables
 
-    - name: Find the hosts of the nodes
-      pve.mobility.node_hosts_info:
-        named: "{{ variables.given.link_nodes }}"
-      register: drift_inventory
-      # The next task that needs the API says what is wrong with it.
-      failed_when: false
-      when: variables.given.file != '' or migration_network_min_speed | default(0) is truthy
+    - name: Compare, and tell how it went
+      block:
+        - name: Find the hosts of the nodes
+          pve.mobility.node_hosts_info:
+            named: "{{ variables.given.link_nodes }}"
+          register: drift_inventory
+          # The next task that needs the API says what is wrong with it.
+          failed_when: false
+          when: variables.given.file != '' or migration_network_min_speed | default(0) is truthy
 
-    - name: Read the speed of links on the nodes
-      pve.mobility.node_identity_info:
-        links: true
-      delegate_to: "{{ item }}"
-      loop: "{{ drift_inventory.usable | default([]) }}"
-      register: drift_hosts
-      failed_when: false
+        - name: Read the speed of links on the nodes
+          pve.mobility.node_identity_info:
+            links: true
+          delegate_to: "{{ item }}"
+          loop: "{{ drift_inventory.usable | default([]) }}"
+          register: drift_hosts
+          failed_when: false
 
-    - name: Compare the cluster with its variables
-      pve.mobility.drift_info:
-        file: "{{ variables.given.file or omit }}"
-        host_facts: "{{ drift_hosts.results }}"
-        report: "{{ variables.given.report }}"
-      register: drift
-      # The last task fails, after the notification.
-      failed_when: drift.state is not defined
+        - name: Compare the cluster with its variables
+          pve.mobility.drift_info:
+            file: "{{ variables.given.file or omit }}"
+            host_facts: "{{ drift_hosts.results }}"
+            report: "{{ variables.given.report }}"
+          register: drift
+          # The last task fails, after the notification.
+          failed_when: drift.state is not defined
 
-    - name: Show the paths of the reports
-      ansible.builtin.debug:
-        msg: "Report: {{ drift.report | join(', ') }}"
-      when: drift.report | length > 0
+        - name: Show the paths of the reports
+          ansible.builtin.debug:
+            msg: "Report: {{ drift.report | join(', ') }}"
+          when: drift.report | length > 0
 
-    - name: Send a notification about drift
-      ansible.builtin.import_tasks: tasks/notify.yml
-      vars:
-        notify_text: "Drift check: {{ drift.summary }}"
-      when: drift.state != 'ok'
+      always:
+        - name: Send a notification about drift
+          ansible.builtin.import_tasks: tasks/notify.yml
+          vars:
+            notify_failed: true
+            notify_text: "Drift check: {{ drift.summary | default('the cluster could not be compared') }}"
+          when: drift.state | default('') != 'ok'
 
     - name: Make sure that everything is in order
       ansible.builtin.assert:

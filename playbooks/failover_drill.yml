@@ -53,35 +53,39 @@
           report: ""
       register: variables
 
-    - name: Find a node
-      pve.mobility.node_hosts_info:
-        any_except: []
-      register: failover_node
-      when: variables.given.node_host == ''
+    - name: Run the drill, and tell how it went
+      block:
+        - name: Find a node
+          pve.mobility.node_hosts_info:
+            any_except: []
+          register: failover_node
+          when: variables.given.node_host == ''
 
-    - name: Start temporary guests from the replicas, and remove them again
-      pve.mobility.failover_drill:
-        guests: "{{ variables.given.guests }}"
-        boot_order: "{{ variables.given.boot_order }}"
-        bridge: "{{ variables.given.bridge or omit }}"
-        proof: "{{ variables.given.proof }}"
-        proof_by_tag: "{{ variables.given.proof_by_tag }}"
-        parallel: "{{ variables.given.parallel }}"
-        timeout: "{{ variables.given.boot_timeout }}"
-        first_vmid: "{{ variables.given.first_vmid }}"
-        report: "{{ variables.given.report or omit }}"
-      delegate_to: "{{ variables.given.node_host or failover_node.host }}"
-      register: failover_drill
+        - name: Start temporary guests from the replicas, and remove them again
+          pve.mobility.failover_drill:
+            guests: "{{ variables.given.guests }}"
+            boot_order: "{{ variables.given.boot_order }}"
+            bridge: "{{ variables.given.bridge or omit }}"
+            proof: "{{ variables.given.proof }}"
+            proof_by_tag: "{{ variables.given.proof_by_tag }}"
+            parallel: "{{ variables.given.parallel }}"
+            timeout: "{{ variables.given.boot_timeout }}"
+            first_vmid: "{{ variables.given.first_vmid }}"
+            report: "{{ variables.given.report or omit }}"
+          delegate_to: "{{ variables.given.node_host or failover_node.host }}"
+          register: failover_drill
 
-    - name: Show the result for each guest
-      ansible.builtin.debug:
-        msg: "{{ lookup('ansible.builtin.template', 'failover_drill.txt.j2').splitlines() }}"
+        - name: Show the result for each guest
+          ansible.builtin.debug:
+            msg: "{{ lookup('ansible.builtin.template', 'failover_drill.txt.j2').splitlines() }}"
 
-    - name: Send a notification about the result
-      ansible.builtin.import_tasks: tasks/notify.yml
-      vars:
-        notify_text: "{{ ([failover_drill.summary] + failover_drill.problems) | join('\n') }}"
-      when: not ansible_check_mode
+      always:
+        - name: Send a notification about the result
+          ansible.builtin.import_tasks: tasks/notify.yml
+          vars:
+            notify_failed: "{{ failover_drill.problems is not defined or failover_drill.problems | length > 0 }}"
+            notify_text: "{{ ([failover_drill.summary | default('The drill has stopped.')] + failover_drill.problems | default([])) | join('\n') }}"
+          when: not ansible_check_mode
 
     - name: Make sure that all guests boot
       ansible.builtin.assert:

@@ -58,32 +58,36 @@
           report: ""
       register: variables
 
-    - name: Import the VMs
-      pve.mobility.import_wave:
-        vms: "{{ variables.given.vms }}"
-        storage: "{{ variables.given.storage or omit }}"
-        networks: "{{ variables.given.networks or omit }}"
-        node: "{{ variables.given.node or omit }}"
-        virtio: "{{ variables.given.virtio if variables.given.virtio not in [none, ''] else omit }}"
-        start: "{{ variables.given.start }}"
-        live: "{{ variables.given.live }}"
-        proof: "{{ variables.given.proof }}"
-        boot_timeout: "{{ variables.given.boot_timeout }}"
-        parallel: "{{ variables.given.parallel }}"
-        rate: "{{ variables.given.rate }}"
-        accept: "{{ variables.given.accept }}"
-        report: "{{ variables.given.report or omit }}"
-      register: import_wave
+    - name: Run the wave, and tell how it went
+      block:
+        - name: Import the VMs
+          pve.mobility.import_wave:
+            vms: "{{ variables.given.vms }}"
+            storage: "{{ variables.given.storage or omit }}"
+            networks: "{{ variables.given.networks or omit }}"
+            node: "{{ variables.given.node or omit }}"
+            virtio: "{{ variables.given.virtio if variables.given.virtio not in [none, ''] else omit }}"
+            start: "{{ variables.given.start }}"
+            live: "{{ variables.given.live }}"
+            proof: "{{ variables.given.proof }}"
+            boot_timeout: "{{ variables.given.boot_timeout }}"
+            parallel: "{{ variables.given.parallel }}"
+            rate: "{{ variables.given.rate }}"
+            accept: "{{ variables.given.accept }}"
+            report: "{{ variables.given.report or omit }}"
+          register: import_wave
 
-    - name: Show the result for each VM
-      ansible.builtin.debug:
-        msg: "{{ lookup('ansible.builtin.template', 'import_wave.txt.j2').splitlines() }}"
+        - name: Show the result for each VM
+          ansible.builtin.debug:
+            msg: "{{ lookup('ansible.builtin.template', 'import_wave.txt.j2').splitlines() }}"
 
-    - name: Send a notification about the result
-      ansible.builtin.import_tasks: tasks/notify.yml
-      vars:
-        notify_text: "{{ ([import_wave.summary] + import_wave.problems) | join('\n') }}"
-      when: not ansible_check_mode
+      always:
+        - name: Send a notification about the result
+          ansible.builtin.import_tasks: tasks/notify.yml
+          vars:
+            notify_failed: "{{ import_wave.problems is not defined or import_wave.problems | length > 0 }}"
+            notify_text: "{{ ([import_wave.summary | default('The import has stopped.')] + import_wave.problems | default([])) | join('\n') }}"
+          when: not ansible_check_mode
 
     - name: Make sure that all VMs boot
       ansible.builtin.assert:

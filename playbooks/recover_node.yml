@@ -93,53 +93,57 @@
           offsite_hosts: "{{ groups['pve_offsite'] | default([]) }}"
       register: variables
 
-    - name: Find a surviving node
-      pve.mobility.node_hosts_info:
-        any_except: ["{{ variables.given.node }}"]
-      register: recovery_survivor
-      when: variables.given.node_host == ''
+    - name: Work on the recovery, and tell how it went
+      block:
+        - name: Find a surviving node
+          pve.mobility.node_hosts_info:
+            any_except: ["{{ variables.given.node }}"]
+          register: recovery_survivor
+          when: variables.given.node_host == ''
 
-    - name: Read offsite copies
-      pve.mobility.zfs_info:
-        snapshots: all
-      delegate_to: "{{ item }}"
-      loop: "{{ variables.given.offsite_hosts if variables.given.state == 'recovered' else [] }}"
-      register: recovery_offsite
-      ignore_unreachable: true
-      failed_when: false
+        - name: Read offsite copies
+          pve.mobility.zfs_info:
+            snapshots: all
+          delegate_to: "{{ item }}"
+          loop: "{{ variables.given.offsite_hosts if variables.given.state == 'recovered' else [] }}"
+          register: recovery_offsite
+          ignore_unreachable: true
+          failed_when: false
 
-    - name: Find out whether the node has to be fenced
-      pve.mobility.recover_node:
-        fencing: planned
-      delegate_to: "{{ recovery_host }}"
-      check_mode: true
-      diff: false
-      changed_when: false
-      register: recovery_plan
-      when: variables.given.fence != '' and variables.given.state == 'recovered' and not ansible_check_mode
+        - name: Find out whether the node has to be fenced
+          pve.mobility.recover_node:
+            fencing: planned
+          delegate_to: "{{ recovery_host }}"
+          check_mode: true
+          diff: false
+          changed_when: false
+          register: recovery_plan
+          when: variables.given.fence != '' and variables.given.state == 'recovered' and not ansible_check_mode
 
-    - name: Fence the node
-      ansible.builtin.import_tasks: tasks/fence.yml
-      vars:
-        fence_node: "{{ recovery_plan.node if recovery_plan.needs_proof | default(false) else '' }}"
+        - name: Fence the node
+          ansible.builtin.import_tasks: tasks/fence.yml
+          vars:
+            fence_node: "{{ recovery_plan.node if recovery_plan.needs_proof | default(false) else '' }}"
 
-    - name: Work on the recovery of {{ variables.given.node }}
-      pve.mobility.recover_node:
-        fencing: "{{ 'done' if recovery_plan.needs_proof | default(false) else omit }}"
-        offsite: "{{ dict(recovery_offsite.results | map(attribute='item') | zip(recovery_offsite.results)) }}"
-      delegate_to: "{{ recovery_host }}"
-      register: recovery
-      failed_when: recovery.lines is not defined
+        - name: Work on the recovery of {{ variables.given.node }}
+          pve.mobility.recover_node:
+            fencing: "{{ 'done' if recovery_plan.needs_proof | default(false) else omit }}"
+            offsite: "{{ dict(recovery_offsite.results | map(attribute='item') | zip(recovery_offsite.results)) }}"
+          delegate_to: "{{ recovery_host }}"
+          register: recovery
+          failed_when: recovery.lines is not defined
 
-    - name: Show the result
-      ansible.builtin.debug:
-        msg: "{{ recovery.lines }}"
+        - name: Show the result
+          ansible.builtin.debug:
+            msg: "{{ recovery.lines }}"
 
-    - name: Send a notification about the result
-      ansible.builtin.import_tasks: tasks/notify.yml
-      vars:
-        notify_text: "{{ ([recovery.summary] + recovery.problems) | join('\n') }}"
-      when: not ansible_check_mode
+      always:
+        - name: Send a notification about the result
+          ansible.builtin.import_tasks: tasks/notify.yml
+          vars:
+            notify_failed: "{{ recovery.problems is not defined or recovery.problems | length > 0 }}"
+            notify_text: "{{ ([recovery.summary | default('The recovery has stopped.')] + recovery.problems | default([])) | join('\n') }}"
+          when: not ansible_check_mode
 
     - name: Make sure that nothing is left to do
       ansible.builtin.assert:

@@ -63,70 +63,74 @@
           rules_file: ""
       register: variables
 
-    - name: Check fail_on
-      ansible.builtin.assert:
-        that: audit_fail_on is subset(['pending', 'warn', 'unknown', 'never', 'failing', 'crit'])
-        fail_msg: "fail_on is {{ audit_fail_on | join(',') }}: use only pending, warn, unknown, never, failing and crit."
-        quiet: true
+    - name: Audit, and tell how it went
+      block:
+        - name: Check fail_on
+          ansible.builtin.assert:
+            that: audit_fail_on is subset(['pending', 'warn', 'unknown', 'never', 'failing', 'crit'])
+            fail_msg: "fail_on is {{ audit_fail_on | join(',') }}: use only pending, warn, unknown, never, failing and crit."
+            quiet: true
 
-    - name: Look for earlier output
-      ansible.builtin.stat:
-        path: "{{ audit_output }}"
-      delegate_to: localhost
-      vars: {ansible_become: false}
-      register: audit_earlier
-      when: audit_output | length > 0
+        - name: Look for earlier output
+          ansible.builtin.stat:
+            path: "{{ audit_output }}"
+          delegate_to: localhost
+          vars: {ansible_become: false}
+          register: audit_earlier
+          when: audit_output | length > 0
 
-    - name: Read offsite copies
-      pve.mobility.zfs_info:
-        snapshots: all
-      delegate_to: "{{ item }}"
-      loop: "{{ variables.given.offsite_hosts }}"
-      register: audit_offsite
-      ignore_unreachable: true
-      failed_when: false
+        - name: Read offsite copies
+          pve.mobility.zfs_info:
+            snapshots: all
+          delegate_to: "{{ item }}"
+          loop: "{{ variables.given.offsite_hosts }}"
+          register: audit_offsite
+          ignore_unreachable: true
+          failed_when: false
 
-    - name: Check all jobs
-      pve.mobility.replication_info:
-        guests: "{{ variables.given.guests }}"
-        warn_after: "{{ variables.given.warn_after }}"
-        crit_after: "{{ variables.given.crit_after }}"
-        bytes: "{{ variables.given.bytes }}"
-        previous: "{{ audit_output if audit_earlier.stat.size | default(0) else omit }}"
-        report: "{{ variables.given.report or omit }}"
-        zfs_nodes: "{{ variables.given.zfs_nodes if zfs_nodes is defined else omit }}"
-        offsite: "{{ dict(audit_offsite.results | map(attribute='item') | zip(audit_offsite.results)) }}"
-      register: audit_copies
+        - name: Check all jobs
+          pve.mobility.replication_info:
+            guests: "{{ variables.given.guests }}"
+            warn_after: "{{ variables.given.warn_after }}"
+            crit_after: "{{ variables.given.crit_after }}"
+            bytes: "{{ variables.given.bytes }}"
+            previous: "{{ audit_output if audit_earlier.stat.size | default(0) else omit }}"
+            report: "{{ variables.given.report or omit }}"
+            zfs_nodes: "{{ variables.given.zfs_nodes if zfs_nodes is defined else omit }}"
+            offsite: "{{ dict(audit_offsite.results | map(attribute='item') | zip(audit_offsite.results)) }}"
+          register: audit_copies
 
-    - name: Write the output for monitoring
-      ansible.builtin.copy:
-        content: "{{ audit_copies | dict2items | rejectattr('key', 'in', ['failed', 'changed', 'ansible_stats']) | items2dict | to_nice_json }}\n"
-        dest: "{{ audit_output }}"
-        mode: "0644"
-      delegate_to: localhost
-      vars: {ansible_become: false}
-      changed_when: false
-      check_mode: false
-      when: audit_output | length > 0
+        - name: Write the output for monitoring
+          ansible.builtin.copy:
+            content: "{{ audit_copies | dict2items | rejectattr('key', 'in', ['failed', 'changed', 'ansible_stats']) | items2dict | to_nice_json }}\n"
+            dest: "{{ audit_output }}"
+            mode: "0644"
+          delegate_to: localhost
+          vars: {ansible_become: false}
+          changed_when: false
+          check_mode: false
+          when: audit_output | length > 0
 
-    - name: Write alert rules to {{ audit_rules }}
-      ansible.builtin.template:
-        src: replication.rules.yml.j2
-        dest: "{{ audit_rules }}"
-        mode: "0644"
-      delegate_to: localhost
-      vars: {ansible_become: false}
-      when: audit_rules | length > 0
+        - name: Write alert rules to {{ audit_rules }}
+          ansible.builtin.template:
+            src: replication.rules.yml.j2
+            dest: "{{ audit_rules }}"
+            mode: "0644"
+          delegate_to: localhost
+          vars: {ansible_become: false}
+          when: audit_rules | length > 0
 
-    - name: Show the age of the copies
-      ansible.builtin.debug:
-        msg: "{{ lookup('ansible.builtin.template', 'replication_audit.txt.j2').splitlines() }}"
+        - name: Show the age of the copies
+          ansible.builtin.debug:
+            msg: "{{ lookup('ansible.builtin.template', 'replication_audit.txt.j2').splitlines() }}"
 
-    - name: Send a notification about problems
-      ansible.builtin.import_tasks: tasks/notify.yml
-      vars:
-        notify_text: "{{ audit_problem | trim }}"
-      when: (audit_bad + audit_servers) | length > 0
+      always:
+        - name: Send a notification about problems
+          ansible.builtin.import_tasks: tasks/notify.yml
+          vars:
+            notify_failed: true
+            notify_text: "{{ audit_problem | trim if audit_copies.jobs is defined else 'Replication could not be checked.' }}"
+          when: audit_copies.jobs is not defined or (audit_bad + audit_servers) | length > 0
 
     - name: Make sure that there are no problems
       ansible.builtin.assert:

@@ -3,6 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
 # Sends notify_text, which may be about the node or storage notify_subject, to the webhook pve_notify_url, if there is one.
+# It begins with whether the work has failed (notify_failed), and why, which callback_plugins/failures.py has noted.
 # Proxmox VE's own notifications cannot be used: its API only sends a test message.
 # The fields suit Slack, Mattermost, Gotify, ntfy and Telegram. pve_notify_fields adds others.
 # Nobody is notified of a rehearsal on a simulated cluster, for which pve-lab sets PVE_MOBILITY_REHEARSAL.
@@ -29,9 +30,11 @@
   when: *wanted
   vars:
     ansible_become: false
+    notify_why: "{{ lookup('ansible.builtin.env', 'PVE_MOBILITY_FAILURE_' ~ inventory_hostname | replace('=', '_')) }}"
     notify_plain: >-
       {{ notify_text | pve.mobility.chat_message(cluster=[notify_cluster.name | default(''), inventory_hostname],
-         api_host=pve_api_host | default(''), subject=notify_subject | default('')) }}
+         api_host=pve_api_host | default(''), subject=notify_subject | default(''),
+         failed=notify_failed | default(none), why=notify_why) }}
 
 - name: Report a notification that was not sent
   ansible.builtin.debug:

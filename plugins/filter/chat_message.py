@@ -37,6 +37,14 @@ options:
   subject:
     description: The node or storage that the text is about.
     type: str
+  failed:
+    description: Whether the work has failed. If this is set, the message begins with C(Failed) or C(OK).
+    type: bool
+    version_added: 1.4.0
+  why:
+    description: Why it has failed. That comes next, unless the text says it already.
+    type: str
+    version_added: 1.4.0
 """
 
 EXAMPLES = r"""
@@ -65,7 +73,14 @@ _LOOK_ALIKES = {
 Names = str | Sequence[str] | None
 
 
-def chat_message(text: Any, cluster: Names = None, api_host: Names = None, subject: str = "") -> str:
+def chat_message(
+    text: Any,
+    cluster: Names = None,
+    api_host: Names = None,
+    subject: str = "",
+    failed: bool | None = None,
+    why: str = "",
+) -> str:
     """:raises AnsibleFilterError: the input is not text."""
     if not isinstance(text, str):
         raise AnsibleFilterError("chat_message: the input must be text.")
@@ -75,6 +90,11 @@ def chat_message(text: Any, cluster: Names = None, api_host: Names = None, subje
     name = _cluster_name(cluster, api_host)
     if name and f" of {name}:" not in message:
         message = f"Cluster {name}: {message}"
+    reason = " ".join(why.split())
+    if failed and reason not in " ".join(message.split()):
+        message = f"{reason}\n{message}"
+    if failed is not None:
+        message = f"{'Failed' if failed else 'OK'}: {message}"
     for markup, look_alike in _LOOK_ALIKES.items():
         message = re.sub(markup, look_alike, message)
     return message

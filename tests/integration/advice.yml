@@ -36,6 +36,8 @@ checks/ha.py:
   ha-manager set --state started: test_advice_guests::test_a_running_guest_that_ha_would_stop
   ha-manager status: test_advice_guests::test_an_ha_manager_that_is_stuck
   qm|pct unlock: test_advice_guests::test_an_ha_manager_that_is_stuck
+checks/formats.py:
+  ansible-playbook pve.mobility.move_disk: test_missed_failures::test_a_container_changes_its_type_of_storage_by_the_way_that_is_named
 checks/ha_recovery.py:
   ha-manager set --max_relocate: test_advice_guests::test_a_guest_that_ha_may_not_relocate
 checks/left_behind.py:

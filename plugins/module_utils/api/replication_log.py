@@ -22,6 +22,12 @@ _TROUBLE = re.compile(
     r"|out of space|modified",
     re.IGNORECASE,
 )
+_STEP = re.compile(
+    r"(?:start|end) replication|(?:guest|volumes) => |(?:freeze|thaw) guest|create snapshot|using (?:in)?secure trans"
+    r"|(?:full|incremental) sync |delete (?:previous|stale) replication snapshot '|start job removal"
+)
+"""The lines that each run writes, whatever fails."""
+_SSH_FAILED = re.compile(r"command '(?:/usr/bin/)?ssh .*' failed: exit code 255")
 _SENDING = re.compile(r"(?:full|incremental) sync '(\S+)'")
 
 
@@ -47,11 +53,14 @@ def log_lines(rows: Iterable[Mapping[str, Any]]) -> list[str]:
 
 def cause_in_log(job: ReplicationJob, log: Iterable[str]) -> str:
     """Return why the last run failed. The job's error is often only a command and its exit code."""
-    lines = [line for line in log if not line.startswith("end replication")]
+    lines = list(log)
+    said = [line for line in lines if not _STEP.match(line)]
     error = " ".join((job.error or "no reason given").split())
-    cause = explain_exit_code(error, lines)
+    cause = explain_exit_code(error, said)
     if cause == error and "command '" in error:
-        cause = next((line for line in reversed(lines) if _TROUBLE.search(line)), error)
+        cause = next((line for line in reversed(said) if _TROUBLE.search(line)), error)
+    if cause == error and _SSH_FAILED.search(error):
+        cause = f"{job.target} is unreachable by SSH from {job.source}"
     sent = [match[1] for match in map(_SENDING.match, lines) if match]
     if sent and "dataset is busy" in cause:
         cause = f"{sent[-1]} was not received ({cause})"

@@ -4,13 +4,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from ..model.disk import DiskKind
 from ..model.grouped import group_by_key
 from ..model.move import MoveFacts
 from ..model.quantity import format_short_list, singular_or_plural
 from ..model.storage import Storage
+from ..model.storage_types import ZFS
 from ..model.volume_transfer import VolumeTransfer
 from .finding import Finding, Kind, Severity
 
@@ -38,6 +39,7 @@ def check_local_snapshots(move: MoveFacts) -> Iterator[Finding]:
     if live:
         yield SNAPSHOT_LIVE.found(
             f"it is running and has snapshots of {', '.join(live)} on local storage of {move.guest.node}",
+            _remedy_without_zfs([in_snapshots[key] for key in live]),
             node=move.target.name,
             keys=live,
         )
@@ -82,6 +84,16 @@ def _can_copy_snapshots(move: MoveFacts, volume: VolumeTransfer, storage: Storag
         return bool(travel)
     inside_file = volume.disk.format == "qcow2" and not storage.chained
     return inside_file or (travel == "plain" and volume.disk.format == "raw")
+
+
+def _remedy_without_zfs(volumes: Sequence[VolumeTransfer | None]) -> str | None:
+    """Return how to move snapshots that are not all on ZFS, which alone can be replicated; None if they are."""
+    storages = [volume.storage for volume in volumes if volume is not None and volume.storage is not None]
+    if all(storage.type == ZFS for storage in storages):
+        return None
+    if all(storage.can.files or storage.can.snapshots_travel for storage in storages):
+        return "delete the snapshots, or stop the VM and move it offline"
+    return "delete the snapshots"
 
 
 def check_linked_clones(move: MoveFacts) -> Iterator[Finding]:

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 
 from ..model.disk_move import SMALL
 from ..model.move import MoveFacts
-from ..model.storage import Storage
+from ..model.storage import Storage, accepted_disk_content
 from ..model.volume_transfer import VolumeTransfer
 from .finding import Finding, Kind, Severity
 
@@ -63,6 +63,8 @@ def check_volume_formats(move: MoveFacts) -> Iterator[Finding]:
             else:
                 to = f"{target.id} ({target.type})"
                 remedy = FORMAT.remedy if live_move_helps else remedy
+            if move.guest.type == "lxc" and (way := _way_through_third_storage(move, volume, target)):
+                remedy = way
             yield FORMAT.found(
                 f"{where} as {form}, which cannot be copied to {to}",
                 remedy,
@@ -77,6 +79,33 @@ def check_volume_formats(move: MoveFacts) -> Iterator[Finding]:
 def _is_image_on_blocks(volume: VolumeTransfer, source: Storage) -> bool:
     """Return whether the volume is qcow2 on LVM, which has no format in which it could send that."""
     return volume.disk.format == "qcow2" and not source.can.files
+
+
+def _way_through_third_storage(move: MoveFacts, volume: VolumeTransfer, target: Storage) -> str:
+    """Return how a container gets to a storage that cannot receive its volume; empty if no storage helps.
+
+    A move of a disk copies files, and so can change the type of storage, unlike a migration.
+    """
+    guest, state, arrival = move.guest, move.state, move.target.name
+
+    def takes_it(storage: Storage, node: str) -> bool:
+        status = state.storage_on(storage.id, node)
+        return "rootdir" in accepted_disk_content(storage.content) and status is not None and status.active
+
+    def move_disk(storage: Storage) -> str:
+        options = f"-e guest={guest.vmid} -e disk={volume.disk.key} -e storage={storage.id} -e delete=true"
+        return f"ansible-playbook pve.mobility.move_disk {options} -e allow_stop=true"
+
+    here = [storage for storage in state.storages if takes_it(storage, guest.node)]
+    if target in here:
+        return f"first move the volume to {target.id} on {guest.node} (`{move_disk(target)}`), then the container"
+    for third in (storage for storage in here if storage.type == target.type and not storage.shared):
+        then = f"then move the container with target_storage={third.id}:{target.id}"
+        return f"go by way of {third.id}: first move the volume there (`{move_disk(third)}`), {then}"
+    for third in (storage for storage in here if storage.shared and takes_it(storage, arrival)):
+        then = f"then the container, and then the volume to {target.id} (`{move_disk(target)}`)"
+        return f"go by way of {third.id}: first move the volume there (`{move_disk(third)}`), {then}"
+    return ""
 
 
 def _can_copy_format(move: MoveFacts, volume: VolumeTransfer, source: Storage, target: Storage) -> bool:

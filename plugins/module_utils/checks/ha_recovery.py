@@ -11,6 +11,7 @@ from ..model.guest_config import GuestConfig
 from ..model.ha_config import allowed_nodes
 from ..model.propstring import natural_sort_key
 from ..model.quantity import singular_or_plural
+from ..model.replica import dataset_of
 from .finding import Finding, Kind, Severity
 from .scope import Scope
 
@@ -62,9 +63,11 @@ def _check_local_disks(scope: Scope, guest: Guest, config: GuestConfig, others: 
     replicas = {job.target for job in scope.state.jobs_of(guest.vmid) if job.removing is None}
     without = sorted(others - replicas, key=natural_sort_key)
     if not replicas:
+        on_zfs = all(dataset_of(scope.state, disk.volid) for disk in config.disks if disk.key in keys)
         yield LOCAL_DISK.found(
             f"{guest.label} is managed by HA, but {', '.join(keys)} {singular_or_plural(keys)} on local storage of"
             f" {guest.node} without a replica",
+            None if on_zfs else "move the volumes to shared storage, or take the guest out of HA",
             guest=guest.vmid,
             node=guest.node,
             keys=keys,

@@ -119,8 +119,9 @@ class Claims:
         own = {path for path, _descriptor in self._own.values()}
         found = []
         for path in sorted(set(self._folder.glob("claim-*")) - own):
-            # The claim's task may end at this moment, or be of another release.
-            with ignoring(OSError, TypeError, ValueError), path.open(encoding="utf-8") as file:
+            # The claim's task may end at this moment, or be of another release. NFS only locks files that are open for
+            # writing.
+            with ignoring(OSError, TypeError, ValueError), path.open("r+", encoding="utf-8") as file:
                 if _try_lock(file.fileno()):
                     path.unlink()
                 else:

@@ -27,7 +27,7 @@ from ..api.errors import (
 from ..api.session import Session
 from ..model.ignoring import ignoring, log_ignored
 from ..model.record import PARENT_COMMENT, PARENT_POOL
-from .user_cfg import ApiHosts, custom_roles, find_pve9_node, runs_pve9
+from .user_cfg import ApiHosts, custom_roles, find_pve9_node
 
 
 def state_folder() -> Path:
@@ -57,7 +57,7 @@ class PoolStore:
 
     def missing_host(self) -> str | None:
         """Return a node that ``api_host`` lacks, if a write may otherwise remove privileges of 9 from a role."""
-        if runs_pve9(self.hosts.writer()) or not custom_roles(self.session):
+        if self.hosts.runs_pve9(self.hosts.writer()) or not custom_roles(self.session):
             return None
         return find_pve9_node(self.session)
 

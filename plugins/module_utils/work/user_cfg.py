@@ -98,19 +98,19 @@ class ApiHosts:
     def _find_host(self, *, nine: bool) -> Session | None:
         """Return a session with a host of release 9 or newer, or with an older one; None if none answers."""
         session = self.session
-        if self._cached_runs_pve9(session) == nine:
+        if self.runs_pve9(session) == nine:
             return session
         for host in session.connection.hosts:
             if host == session.host or not self._may_ask_again(host, nine):
                 continue
             other = session.to(replace(session.connection, hosts=(host,)))
             with ignoring(NodeUnreachable):
-                if self._cached_runs_pve9(other) == nine:
+                if self.runs_pve9(other) == nine:
                     return other
             self._failed_at[host, nine] = session.clock.monotonic()
         return None
 
-    def _cached_runs_pve9(self, session: Session) -> bool:
+    def runs_pve9(self, session: Session) -> bool:
         """Return whether the host of a session runs Proxmox VE 9 or newer.
 
         A host that has once said so is not asked again: nodes are not downgraded.

@@ -14,7 +14,7 @@ from ...api.task_list import (
     cluster_tasks,
 )
 from ...model.cluster import Guest
-from ...model.ignoring import log_ignored
+from ...model.ignoring import ignoring, log_ignored
 from ...model.state import ClusterState
 from ...planning.recovery.shutdown import LastSeen, PastTask, ran_before
 
@@ -22,6 +22,20 @@ HA_ROUND_S = 10
 
 
 def died_at(session: Session, state: ClusterState, node: str) -> int | None:
+    """Return the Unix time until which an offline node has worked; None if that is unknown.
+
+    Its statistics miss a node that has come back briefly. Its tasks, and the copies that it has received, do not.
+    """
+    missed = _first_missed_report(session, state, node)
+    if missed is None:
+        return None
+    signs = [job.last_sync for job in state.replication_jobs if job.target == node]
+    with ignoring(ApiError):
+        signs += [task.end or task.start for task in cluster_tasks(session.get).on_node(node)]
+    return max([missed, *signs])
+
+
+def _first_missed_report(session: Session, state: ClusterState, node: str) -> int | None:
     """Return the Unix time of the first report that an offline node has missed; None if that is unknown."""
     rows, step = _read_rrd_rows(session, f"/nodes/{node}", "memtotal")
     # Its HA agent is more exact, unless that had stopped before.

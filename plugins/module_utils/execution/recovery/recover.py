@@ -59,9 +59,10 @@ def recover(run: Recovery) -> None:
     if not dead and run.record.settled:
         _recover_while_online(run)
         return
-    result.died_at = died_at(run.session, run.state, node) if dead else None
-    since = f"has been offline since {format_utc(result.died_at)}" if result.died_at else "is offline"
-    result.headline = f"{node} {since}." if dead else f"{node} is online again."
+    if dead:
+        _note_death(run, died_at(run.session, run.state, node))
+    else:
+        result.headline = f"{node} is online again."
     result.failures += stuck_manager_messages(run.state)
     ha_works = not result.failures
     items = _decide_starts(run, run.read_configs(run.state.guests_on(node) if dead else ()))
@@ -97,6 +98,13 @@ def recover(run: Recovery) -> None:
     if dead and run.request.restore_redundancy:
         restore_redundancy(run)
     _note_next_steps(run)
+
+
+def _note_death(run: Recovery, time: int | None) -> None:
+    """Set in the result until when the dead node has worked, from which the loss of each guest is counted."""
+    run.result.died_at = time
+    since = f"has been offline since {format_utc(time)}" if time else "is offline"
+    run.result.headline = f"{run.node} {since}."
 
 
 def _fill_in_guest_names(run: Recovery, known: Sequence[Guest]) -> None:
@@ -246,6 +254,10 @@ def _plan_rescues(
             datasets[name] = with_live_moves(run, name, detailed, (item.config for item in items))
         except Lost as error:
             unread[name] = error.message.rstrip(".")
+    sent = [disk.replicated_at for there in datasets.values() for disk in there.values() if disk.owner in named]
+    if run.result.died_at and max(sent, default=0) > run.result.died_at:
+        # The node has come back briefly, and has only replicated some guests.
+        _note_death(run, max(sent))
     starting = {item.guest.vmid: replace(item.guest, status="running") for item in (*owed, *_waiting_for_quorum(run))}
     request = run.request
     if any(wanted_device_counts(item.config) for item in items):

@@ -284,7 +284,8 @@ class DiskMover:
         if step is None:
             self._complete()
         elif step.offline and not self.work.restart:
-            self.work.restart, self.work.phase = True, "stop"
+            self.work.restart = True
+            self.work.phase = "stop"
         elif step.task is None and step.renamed:
             self._rename(step)
         elif step.task is None:

@@ -132,7 +132,7 @@ class TargetRefusals:
             if free < size:
                 available = format_size(max(0, free))
                 message = f"{storage} has {available} available on {node}, and {format_size(size)} are needed"
-                self._set_reason(node, NO_STORAGE, message, "free space there, or replicate the guest to a node first")
+                self._set_reason(node, NO_STORAGE, message, "free space there, or map the storage to another one")
 
     def blocked(self, node: str, findings: Sequence[Finding]) -> None:
         """Record the findings as the reasons against the node."""
