@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 import getpass
-import shutil
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
@@ -32,6 +31,7 @@ from ..plugin_utils.judging import JudgingAction
 from ..plugin_utils.reports import page
 from ..plugin_utils.reports import preflight as report
 from ..plugin_utils.terminal import findings as table
+from ..plugin_utils.terminal.columns import WIDTH
 
 _NEEDS = {"move": ("guest", "target"), "drain": ("node",), "cluster": ()}
 
@@ -54,8 +54,8 @@ class ActionModule(JudgingAction):
             verdict = verdict.with_more(found for rule in own for found in rule.findings(plain))
         who = {"by": getpass.getuser(), "note": options["accept_note"]}
         result = preflight_result.result(state, verdict, who)
-        result["not_checked"] = _not_checked(options, state)
-        for text, colour in table.lines(result, max(shutil.get_terminal_size((140, 40)).columns, 100)):
+        result["not_checked"] = _not_checked(options, state, has_asked="host_facts" in self._task.args)
+        for text, colour in table.lines(result, WIDTH):
             self._report().say(text, colour)
         if options["report"]:
             page.write(options["report"], "preflight", report.values(result, state), result)
@@ -73,8 +73,11 @@ class ActionModule(JudgingAction):
         return result
 
 
-def _not_checked(options: Mapping[str, Any], state: ClusterState) -> list[str]:
-    """Return a sentence on what an audit has left out because it has no shell on some nodes."""
+def _not_checked(options: Mapping[str, Any], state: ClusterState, *, has_asked: bool) -> list[str]:
+    """Return a sentence on what an audit has left out because it has no shell on some nodes.
+
+    :param has_asked: whether the caller has tried the hosts of the inventory, as the playbook ``audit`` does.
+    """
     if scope_of(options)[0] != "cluster":
         return []
     pools = [storage for storage in state.storages if storage.type == ZFS]
@@ -83,11 +86,11 @@ def _not_checked(options: Mapping[str, Any], state: ClusterState) -> list[str]:
     without = [node for node in with_zfs if node not in tried]
     if not without:
         return []
-    sentence = (
-        f"The datasets, snapshots and tools of ZFS were not checked on {format_short_list(without)}. That needs SSH:"
-        " add the nodes to the inventory, or name their hosts in zfs_nodes."
-    )
-    return [sentence]
+    how = "run the playbook audit, or give the results of zfs_info as node_facts"
+    if has_asked:
+        how = "add the nodes to the inventory, or name their hosts in zfs_nodes"
+    where = format_short_list(without)
+    return [f"The datasets, snapshots and tools of ZFS were not checked on {where}. That needs SSH: {how}."]
 
 
 def _verdict(options: Mapping[str, Any], state: ClusterState, judge: Options) -> PreflightVerdict:

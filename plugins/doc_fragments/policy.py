@@ -45,6 +45,13 @@ options:
         go below the limits of the datacenter and the storages.
       - The HA manager ignores it. M(pve.mobility.migrate) therefore refuses it for guests under HA.
     type: str
+  link_mbit:
+    description:
+      - Speed of the migration network in Mbit/s, such as V(1000), for the times in plans and the advice on O(bwlimit).
+      - By default, drains and upgrades ask the nodes that the inventory has, over SSH. Without that, the speed of
+        recent migrations counts, or else 10 Gbit/s.
+    type: int
+    version_added: 1.4.0
   target_storage:
     description:
       - Target storage for disks on local storage. Give one storage for all disks, or a mapping of source to target

@@ -24,7 +24,7 @@ from .api.session import Session
 from .api.trace import is_tracing
 from .api.writes import Writes
 from .argument_spec import Spec, describe_bad_value, normalize_options, with_policy
-from .execution.grant_command import with_grant_command
+from .execution.grant_command import with_grant_command, with_grant_remedies
 from .execution.guest.identity import with_recognized_guests
 from .execution.node.own_shells import NodeShells, is_root_on_node
 from .execution.rights import explain_not_found
@@ -95,6 +95,7 @@ def run_module_work(
         with ignoring(MobilityError):
             # Asked only so that the trace shows the version.
             session.get("/version")
+    result = with_grant_remedies(result, session, module)
     return with_grant_command(result, session, module) if result.get("failed") else result
 
 

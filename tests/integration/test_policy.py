@@ -188,7 +188,8 @@ def test_a_proof_that_failed_before_stops_nothing_but_counts_as_down(command):
 
 def test_no_option_is_left_out():
     # Replicated guests have no disks on LVM-thin, so test_thin_pools.py runs trim through the commands.
-    assert {*OBEYED, "trim"} == POLICY.keys()
+    # link_mbit only changes plans: see test_link.py.
+    assert {*OBEYED, "trim", "link_mbit"} == POLICY.keys()
 
 
 def test_the_record_of_an_upgrade_has_a_field_for_each_option_that_is_kept():

@@ -63,7 +63,7 @@ def read(monkeypatch: pytest.MonkeyPatch) -> Callable[..., Any]:
 
     def run(world: World, *parts: str, **more: Any) -> Any:
         class Fake:
-            typed_names = new_rows = ()
+            typed_names = new_rows = volume_users = ()
 
             def __init__(self, connection: Connection) -> None:
                 self.connection = connection

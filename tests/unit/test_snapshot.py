@@ -124,6 +124,7 @@ def state() -> ClusterState:
         ),
         storage_status=(parse_storage_status("acme-n1", {"storage": "acmetank", "active": 1}),),
         strays=(SeenVolume("acme-n2", "acmetank:vm-104-disk-7"),),
+        volumes_hidden=True,
         unsearched=("acmetank",),
         volumes=(SeenVolume("acme-n2", "acmetank:snippets/acme.pl"),),
         replication_jobs=(parse_replication_job(job | {"comment": "for acme"}),),

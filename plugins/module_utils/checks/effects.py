@@ -40,6 +40,7 @@ from . import (
     space,
     storage,
     storage_loss,
+    storage_servers,
     tasks,
     volumes,
 )
@@ -87,6 +88,7 @@ GUEST_CHANGES_NODE: Effect[MoveFacts] = Effect(
         node_dependencies.check_script_files,
         node_dependencies.check_node_settings,
         node_dependencies.check_controller_restart,
+        storage_servers.check_restart_of_server,
         storage.check_move_storages,
         storage.check_local_disks,
         storage.check_volumes_exist,
@@ -105,6 +107,7 @@ GUEST_CHANGES_NODE: Effect[MoveFacts] = Effect(
         replication.check_target_replica,
         encryption.check_move_encrypted_send,
         failed_moves.check_recent_failures,
+        failed_moves.check_ssh_before_shutdown,
     ]
 )
 

@@ -14,6 +14,7 @@ from ..model.move import MoveFacts
 from ..model.predicted_precondition import enforces_node_affinity, nodes_barred_by_affinity
 from ..model.propstring import natural_sort_key
 from .finding import Finding, Kind, Severity
+from .scope import Scope
 
 DISARMED = Kind(
     "ha-disarmed",
@@ -93,6 +94,28 @@ def check_ha_manager_state(move: MoveFacts) -> Iterator[Finding]:
             node=move.target.name,
             state=target_state,
         )
+    silent = move.state.ha.silent if move.state.ha is not None else ()
+    if move.target.name in silent:
+        yield _silent_finding(move.target.name, f"nothing would start {guest.sid} there")
+    elif guest.node in silent and state != "freeze":
+        yield _silent_finding(guest.node, f"nothing would move {guest.sid} away")
+
+
+def check_resource_managers(scope: Scope) -> Iterator[Finding]:
+    """Report nodes without a resource manager in an audit. The HA manager still recovers guests to them."""
+    state = scope.state
+    if state.ha is not None and state.ha_resources and scope.only_nodes is None:
+        for node in state.ha.silent:
+            yield replace(_silent_finding(node, "guests that HA recovers there stay off"), severity=Severity.WARN)
+
+
+def _silent_finding(node: str, harm: str) -> Finding:
+    return NODE_STATE.found(
+        f"the HA resource manager of {node} has stopped reporting, so {harm}",
+        f"enable and start the service pve-ha-lrm on {node}",
+        node=node,
+        state="silent",
+    )
 
 
 def stuck_manager_finding(ha: HaStatus, guest: Guest) -> Finding | None:

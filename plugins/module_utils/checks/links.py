@@ -8,6 +8,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 
 from ..model.quantity import format_short_list
+from ..model.state import ClusterState
 from ..model.thresholds import Thresholds
 from .finding import Finding, Kind, Severity
 from .migration_network import CheckedNetwork, NetworkPlace, check_network_on_nodes, node_network
@@ -46,6 +47,31 @@ def link_of(place: NetworkPlace, speeds: PortSpeeds) -> Link:
     return Link(
         place.node, interface=place.interface, mtu=place.mtu, mbit=min(known, default=None), asked=place.node in speeds
     )
+
+
+def migration_ports(state: ClusterState, node: str) -> tuple[str, ...]:
+    """Return the physical ports through which migrations reach a node; none if they are unknown."""
+    facts = state.facts(node)
+    network = state.options.migration_network if state.options is not None else None
+    return ports_in_network(state, node, network or facts.address) if facts is not None else ()
+
+
+def ports_in_network(state: ClusterState, node: str, network: str | None) -> tuple[str, ...]:
+    """Return the physical ports below a node's address in a network, or below that very address."""
+    facts = state.facts(node)
+    if facts is None or not network:
+        return ()
+    try:
+        places = check_network_on_nodes(network, [node_network(facts)]).places
+    except ValueError:
+        return ()
+    return places[0].ports if places else ()
+
+
+def known_link_mbit(state: ClusterState, thresholds: Thresholds) -> float:
+    """Return the speed that the user has given, or else the slowest that a node has told; 0 if it is unknown."""
+    told = [facts.network.link_mbit for facts in state.node_facts if facts.network.link_mbit]
+    return thresholds.link_mbit or min(told, default=0)
 
 
 def check_link_minimums(links: Iterable[Link], required: Thresholds) -> Iterator[Finding]:
@@ -113,7 +139,7 @@ def check_links(scope: Scope) -> Iterator[Finding]:
     if unknown:
         yield NOT_JUDGED.found(
             f"the speed of {format_short_list(unknown)} could not be read: only ethtool on the node knows it",
-            "add the nodes to the inventory, with SSH as root, and check that ethtool reports a speed there",
+            "run the playbook audit with SSH to the nodes as root, and check that ethtool reports a speed there",
             parts=["links"],
             privileges=[],
         )

@@ -7,13 +7,15 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 from ..model.cluster import Guest
-from ..model.quantity import format_count, format_short_clauses
+from ..model.grouped import group_by_key
+from ..model.quantity import format_count, format_short_clauses, format_short_list
 from .finding import Finding, Kind, Severity
 
 QUORUM = Kind("failover-quorum", Severity.WARN, "bring back offline nodes and the QDevice, or add a node or a QDevice")
 NO_START = Kind("failover-no-start", Severity.WARN)
 COPY_DATA = "replicate the disks, or move them to shared storage"
 CHANGE_RULE = "let the HA rule allow another node"
+OTHER_SERVER = "move the disks to a storage that does not depend on one node"
 PROVIDE = "give another node what the guest needs, or remove that from the guest"
 LIMIT_HA = "limit HA to nodes on which the guest can start"
 NO_ROOM = Kind("failover-no-room", Severity.WARN, "add memory or a node, or decide which guests can stay off")
@@ -40,10 +42,17 @@ def not_restarted_finding(kind: Kind, node: str, guests: Sequence[tuple[Guest, s
         NO_ROOM.id: "would not fit into the memory of the other nodes",
         UNKNOWN.id: "may not start elsewhere",
     }
-    named = format_short_clauses([f"{guest.label}: {why}" for guest, why in guests])
+    by_reason = group_by_key((why, guest.label) for guest, why in guests)
+    most_first = sorted(by_reason, key=lambda why: -len(by_reason[why]))
+    named = format_short_clauses([f"{_each_of(by_reason[why])}: {why}" for why in most_first])
     return kind.found(
         f"if {node} fails, {format_count(len(guests), 'guest')} {what[kind.id]} ({named})",
         remedy or kind.remedy,
         node=node,
         guests=[guest.vmid for guest, _why in guests],
     )
+
+
+def _each_of(labels: Sequence[str]) -> str:
+    """Return the subject of a reason that is worded for one guest."""
+    return labels[0] if len(labels) == 1 else f"each of {format_short_list(labels, 7)}"

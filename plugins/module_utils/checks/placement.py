@@ -53,7 +53,14 @@ def check_placement_rules(move: MoveFacts) -> Iterator[Finding]:
             elsewhere = [item.label for item in others if where(item.vmid) != target]
             how = f"would be on {target} without {format_short_list(elsewhere)}"
         kind = STRICT if rule.strict else YIELDS
-        yield kind.found(f"{guest.label} {how}, against the placement rule '{rule.name}'", node=target, rule=rule.name)
+        yield kind.found(f"{guest.label} {how}, {_against(rule)}", node=target, rule=rule.name)
+
+
+def _against(rule: PlacementRule) -> str:
+    """Return what a placement goes against. Nobody has written a rule that follows from ``max_down``."""
+    if rule.implied:
+        return f"so if that node fails, more of them are down than the {rule.name} allows"
+    return f"against the placement rule '{rule.name}'"
 
 
 def check_broken_rules(scope: Scope) -> Iterator[Finding]:
@@ -63,11 +70,18 @@ def check_broken_rules(scope: Scope) -> Iterator[Finding]:
     """
     if scope.only_guests is None:
         for rule in scope.placement.broken(scope.state.guests):
-            strict = "strict " if rule.strict else ""
-            message = f"the {strict}placement rule '{rule.name}' does not hold"
+            message = describe_broken(rule)
             yield BROKEN.found(
                 f"{message}: {describe_violation(rule, scope.state)}", rule=rule.name, strict=rule.strict
             )
+
+
+def describe_broken(rule: PlacementRule) -> str:
+    """Return that a rule does not hold, without calling it a rule if it only follows from ``max_down``."""
+    if rule.implied:
+        return f"one node has more guests than the {rule.name} lets be down at once"
+    strict = "strict " if rule.strict else ""
+    return f"the {strict}placement rule '{rule.name}' does not hold"
 
 
 def check_gone_guests(scope: Scope) -> Iterator[Finding]:

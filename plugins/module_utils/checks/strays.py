@@ -16,6 +16,10 @@ from .finding import Finding, Kind, Severity
 from .scope import Scope
 
 LEFTOVER = Kind("volume-leftover", Severity.WARN)
+_HOW_TO_LIST = "use a token with VM.Config.Disk on /vms, or for ZFS, run the playbook audit with SSH to the nodes"
+_HOW_TO_TELL = (
+    "check that these storages respond, and run this again; one that is the same on all nodes needs the mark shared"
+)
 
 
 def check_leftover_disks(scope: Scope) -> Iterator[Finding]:
@@ -50,8 +54,7 @@ def check_leftover_disks(scope: Scope) -> Iterator[Finding]:
         yield LEFTOVER.found(
             f"it is unknown whether moves have left disks on {format_short_list(sorted(unknown))}, whose volumes could"
             " not be listed, or not be told from disks in use",
-            "use a token with VM.Config.Disk on /vms, or for ZFS, add the nodes to the inventory; a storage"
-            " that is the same on all nodes needs the mark shared",
+            _HOW_TO_LIST if state.volumes_hidden else _HOW_TO_TELL,
             severity=Severity.INFO,
             storages=sorted(unknown),
         )

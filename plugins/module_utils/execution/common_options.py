@@ -60,9 +60,11 @@ def parse_check_options(options: Mapping[str, Any], known: Iterable[str]) -> Opt
     for node, row in zfs.items():
         if not isinstance(row, Mapping) or "pools" not in row:
             raise Invalid(f"node_facts of {node} is not a result of zfs_info: it has no pools.")
+    check_minimum(options, link_mbit=1)
+    link = {"link_mbit": options["link_mbit"]} if options.get("link_mbit") else {}
     return Options(
         accept=parse_accept(options, known),
-        thresholds=thresholds(options.get("thresholds")),
+        thresholds=thresholds({**(options.get("thresholds") or {}), **link}),
         zfs={node: parse_zfs_facts(row) for node, row in zfs.items()},
         with_local_disks=options.get("with_local_disks") is not False,
         storage_map=storage_map(options.get("target_storage")),

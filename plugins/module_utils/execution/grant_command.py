@@ -14,11 +14,13 @@ from ..api.session import Session
 from ..model.ignoring import ignoring
 from ..model.privileges import FEATURES, GROUPS, Lack, Need, base_path, needs_of
 from ..model.quantity import join_with_and
+from ..model.unknown import GIVE_PRIVILEGES
 from ..planning.access import AccessScope
 from .locate import read_resources
 from .rights import Rights, read_rights
 
 _MISSING = re.compile(r"Permission is missing: ([\w.]+)(?: or [\w.]+)* on (/[^\s,;]*?)\.?(?:[\s,;]|$)")
+_LACKING = re.compile(r"([A-Z]\w+\.[A-Z][\w.]+)(?: or [\w.]+)* on (/[^\s,;()]*) is missing")
 _FEATURE_OF_MODULE = {"upgrade_step": "upgrade", "node_packages": "upgrade", "node_restart": "upgrade"}
 """The feature of each module that only the upgrade calls. That one feature has everything that they need."""
 
@@ -38,6 +40,22 @@ def with_grant_command(result: dict[str, Any], session: Session, module: str) ->
             message = result["msg"].replace(f"{HOW_TO_GRANT}.", "").replace(HOW_TO_GRANT, "")
             failure = {**result.get("failure", {}), "features": features}
             return result | {"msg": f"{' '.join(message.split())} {advice}", "failure": failure}
+    return result
+
+
+def with_grant_remedies(result: dict[str, Any], session: Session, module: str) -> dict[str, Any]:
+    """Return a result in which the findings that ask for privileges name the feature, and the command that adds it."""
+    findings = result.get("findings") or ()
+    asking = [row for row in findings if isinstance(row, Mapping) and GIVE_PRIVILEGES in row.get("remedy", "")]
+    missing = list(dict.fromkeys(found for row in asking for found in _LACKING.findall(row["message"])))
+    if not missing:
+        return result
+    with ignoring(ApiError):
+        rights = read_rights(session)
+        if features := _features_to_add(missing, rights, module):
+            advice = _grant_advice(session, features, rights, [path for _privilege, path in missing])
+            completed = [{**row, "remedy": f"{row['remedy']}. {advice}"} if row in asking else row for row in findings]
+            return result | {"findings": completed}
     return result
 
 

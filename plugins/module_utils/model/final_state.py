@@ -15,7 +15,7 @@ from .condition import Condition
 from .grouped import group_by_key
 from .ha import MOVING
 from .protection import RUNNING, Loss
-from .quantity import format_short_list
+from .quantity import format_duration, format_short_list
 from .start_command import start_command
 
 PAUSED_ON_REQUEST = frozenset({"paused", "suspended"})
@@ -152,6 +152,7 @@ class ClosingLook:
     :ivar in_backup: guests that a backup has halted, and will start again.
     :ivar maybe_in_backup: halted guests with the lock of a backup whose log could not be read.
     :ivar restarted: VMs that HA has restarted since their live move began.
+    :ivar worked_s: for how long guests that are off have worked after their move, if that proves them to have survived.
     """
 
     guests: Mapping[int, Guest]
@@ -161,6 +162,7 @@ class ClosingLook:
     in_backup: Container[int] = ()
     maybe_in_backup: Container[int] = ()
     restarted: Container[int] = ()
+    worked_s: Mapping[int, int] = field(default_factory=dict)
 
     def facts(self, vmid: int) -> dict[str, Any]:
         """Return the guest's current node, status and lock, and the time at which they were read."""
@@ -214,6 +216,8 @@ class ClosingLook:
         if guest.managed:
             # The HA manager stops guests with tasks too, also for a move.
             return "somebody has told HA to stop it" if guest.hastate in STOPPED_IN_HA else ""
+        if seconds := self.worked_s.get(guest.vmid):
+            return f"it worked for {format_duration(seconds)} after its move, and has probably powered itself off"
         return f"{user} has stopped it" if user else ""
 
 

@@ -56,6 +56,7 @@ class HaStatus:
 
     :ivar timestamp: the Unix time of the last round of the HA master.
     :ivar written: the Unix time of the last write of each node's local resource manager, by that node's own clock.
+    :ivar silent: the nodes that answer, but whose resource manager has stopped. Only a snapshot knows them.
     """
 
     master: NodeName | None = None
@@ -66,6 +67,7 @@ class HaStatus:
     results: tuple[LrmResult, ...] = ()
     disarm_mode: str | None = None
     written: Mapping[NodeName, int] = field(default_factory=dict)
+    silent: tuple[NodeName, ...] = ()
 
     def node_state(self, name: str) -> str:
         """Return a node's HA state: ``online``, ``maintenance``, ``unknown``, ``fence`` or ``gone``."""

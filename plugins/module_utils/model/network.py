@@ -86,6 +86,7 @@ class NetworkEvidence:
     :ivar reached: addresses and networks over which a recent migration or replication has reached the node.
     :ivar failed: networks in which a migration has just asked for the node's address in vain.
     :ivar used_bridges: bridges that are not listed, but on which a guest of the node runs.
+    :ivar link_mbit: the speed of the port that migrations use, if the node's shell has told it.
     """
 
     from_kernel: bool = False
@@ -95,6 +96,7 @@ class NetworkEvidence:
     reached: tuple[Address, ...] = ()
     failed: tuple[Address, ...] = ()
     used_bridges: tuple[BridgeName, ...] = ()
+    link_mbit: int | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -49,7 +49,7 @@ PARTS: dict[str, tuple[str, ...]] = {
     "node_facts": ("node_facts",),
     "guest_configs": ("guest_configs",),
     "running": ("running",),
-    "storages": ("storages", "storage_status", "volumes", "strays", "unsearched"),
+    "storages": ("storages", "storage_status", "volumes", "strays", "unsearched", "volumes_hidden"),
     "replication": ("replication_jobs",),
     "ha": ("ha", "ha_resources", "ha_rules"),
     "options": ("options",),
@@ -88,6 +88,10 @@ LockedBy = Callable[[str, str], str]
 
 def _lock_unknown(_node: str, _dataset: str) -> str:
     return ""
+
+
+def _no_agent_addresses(_guest: Guest) -> frozenset[str]:
+    return frozenset()
 
 
 def _lookup_by_key(pairs: _Pairs[_Key, _Item]) -> Callable[[ClusterState, _Key], _Item | None]:
@@ -173,10 +177,12 @@ class ClusterState:
     :ivar ha: the status of the HA manager; None if it is not known.
     :ivar strays: disks that nothing uses. Only ``cluster_info`` looks for them.
     :ivar unsearched: the storages that could not be searched for unused disks.
+    :ivar volumes_hidden: whether that is because the user may not list disks.
     :ivar failed_moves: the recent migrations that have failed for a known cause. They are only read for moves.
     :ivar encrypted: a function that tells whether ZFS encrypts a volume. It reads on demand, because each node costs a
         login by SSH. A saved snapshot does not have it.
     :ivar locked_by: a function that tells which key a dataset lacks. It reads like ``encrypted``.
+    :ivar agent_addresses: a function that asks the agent of a VM for its IP addresses. It reads on demand too.
     :ivar replica_evidence: the datasets, volumes and logs by which :func:`replica.judge_replica` judges replicas. A
         saved snapshot does not have them.
     :ivar projected: the guests that a plan has moved, and whose volumes it has counted with their full size.
@@ -203,6 +209,7 @@ class ClusterState:
     volumes: tuple[SeenVolume, ...] = ()
     strays: tuple[SeenVolume, ...] = ()
     unsearched: tuple[StorageName, ...] = ()
+    volumes_hidden: bool = False
     replication_jobs: tuple[ReplicationJob, ...] = ()
     ha: HaStatus | None = None
     ha_resources: tuple[HaResource, ...] = ()
@@ -222,6 +229,9 @@ class ClusterState:
     unknown: tuple[Unknown, ...] = ()
     encrypted: Encrypted = field(default=_encryption_unknown, compare=False, repr=False, metadata=UNSAVED)
     locked_by: LockedBy = field(default=_lock_unknown, compare=False, repr=False, metadata=UNSAVED)
+    agent_addresses: Callable[[Guest], frozenset[str]] = field(
+        default=_no_agent_addresses, compare=False, repr=False, metadata=UNSAVED
+    )
     replica_evidence: ReplicaEvidence = field(default=ReplicaEvidence(), compare=False, repr=False, metadata=UNSAVED)
     projected: frozenset[int] = field(default=frozenset(), compare=False, repr=False, metadata=UNSAVED)
 

@@ -28,6 +28,7 @@ class Storage:
     :ivar nodes: the nodes for which the storage is defined; None for every node.
     :ivar bwlimit: the bandwidth limits in KiB/s, by class of operation (``migration``, ``default`` …).
     :ivar where: pool, path, volume group, export or the like: what must be there on the node.
+    :ivar base: the storage on whose volume a volume group lies, such as one of iSCSI.
     """
 
     id: StorageName
@@ -43,11 +44,17 @@ class Storage:
     is_mountpoint: bool = False
     chained: bool = False
     bwlimit: Mapping[str, float] = field(default_factory=dict)
+    base: StorageName | None = None
 
     @property
     def can(self) -> StorageType:
         """The capabilities of this type of storage."""
         return storage_type(self.type)
+
+    @property
+    def holds_disks(self) -> bool:
+        """Whether guests can have disks on it."""
+        return bool(accepted_disk_content(self.content))
 
     def on(self, node: str) -> bool:
         """Return whether the storage is enabled and defined for a node.
@@ -176,6 +183,7 @@ def parse_storage(row: Mapping[str, Any]) -> Storage:
         is_mountpoint=bool(row.get("is_mountpoint")) and str(row.get("is_mountpoint")) not in ("0", "no"),
         chained=parse_bool(row.get("snapshot-as-volume-chain")),
         bwlimit=parse_bwlimits(row.get("bwlimit")),
+        base=str(row.get("base") or "").partition(":")[0] or None,
     )
 
 

@@ -44,6 +44,7 @@ class StorageType:
     :ivar filled_by_mirror: whether a live move allocates every block that it writes, also zeroes, and with ``discard``.
     :ivar shows_holes: whether QEMU can tell which blocks of a raw volume were never written. It cannot on a block
         device, and on a share only with some protocols.
+    :ivar one_server: whether the storage is gone while the one machine that its definition names is off.
     :ivar iscsi_url: whether volumes have no path, only an iSCSI address.
     """
 
@@ -67,6 +68,7 @@ class StorageType:
     pads: bool = False
     filled_by_mirror: bool = False
     shows_holes: Literal["yes", "no", "maybe"] = "maybe"
+    one_server: bool = False
     iscsi_url: bool = False
 
 
@@ -76,8 +78,8 @@ _SHARE = replace(_FILES, shared=True, mounted=True, shows_holes="maybe")
 TYPES: dict[str, StorageType] = {
     "dir": replace(_FILES, movable=True, formats=_IMAGES | {"subvol"}),
     "btrfs": replace(_FILES, movable=True, formats=frozenset({"raw", "subvol"}), snapshots_travel="plain"),
-    "nfs": _SHARE,
-    "cifs": replace(_SHARE, io_uring_trouble=True),
+    "nfs": replace(_SHARE, one_server=True),
+    "cifs": replace(_SHARE, one_server=True, io_uring_trouble=True),
     "glusterfs": replace(_SHARE, exports_containers=False),
     "cephfs": replace(_SHARE, exports_containers=False, formats=frozenset({"raw"})),
     "lvm": replace(_BLOCKS, movable=True, thin="never", io_uring_trouble=True, rounds_to=4 * _MIB),
@@ -94,9 +96,9 @@ TYPES: dict[str, StorageType] = {
         rounds_to=_MIB,
         shows_holes="no",
     ),
-    "zfs": StorageType(shared=True, located=True, thin="sparse", iscsi_url=True, rounds_to=_MIB),
-    "iscsi": StorageType(shared=True, thin="never", exports_raw=True, shows_holes="no"),
-    "iscsidirect": StorageType(shared=True, thin="never", exports_raw=True, iscsi_url=True),
+    "zfs": StorageType(shared=True, located=True, thin="sparse", one_server=True, iscsi_url=True, rounds_to=_MIB),
+    "iscsi": StorageType(shared=True, thin="never", exports_raw=True, one_server=True, shows_holes="no"),
+    "iscsidirect": StorageType(shared=True, thin="never", exports_raw=True, one_server=True, iscsi_url=True),
     "pbs": StorageType(shared=True),
     ESXI: StorageType(shared=True),
     "drbd": StorageType(built_in=False, shared=True, smallest=3 * _MIB, pads=True),

@@ -17,7 +17,7 @@ class Thresholds:
     :ivar clock_offset: seconds by which a node's clock may be off.
     :ivar replica_gaps: how many of its intervals a replica may be old before it counts as stale.
     :ivar replica_interval: seconds; a schedule that asks for runs as often or more often is called too aggressive.
-    :ivar link_mbit: speed of the migration network in Mbit/s, for estimates when no move was observed.
+    :ivar link_mbit: speed of the migration network in Mbit/s; 0 if the user does not say.
     :ivar min_link_mbit: Mbit/s that each link of the migration network must have; ``min_link_mtu`` likewise.
     """
 
@@ -27,6 +27,6 @@ class Thresholds:
     clock_offset: float = 30.0
     replica_gaps: float = 2.0
     replica_interval: float = 60.0
-    link_mbit: float = 10_000.0
+    link_mbit: float = 0.0
     min_link_mbit: float = 0.0
     min_link_mtu: float = 0.0

@@ -14,6 +14,7 @@ from .names import NodeName, Path, Sentence
 
 REPORTED = "Proxmox VE reported an error"
 """The words that begin the reason if a request was answered with an error other than missing privileges."""
+GIVE_PRIVILEGES = "give the token the missing privileges"
 _DENIED = re.compile(r"Permission|\b[A-Z]\w+\.[A-Z]\w+ on /")
 _SILENT = re.compile(r"does not answer|did not answer|could not reach|No API host answers|gets no answer|is offline")
 
@@ -24,7 +25,7 @@ def remedy_for(why: str, node: str | None = None) -> str:
         where = f"on {node}" if node else "on the API host"
         return f"fix that error (see journalctl -u pveproxy -u pvedaemon {where})"
     if _DENIED.search(why):
-        return "give the token the missing privileges"
+        return GIVE_PRIVILEGES
     if "storage is slow" in why or "pvesm status" in why:
         return f"check that all storages respond on {node or 'the nodes'} (pvesm status)"
     if why.rstrip(".") == f"{node} is unknown":

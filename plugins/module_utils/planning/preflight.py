@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from ..checks.finding import Finding, Severity
@@ -146,7 +146,7 @@ def check_cluster(state: ClusterState, options: Options = _USUAL) -> PreflightVe
         replicas = {job.target for job in state.jobs_of(guest.vmid)}
         others = sorted((node for node in nodes if node.name != guest.node), key=lambda node: node.name not in replicas)
         if blocking := movers.obstacles(guest, others):
-            findings.append(pinned_finding(guest, blocking))
+            findings.append(pinned_finding(guest, _easiest_first(blocking)))
     judge = NodeFailures(movers)
     failures = tuple(judge.of(node.name) for node in state.nodes if node.online and len(state.nodes) > 1)
     findings += [item for failure in failures for item in failure.findings()]
@@ -158,6 +158,15 @@ def check_cluster(state: ClusterState, options: Options = _USUAL) -> PreflightVe
         node_failures=failures,
         repair=plan_repair(state, Policy(options)) if any(options.placement.broken(state.guests)) else None,
     )
+
+
+def _easiest_first(blocking: Mapping[str, Sequence[Finding]]) -> dict[str, Sequence[Finding]]:
+    """Sort nodes by their obstacles. A node that has the pool under another ID is closer than one that lacks it."""
+
+    def effort(node: str) -> tuple[int, int]:
+        return len(blocking[node]), sum("other_id" not in item.evidence for item in blocking[node])
+
+    return {node: blocking[node] for node in sorted(blocking, key=effort)}
 
 
 def _sort_findings(findings: Iterable[Finding]) -> tuple[Finding, ...]:

@@ -4,45 +4,72 @@
 
 from __future__ import annotations
 
-import textwrap
+import re
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import zip_longest
 from typing import Any
 
+from ...module_utils.checks.pinned import PINNED
 from ...module_utils.model.grouped import group_by_key
 from ...module_utils.model.propstring import natural_sort_key
 from ...module_utils.model.quantity import format_count, format_short_list
 from . import node_failures
+from .columns import table_row, wrapped
 from .plan import about, move_lines
 from .progress import size
 
 ROWS = {"block": 10, "warn": 3, "info": 3}
 """Findings of one kind that are shown in full. The others are named, and are in the result and the report."""
 
+_CURES = 12
+"""The most rows about guests that cannot leave their nodes."""
+_NAMED = 7
+_ROOM = 70
+"""The columns that a message and its remedy need side by side."""
+_OWN_WORDS = re.compile(r"\b\d{3,}\b|\b(?:ide|sata|scsi|virtio|hostpci|usb|mp|net|unused)\d+\b|(?<=snapshot )[^;]+")
+"""The VMIDs, keys and snapshots in which the remedies of one cause differ from guest to guest."""
 _COLOUR = {"block": "red", "warn": "yellow", "info": None}
 
 
 def lines(result: Mapping[str, Any], width: int) -> Iterator[tuple[str, str | None]]:
     """Lines and their colours (None: the terminal's own), from a result of ``preflight``."""
+    for text, colour in _above_findings(result, width):
+        indent = " " * (len(text) - len(text.lstrip()) + 2)
+        for part in [text] if len(text) <= width else wrapped(text, width, others=indent):
+            yield part, colour
+    shown = list(_condensed(result["findings"], result["names"]))
+    if not shown:
+        return
+    yield "", None
+    first = min(max(len(row["subject"]) for row in shown), 28)
+    second = max(len(row["id"]) for row in shown)
+    room = width - first - second - 15
+    left = room * 3 // 5
+    for row in shown:
+        severity = "accept" if row.get("accepted") else row["severity"]
+        word = severity.upper() if severity == "block" else severity
+        cells = (word, row["subject"], row["id"], row["message"], row["remedy"])
+        texts = table_row(cells, (6, first, second, left, room - left)) if room >= _ROOM else _stacked(cells, width)
+        for text in texts:
+            yield text, _COLOUR.get(severity)
+
+
+def _above_findings(result: Mapping[str, Any], width: int) -> Iterator[tuple[str, str | None]]:
     yield _head(result, width), None
     yield from move_lines(result["plan"]["moves"] if "plan" in result else ())
     if result["repair"]:
         yield from (("", None), ("These moves would repair the placement:", None), *move_lines(result["repair"]))
-    yield from node_failures.lines(result["node_failures"])
+    yield from node_failures.lines(result["node_failures"], width)
     for sentence in result.get("not_checked", ()):
         yield sentence, None
-    findings: Sequence[Mapping[str, Any]] = result["findings"]
-    if not findings:
-        return
-    yield "", None
-    shown = list(_condensed(findings, result["names"]))
-    subjects = [row["subject"] for row in shown]
-    first = min(max(map(len, subjects), default=0), 28)
-    second = max(len(row["id"]) for row in shown)
-    room = max(width - first - second - 14, 40)
-    left = room * 3 // 5
-    for row, name in zip(shown, subjects, strict=True):
-        yield from _row(row, name, (6, first, second, left, room - left))
+
+
+def _stacked(cells: Sequence[str], width: int) -> Iterator[str]:
+    """Yield the lines of a finding for a terminal that is too narrow for five columns."""
+    word, name, kind, message, remedy = cells
+    indent = " " * 9
+    yield from wrapped(f"{name}  {kind}", width, f" {word:<8}", indent)
+    yield from wrapped(message, width, indent, indent)
+    yield from wrapped(remedy, width, f"{indent}→ ", f"{indent}  ")
 
 
 def _condensed(findings: Sequence[Mapping[str, Any]], names: Mapping[str, str]) -> Iterator[dict[str, Any]]:
@@ -50,15 +77,51 @@ def _condensed(findings: Sequence[Mapping[str, Any]], names: Mapping[str, str]) 
     for rows in group_by_key(
         ((row["severity"], row["id"], bool(row.get("accepted"))), row) for row in findings
     ).values():
-        alike = list(group_by_key(((row["message"], row["remedy"]), row) for row in rows).values())
+        if rows[0]["id"] == PINNED.id and all("blocked_by" in row.get("evidence", ()) for row in rows):
+            yield from _pinned_by_cure(rows, names)
+            continue
+        alike = list(group_by_key(((_for_any_guest(row, names), row["remedy"]), row) for row in rows).values())
         most, remedies = ROWS[rows[0]["severity"]], set()
         for same in alike[:most]:
-            row = {**same[0], "subject": format_short_list([subject(item, names) for item in same])}
+            row = {**same[0], "subject": format_short_list([subject(item, names) for item in same], _NAMED)}
+            if any(item["message"] != row["message"] for item in same):
+                row["message"] = _for_any_guest(row, names)
             yield row | {"remedy": "as above"} if row["remedy"] in remedies else row
             remedies.add(row["remedy"])
         if rest := [subject(row, names) for same in alike[most:] for row in same]:
             also = f"also found for {format_short_list(sorted(set(rest), key=natural_sort_key), 10)}"
             yield {**rows[0], "subject": f"{len(rest)} more", "message": also, "remedy": "a report lists each of them"}
+
+
+def _for_any_guest(row: Mapping[str, Any], names: Mapping[str, str]) -> str:
+    """Return the message without the name of its guest."""
+    message: str = row["message"]
+    return message if row.get("guest") is None else message.replace(subject(row, names), "each of them")
+
+
+def _pinned_by_cure(rows: Sequence[Mapping[str, Any]], names: Mapping[str, str]) -> Iterator[dict[str, Any]]:
+    """Return one row for the guests that have the same causes and cure, with the cure that frees the most first."""
+
+    def causes(row: Mapping[str, Any]) -> tuple[str, ...]:
+        return tuple(min(row["evidence"]["blocked_by"].values(), key=len))
+
+    def cure(row: Mapping[str, Any]) -> str:
+        return _OWN_WORDS.sub("", row["remedy"])
+
+    groups = group_by_key(((causes(row), cure(row)), row) for row in rows)
+    # One cure frees no guest that has a second cause.
+    ranked = sorted(groups.items(), key=lambda group: (len(group[0][0]) > 1, -len(group[1])))
+    for (ids, _cure), same in ranked[:_CURES]:
+        message = same[0]["message"]
+        if len(same) > 1:
+            message = f"{len(same)} guests cannot leave their nodes for the same cause. {message}"
+        if len(ids) > 1:
+            message += f" (all causes: {', '.join(ids)})"
+        named = format_short_list([subject(row, names) for row in same], _NAMED)
+        yield {**same[0], "subject": named, "message": message}
+    if rest := [subject(row, names) for _key, same in ranked[_CURES:] for row in same]:
+        also = f"other causes hold {format_short_list(rest, 10)}"
+        yield {**rows[0], "subject": f"{len(rest)} more", "message": also, "remedy": "a report lists each of them"}
 
 
 def subject(row: Mapping[str, Any], names: Mapping[str, str]) -> str:
@@ -93,14 +156,3 @@ def _head(result: Mapping[str, Any], width: int) -> str:
     text = f"{result['title']}, {counted(result)}"
     more = moving(result)
     return f"{text}{more:>{max(width - len(text), len(more) + 3)}}" if more else text
-
-
-def _row(row: Mapping[str, Any], name: str, widths: Sequence[int]) -> Iterator[tuple[str, str | None]]:
-    """Return the lines of a finding, each text wrapped within its column."""
-    severity = "accept" if row.get("accepted") else row["severity"]
-    word = severity.upper() if severity == "block" else severity
-    texts = (word, name, row["id"], row["message"], row["remedy"])
-    columns = [textwrap.wrap(text, width) for text, width in zip(texts, widths, strict=True)]
-    for cells in zip_longest(*columns, fillvalue=""):
-        text = "  ".join(f"{cell:<{width}}" for cell, width in zip(cells, widths, strict=True))
-        yield f" {text}".rstrip(), _COLOUR.get(severity)

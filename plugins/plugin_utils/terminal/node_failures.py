@@ -10,6 +10,7 @@ from typing import Any
 
 from ...module_utils.model.propstring import natural_sort_key
 from ...module_utils.model.quantity import format_count, format_duration, format_short_list
+from .columns import fitted, table_row, wrapped
 
 HEADS = ("If it fails", "Its guests start", "Started by hand", "Stay down", "Work lost")
 MOST = 4
@@ -42,18 +43,19 @@ def table(failures: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
     return [{"cells": dict(zip(HEADS, _cells(row), strict=True)), "mood": _mood(row)} for row in failures]
 
 
-def lines(failures: Sequence[Mapping[str, Any]]) -> Iterator[tuple[str, str | None]]:
+def lines(failures: Sequence[Mapping[str, Any]], width: int) -> Iterator[tuple[str, str | None]]:
     """Return the table as lines with their colours."""
     if not failures:
         return
     yield "", None
-    yield answer(failures), None
+    for text in wrapped(answer(failures), width):
+        yield text, None
     rows = table(failures)
-    widths = [max(len(head), *(len(row["cells"][head]) for row in rows)) for head in HEADS]
+    widths = fitted([max(len(head), *(len(row["cells"][head]) for row in rows)) for head in HEADS], width)
     colours = {"block": "red", "warn": "yellow"}
     for cells, mood in [(HEADS, ""), *((row["cells"].values(), row["mood"]) for row in rows)]:
-        text = "  ".join(f"{cell:<{width}}" for cell, width in zip(cells, widths, strict=True))
-        yield f" {text}".rstrip(), colours.get(mood)
+        for text in table_row(list(cells), widths):
+            yield text, colours.get(mood)
 
 
 def _mood(row: Mapping[str, Any]) -> str:

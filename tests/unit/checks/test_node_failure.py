@@ -126,7 +126,7 @@ def test_quorum_takes_a_majority_of_all_nodes(online: int, quorate: bool) -> Non
 def test_the_table_says_it_in_a_line_per_node() -> None:
     state = several({1: "nfs", 2: "nfs", 3: "tank"})
     result = preflight_result.result(state, check_cluster(state), {})
-    lines = [text for text, _colour in node_failures.lines(result["node_failures"])]
+    lines = [text for text, _colour in node_failures.lines(result["node_failures"], 140)]
     assert lines[1] == "If pve1 fails, 1 guest would stay down."
     assert " ".join(lines[3].split()) == "pve1 1 on pve2, 1 on pve3 2 guests 1 cannot start elsewhere"
     assert lines[4].split() == ["pve2", "no", "running", "guests"]

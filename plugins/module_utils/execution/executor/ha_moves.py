@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from ...api import read, tasks
-from ...api.errors import MobilityError, NotFound, TransientError
+from ...api.errors import ApiError, MobilityError, NotFound, TransientError
 from ...api.session import Session
 from ...api.task_list import (
     BACKUP,
@@ -198,9 +198,9 @@ class HaMoves:
             self._note_failure(move, why or explain_missing_task(now.node))
 
     def _note_failure(self, move: HaMove, why: str) -> None:
-        """Count and show a failed attempt, unless a backup explains it."""
-        # A backup holds its lock for a while, and the next attempt after it succeeds.
-        is_temporary = self._is_backup_running(move)
+        """Count and show a failed attempt, unless a backup or a replication run explains it."""
+        # Both hold a lock for a while, and the next attempt after that succeeds.
+        is_temporary = self._is_backup_running(move) or self._is_replication_running(move, why)
         self._explained[move.service.sid] = move.service.uid
         if not is_temporary:
             move.causes[why] += 1
@@ -211,6 +211,14 @@ class HaMoves:
             return bool(newest_tasks(self.session, move.service.node).of_type(BACKUP).running())
         with ignoring(NotFound):
             return read.refreshed_guest(self.session, move.guest).lock == "backup"
+        return False
+
+    def _is_replication_running(self, move: HaMove, why: str) -> bool:
+        """Return whether the attempt has failed on the lock of migrations, and a run of replication holds that."""
+        if "can't lock file" not in why:
+            return False
+        with ignoring(ApiError):
+            return any(job.running for job in read.replication_on(self.session, move.service.node, move.guest.vmid))
         return False
 
     def _cause_in_tasks(self, move: HaMove) -> str:

@@ -33,7 +33,7 @@ from ...model.ignoring import ignoring
 from ...work.record import Records
 from ..locate import read_resources
 from .down_note import note_failed_guests
-from .halted import halted_by, halted_by_backups
+from .halted import halted_by, halted_by_backups, seconds_worked_after_move
 from .restarts import find_restarted_vms
 
 _AGAIN_S = 3.0
@@ -74,11 +74,13 @@ def take_closing_look(session: Session, starts: Collection[GuestStart], emptied:
             break
         silent.update(unread)
         clock.sleep(_AGAIN_S)
-    users = {}
+    users, worked = {}, {}
     for start in starts:
         if start.ran and (guest := current.get(start.guest.vmid)):
             with ignoring(ApiError):
                 users[guest.vmid] = halted_by(session, guest, asked & {guest.node, start.guest.node})
+                if guest.status == "stopped" and not users[guest.vmid] and not start.move_failed:
+                    worked[guest.vmid] = seconds_worked_after_move(session, guest, asked & {start.guest.node})
     halted = (guest for guest in current.values() if guest.status in HALTED_IN_BACKUP)
     in_backup, maybe_in_backup = halted_by_backups(session, halted, seen_at or 0)
     guests = {guest.vmid: guest for guest in seen.guests} | current
@@ -89,6 +91,7 @@ def take_closing_look(session: Session, starts: Collection[GuestStart], emptied:
         in_backup=in_backup,
         maybe_in_backup=maybe_in_backup,
         restarted=_find_restarted(session, starts, current),
+        worked_s=worked,
     )
 
 

@@ -12,14 +12,19 @@ from ...api.session import Session
 from ...api.task_list import (
     BACKUP,
     DELETIONS,
+    MIGRATIONS,
     STARTS,
     STOPS,
+    cluster_tasks,
     guest_history,
     search_tasks,
 )
 from ...model.cluster import Guest
 from ...model.ignoring import log_ignored
+from ...model.propstring import parse_int
 
+SURVIVED_S = 120
+"""Seconds of work after which a guest has survived its move. A fault of the switch shows within seconds."""
 _HALTS_OF_VZDUMP = ("INFO: stopping virtual guest", "INFO: suspending guest")
 _TURN_OFF = (*STOPS, *DELETIONS, "qmsuspend", "vzsuspend")
 _BY_STATUS: dict[str, tuple[tuple[str, ...], tuple[str, ...]]] = {
@@ -47,6 +52,29 @@ def halted_by(session: Session, guest: Guest, nodes: Iterable[str]) -> str:
         if task.type in causes and not task.bad:
             return task.user or "somebody"
     return ""
+
+
+def seconds_worked_after_move(session: Session, guest: Guest, nodes: Iterable[str]) -> int:
+    """Return for how long a guest that is off has run after its last move, by its statistics; 0 if that is unknown.
+
+    A guest that powers itself off leaves no task, and neither does one that dies. Only the time tells them apart.
+
+    :param nodes: the nodes from which the guest may have come.
+    :raises ApiError: the tasks or the statistics cannot be read.
+    """
+    sources = sorted(set(nodes) - {guest.node})
+    history = guest_history(session, guest.vmid, *sources) if sources else cluster_tasks(session.get)
+    move = history.of_guest(guest.vmid).of_type(*MIGRATIONS).newest_first().first()
+    if move is None or not move.good:
+        return 0
+    rows = session.get(f"{guest.path}/rrddata", {"timeframe": "hour"}) or ()
+    # Only a running guest reports its memory.
+    last_running = max((int(row["time"]) for row in rows if "mem" in row), default=0)
+    if last_running - move.end < SURVIVED_S:
+        return 0
+    node = session.get(f"/nodes/{guest.node}/status") or {}
+    node_kept_running = parse_int(node, "uptime") > int(rows[-1]["time"]) - move.end
+    return last_running - move.end if node_kept_running else 0
 
 
 def halted_by_backups(session: Session, guests: Iterable[Guest], since: int) -> tuple[set[int], set[int]]:

@@ -3,7 +3,7 @@
 """Finds VMs whose QEMU has died since a live move began, and that run again because HA has started them.
 
 The target of a live move starts the VM once. A second start there, with no request to stop it in between, shows a
-death. Requests: 1 for each node, and 1 for each VM that was started twice.
+death. Requests: 1 for each node, and 2 for each VM that was started twice.
 """
 
 from __future__ import annotations
@@ -16,11 +16,15 @@ from ...api.session import Session
 from ...api.task_list import (
     BACKUP,
     STOPS,
+    cluster_tasks,
     guest_history,
     search_tasks,
 )
+from .halted import SURVIVED_S
 
 _START = "qmstart"
+_HA_NOTICES_S = 60
+"""Seconds within which HA starts a VM again that it finds off."""
 _ENDS_PROCESS = (*STOPS, BACKUP, "qmreboot", "qmsuspend", "qmigrate", "qmrollback")
 
 
@@ -37,8 +41,16 @@ def find_restarted_vms(session: Session, node: str, moved_at: Mapping[int, int])
 
 
 def _was_started_twice(session: Session, node: str, vmid: int, since: int) -> bool:
-    """Return whether a VM has two starts since a Unix time, with no task in between that ends it."""
+    """Return whether a VM has two starts since a Unix time, with no task in between that ends it.
+
+    A second start minutes after the end of the move does not count: the VM has survived, and powered itself off.
+    """
     history = guest_history(session, vmid, node).of_type(_START, *_ENDS_PROCESS).since(since)
     # Within one second, a stop comes before the start that follows it.
     oldest_first = sorted(history, key=lambda task: (task.start, task.type == _START))
-    return (_START, _START) in pairwise(task.type for task in oldest_first)
+    again = [second.start for first, second in pairwise(oldest_first) if first.type == second.type == _START]
+    if not again:
+        return False
+    moves = cluster_tasks(session.get).of_guest(vmid).of_type("qmigrate").since(since).succeeded()
+    arrived_at = max((move.end for move in moves), default=None)
+    return arrived_at is None or again[0] - arrived_at < SURVIVED_S + _HA_NOTICES_S

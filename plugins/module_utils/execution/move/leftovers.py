@@ -12,7 +12,7 @@ from collections.abc import Collection
 from dataclasses import dataclass
 
 from ...api import read, tasks
-from ...api.errors import ApiError, NodeUnreachable
+from ...api.errors import ApiError, NodeUnreachable, PermissionDenied
 from ...api.session import Session
 from ...model.cluster import Guest
 from ...model.ignoring import log_ignored
@@ -87,9 +87,11 @@ def _find_unused_volumes(
     except NodeUnreachable as error:
         log_ignored(error)
         found, unseen = copied | mirrored, f"{node} does not answer"
-    except ApiError as error:
+    except PermissionDenied as error:
         log_ignored(error)
         unseen = "Datastore.Audit is missing"
+    except ApiError as error:
+        unseen = f"the list of its volumes has failed: {(error.reason or error.message).strip().rstrip('.')}"
     if not found and not unseen and not _may_list_volumes(session, guest.vmid, storages):
         found, unseen = copied, "VM.Config.Disk is missing"
     if not found:

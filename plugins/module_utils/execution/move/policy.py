@@ -52,6 +52,7 @@ POLICY = {
     "max_down": PolicyOption("dict", kept=True),
     "max_pause": PolicyOption("str", unit=parse_seconds, safeguard=True),
     "bwlimit": PolicyOption("str", unit=parse_rate_kib),
+    "link_mbit": PolicyOption("int"),
     "target_storage": PolicyOption("raw"),
     "with_conntrack_state": PolicyOption("bool"),
     "trim": PolicyOption("bool", False),

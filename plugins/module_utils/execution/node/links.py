@@ -24,8 +24,13 @@ def read_port_speeds(session: Session, host: ScriptHost, node: str) -> dict[str,
     found = parse_interfaces(session.get(f"/nodes/{node}/network") or ())
     ports = sorted({port for item in found for port in physical_ports(item, found)})
     outputs = host.run_lines([shlex.join(["ethtool", port]) for port in ports])
-    speeds = [_SPEED.search(output.text) for output in outputs]
-    return {port: int(speed[1]) if speed else None for port, speed in zip(ports, speeds, strict=True)}
+    return {port: parse_port_speed(output.text) for port, output in zip(ports, outputs, strict=True)}
+
+
+def parse_port_speed(text: str) -> int | None:
+    """Return the Mbit/s in the output of ``ethtool``; None if it reports no speed."""
+    speed = _SPEED.search(text)
+    return int(speed[1]) if speed else None
 
 
 def measure_ssh(host: Host, target: str, address: str, mib: int) -> int:

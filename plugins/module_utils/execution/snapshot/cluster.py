@@ -4,11 +4,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import replace
 from functools import partial
 from statistics import median_low
 from typing import Any
 
+from ...api.errors import ApiError
 from ...api.read import cluster_time
 from ...api.task_list import (
     TaskList,
@@ -18,12 +20,14 @@ from ...model.backup import parse_backup_job
 from ...model.cluster import Guest
 from ...model.ha import HaStatus, parse_ha_status, sees_quorum
 from ...model.ha_config import HaResource, HaRule, parse_groups_as_rules, parse_ha_resource, parse_ha_rule
+from ...model.ignoring import ignoring
 from ...model.left_behind import recorded_leftovers
 from ...model.mapping import parse_resource_mapping
 from ...model.move_failure import FailedMove
 from ...model.network import parse_vnet, parse_zone
 from ...model.offsite import noted_offsite_jobs
 from ...model.options import parse_cluster_options
+from ...model.propstring import parse_bool, parse_int
 from ...model.record import WorkRecord, current_records, summarize_unfinished_work
 from ...model.replication import ReplicationJob, parse_replication_job
 from ...model.storage import Storage, parse_storage
@@ -36,6 +40,8 @@ from .reader import Reader
 from .transfers import failed_networks
 
 _MAPPINGS = {kind: partial(parse_resource_mapping, kind) for kind in ("dir", "pci", "usb")}
+_SILENT_S = 120
+"""Seconds without a word after which a resource manager has stopped. It writes every ten, and restarts within a few."""
 _GROUPS = "groups"
 """Stands for the answer of releases before 9.0, which have groups instead of rules."""
 
@@ -56,6 +62,7 @@ class ClusterReading:
         self.ha: HaStatus | None = None
         self._resources: tuple[HaResource, ...] = ()
         self._rights: Rights | None = None
+        self._online: set[str] = set()
         self._quorate: bool | None = None
         self._fields: dict[str, Any] = {}
         self._tasks = TaskList()
@@ -162,6 +169,8 @@ class ClusterReading:
 
         ``jobs`` are the replication jobs about which a node has said more.
         """
+        if self.ha is not None:
+            self.ha = replace(self.ha, silent=tuple(self._silent_resource_managers(self.ha)))
         chosen = {guest.vmid for guest in guests}
         counted = parse_votes(self.addresses, self._fields.get("corosync"), self._fields.get("qdevice"))
         return {
@@ -199,6 +208,7 @@ class ClusterReading:
     def clock_offset(self, node: str) -> float | None:
         """Return the seconds by which a clock is off the median. Resource managers write every ten seconds."""
         written = self.ha.written if self.ha is not None else {}
+        written = {name: time for name, time in written.items() if self.ha and name not in self.ha.silent}
         if not written.get(node) or len(written) < 2:
             return None
         alive = [time for name, time in written.items() if time and self.ha and self.ha.node_state(name) != "unknown"]
@@ -231,6 +241,8 @@ class ClusterReading:
                 self._fields["name"] = validated_name("cluster", str(row.get("name")))
             elif row.get("type") == "node":
                 self.addresses[str(row["name"])] = str(row.get("ip") or "")
+                if parse_bool(row.get("online")):
+                    self._online.add(str(row["name"]))
                 local = str(row["name"]) if row.get("local") else local
         self._fields["local"] = local
         if local is not None and "cluster" in self.parts:
@@ -269,6 +281,18 @@ class ClusterReading:
         self._quorate = sees_quorum(answer)
         if self.parts & {"ha", "node_facts"}:
             self.ha = parse_ha_status(answer)
+
+    def _silent_resource_managers(self, ha: HaStatus) -> Iterator[str]:
+        """Yield the nodes whose pve-ha-lrm has stopped. An old timestamp may also be a wrong clock."""
+        newest = max([ha.timestamp, *ha.written.values()])
+        for node, written in sorted(ha.written.items()):
+            answers = node in self._online and node not in self.reader.dead
+            if newest - written <= _SILENT_S or not answers or not (written or ha.services):
+                continue
+            with ignoring(ApiError):
+                now = parse_int(self.reader.session(probe=True).get(f"/nodes/{node}/time") or {}, "time")
+                if now - written > _SILENT_S:
+                    yield node
 
     def _read_ha_config(self) -> None:
         rows = self.reader.get("ha", "/cluster/ha/resources")

@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Reading much at once: a few threads with a session each, and a list of what could not be read.
 
-A node that does not answer twice is asked no more: it costs two waits, whatever there was to be read from it.
+A node that does not answer one request twice in a row is asked no more: it costs two waits, whatever there was to
+be read from it.
 """
 
 from __future__ import annotations
@@ -48,7 +49,6 @@ class Reader:
         self._own = threading.local()
         self._lock = threading.Lock()
         self.dead: dict[str, str] = {}
-        self._silent: set[str] = set()
         self._pool = ThreadPoolExecutor(WORKERS, thread_name_prefix="read")
 
     def __enter__(self) -> Reader:
@@ -140,7 +140,7 @@ class Reader:
         if node in self.dead:
             return None
         try:
-            return self.session(probe).get(path, dict(params or {}))
+            return self._get_twice(node, path, dict(params or {}), probe)
         except PermissionDenied as error:
             if error.status != 403:
                 raise
@@ -150,9 +150,6 @@ class Reader:
         except NodeUnreachable as error:
             if node is None:
                 raise
-            if node not in self._silent:
-                self._silent.add(node)
-                return self.get(part, path, params, probe=probe, absent=absent)
             if "/storage" in path and self._is_alive(node):
                 self.missing(
                     part, f"{node} does not answer in time: a storage is slow, or does not respond.", node=node
@@ -168,6 +165,16 @@ class Reader:
                 return absent
             self.missing(part, _describe_error(error), node=node, vmid=vmid)
         return None
+
+    def _get_twice(self, node: str | None, path: str, params: dict[str, Any], probe: bool) -> Any:
+        """Read a path, and once more if its node does not answer. A busy host may lose several answers at once."""
+        try:
+            return self.session(probe).get(path, params)
+        except NodeUnreachable as error:
+            if node is None or node in self.dead:
+                raise
+            log_ignored(error)
+        return self.session(probe).get(path, params)
 
     def _is_alive(self, node: str) -> bool:
         """Return whether a node answers at all.

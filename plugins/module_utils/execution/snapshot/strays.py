@@ -35,7 +35,7 @@ def with_strays(session: Session, state: ClusterState) -> ClusterState:
             places.setdefault((storage.id, "" if storage.shared else status.node), status.node)
     rights = read_rights(session)
     if rights.lacking("/storage", "Datastore.Allocate") and rights.lacking("/vms", "VM.Config.Disk"):
-        return replace(state, unsearched=tuple(sorted({name for name, _node in places})))
+        return replace(state, unsearched=tuple(sorted({name for name, _node in places})), volumes_hidden=True)
     volumes: list[SeenVolume] = []
     listings: dict[tuple[str, str], set[str]] = {}
     unknown: set[str] = set()

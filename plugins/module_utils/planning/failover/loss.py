@@ -24,10 +24,21 @@ from ...model.replica import Evidence, Replica, judge_replica, replicated_disks
 from ...model.replica_evidence import ReplicaEvidence
 from ...model.replication import ReplicationJob
 from ...model.state import ClusterState
+from ...model.storage_servers import storages_served_by_guest, storages_served_by_node, storages_with_disks
 from .copies import Start, Starts
 
 _NO_DATA = frozenset({DiskKind.CDROM, DiskKind.CLOUDINIT, DiskKind.UNUSED})
 """The kinds of disk whose loss costs the guest no data. A missing medium may still prevent its start."""
+_OF_NODE = frozenset({DiskKind.DEVICE, DiskKind.BIND})
+
+
+@dataclass(frozen=True, slots=True)
+class _Server:
+    """A node or a guest that serves a storage, and whether it could do so again after its node has failed."""
+
+    label: str
+    node: str
+    starts_elsewhere: bool
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -88,6 +99,7 @@ class Outlook:
     :ivar backup: the Unix time of the guest's newest visible backup.
     :ivar planned: whether a backup job includes the guest.
     :ivar lost: disks that no job copies.
+    :ivar unserved: which storage of the guest fails together with its node, in words; empty if none does.
     :ivar best: the node on which the guest starts with the least loss.
     :ivar loss: the seconds of work that would be lost; None if everything is lost, or if that is unknown.
     :ivar ok: whether the guest is known to start elsewhere and to meet the requirements.
@@ -101,6 +113,7 @@ class Outlook:
     backup: int | None
     planned: bool
     lost: list[Disk] = field(default_factory=list)
+    unserved: str = ""
     best: str | None = None
     loss: int | None = None
     ok: bool = True
@@ -114,7 +127,7 @@ class Outlook:
             return f"its disks are only on {self.guest.node}: only a backup or an offsite copy could bring it back"
         if self.data == "unknown":
             return f"{self.guest.node} does not report where its data is, and no job copies it"
-        return None
+        return self.unserved or None
 
     def add_problem(self, text: str) -> None:
         """Mark the guest as not ok, and record the reason.
@@ -183,12 +196,17 @@ class Outlooks:
         :param backup: the Unix time of the guest's newest visible backup.
         """
         item = self.unjudged(guest, backup)
-        if item.data == "shared":
+        if item.unserved:
+            item.add_problem(item.unserved)
+        elif item.data == "shared":
             self._judge_shared_guest(item)
         elif item.data == "copied":
             self._judge_replicated_guest(item)
         else:
             item.add_problem(item.nowhere or "")
+        for storage, server in self._servers_of(guest):
+            if server.node != guest.node or server.starts_elsewhere:
+                item.warnings.append(f"it loses its disks on {storage} while {server.label} is off")
         self._judge_jobs_ha_and_backup(item)
         return item
 
@@ -205,7 +223,40 @@ class Outlooks:
             backup=backup,
             planned=any(job.covers(guest.vmid, guest.node, guest.pool) for job in self.state.backup_jobs),
             lost=lost,
+            unserved=self._describe_unserved(guest),
         )
+
+    @cached_property
+    def _servers(self) -> dict[str, _Server]:
+        """The server of each storage that a node or a guest of the cluster serves."""
+        state, found = self.state, {}
+        for guest in state.guests:
+            config = state.config(guest.vmid)
+            # Each agent costs a request. A file server mostly has disks or a controller of its node.
+            is_tied = config is not None and (
+                any(device.bound for device in config.devices) or any(disk.kind in _OF_NODE for disk in config.disks)
+            )
+            for storage in storages_served_by_guest(state, guest, ask_agent=is_tied):
+                data, lost = self._locate_data(config, list(self._copies(guest)))
+                movable = data != "local" and not lost and not is_tied
+                found[storage] = _Server(f"{guest.label} on {guest.node}", guest.node, starts_elsewhere=movable)
+        for node in state.nodes:
+            for storage in storages_served_by_node(state, node.name):
+                # Its address may have gone to another server.
+                if node.online or not any(row.active for row in state.storage_status if row.storage == storage):
+                    found[storage] = _Server(node.name, node.name, starts_elsewhere=False)
+        return found
+
+    def _servers_of(self, guest: Guest) -> list[tuple[str, _Server]]:
+        """Return those storages of a guest that the cluster serves itself, each with its server."""
+        storages = storages_with_disks(self.state, guest) if self._servers else ()
+        return [(storage, self._servers[storage]) for storage in sorted(storages) if storage in self._servers]
+
+    def _describe_unserved(self, guest: Guest) -> str:
+        for storage, server in self._servers_of(guest):
+            if server.node == guest.node and not server.starts_elsewhere:
+                return f"its storage {storage} is served by {server.label}, and fails with it"
+        return ""
 
     def _copies(self, guest: Guest) -> Iterator[Copy]:
         """Yield a guest's copy on each replication target, with its age and whether it could start."""

@@ -20,6 +20,7 @@ from ...checks.node_failure import (
     LIMIT_HA,
     NO_ROOM,
     NO_START,
+    OTHER_SERVER,
     PROVIDE,
     UNKNOWN,
     no_quorum_finding,
@@ -242,7 +243,7 @@ class NodeFailures:
         fate = RestartFate.UNKNOWN if item.data == "unknown" else RestartFate.CANNOT_START
         best = Restart(item.guest, False, fate, why=item.nowhere or "no node that could start it is online")
         if item.nowhere is not None:
-            return best
+            return replace(best, remedy=OTHER_SERVER) if item.unserved else best
         for node in nodes:
             if best.fate is RestartFate.NO_ROOM and not cluster.ledger.fits(node, need):
                 # Judging the start on each of many full nodes would take long, and change nothing.
@@ -281,6 +282,8 @@ class NodeFailures:
 
         Only a guest whose data is missing on the node is helped by a copy.
         """
+        if item.unserved:
+            return OTHER_SERVER
         has_data = item.data == "shared" or (not item.lost and self._has_data(item, node))
         remedy = PROVIDE if has_data else COPY_DATA
         return f"{remedy}, or {LIMIT_HA}" if by_ha and item.nowhere is None and not item.lost else remedy
@@ -288,7 +291,7 @@ class NodeFailures:
     def _start_problem(self, item: Outlook, node: str) -> tuple[str, bool, int | None]:
         """Return why a guest does not start on a node, whether that is certain, and the seconds lost."""
         if item.nowhere is not None:
-            return item.nowhere, item.data == "local", None
+            return item.nowhere, item.data != "unknown", None
         if item.lost:
             return f"{item.lost[0].key} is only on {item.guest.node} and is not copied", True, None
         if item.data == "shared":

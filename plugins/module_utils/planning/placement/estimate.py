@@ -9,6 +9,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from statistics import median
 
+from ...checks.links import known_link_mbit
 from ...model.cluster import Guest
 from ...model.grouped import group_by_key
 from ...model.guest_config import MIB
@@ -31,6 +32,9 @@ HA_OVERHEAD = 15.0
 
 _LIVE_DOWNTIME_MS = 100.0
 """What Proxmox VE allows a VM's pause to be, unless memory changes too quickly."""
+
+_ASSUMED_MBIT = 10_000
+"""The speed of a link of which nothing is known."""
 
 _ENCRYPTED = 700e6
 """Bytes a second of one encrypted connection, which keeps one core busy."""
@@ -82,12 +86,15 @@ class Rates:
     def of(cls, state: ClusterState, thresholds: Thresholds) -> Rates:
         """Derive the rates from the fastest observed migration, or else from the link speed.
 
-        The rate of a move never exceeds the bandwidth limit.
+        The rate of a move never exceeds the bandwidth limit, nor a link whose speed is known.
         """
         rate, link = peak_rates(state.history)
         observed = rate > 0
+        mbit = known_link_mbit(state, thresholds)
+        if observed and mbit:
+            rate, link = min(rate, mbit * 125_000), min(link, mbit * 125_000)
         if not observed:
-            rate = link = thresholds.link_mbit * 125_000
+            rate = link = (mbit or _ASSUMED_MBIT) * 125_000
             if state.options is None or state.options.migration_type == "secure":
                 rate = min(rate, _ENCRYPTED)
         if state.options is not None:

@@ -1,0 +1,85 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Long copies over corosync's only link. If they starve it while HA is armed, nodes are fenced."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+
+from ..model.quantity import format_short_list
+from ..model.state import ClusterState
+from ..model.thresholds import Thresholds
+from .finding import Finding, Kind, Severity
+from .links import known_link_mbit, migration_ports, ports_in_network
+
+FLOODED = Kind("corosync-flooded", Severity.WARN)
+_SAFE_SHARE = 0.8
+"""The share of the link that copies may take together."""
+_ADVISED_SHARE = 0.7
+_SLOWEST_USUAL_MBIT = 1000
+_MIB = 2**20
+
+
+@dataclass(frozen=True, slots=True)
+class LongCopy:
+    """A move that copies for a minute or more."""
+
+    label: str
+    source: str
+    target: str
+    ha: bool
+
+
+def check_long_copies(
+    state: ClusterState, copies: Sequence[LongCopy], *, at_once: int, bwlimit: float, thresholds: Thresholds
+) -> Iterator[Finding]:
+    """Warn if copies can fill the only link of corosync while HA is armed, and name a limit that prevents it.
+
+    :param at_once: the most copies that share the link of a node.
+    :param bwlimit: the limit of each move in KiB/s; 0 for none. The HA manager ignores it.
+    """
+    is_armed = state.ha_resources and (state.ha is None or not state.ha.disarm_mode)
+    if not is_armed or state.options is None:
+        return
+    shared = {
+        node
+        for node in {end for copy in copies for end in (copy.source, copy.target)}
+        if _shares_only_link(state, node)
+    }
+    copies = [copy for copy in copies if shared & {copy.source, copy.target}]
+    mbit = known_link_mbit(state, thresholds)
+    link = (mbit or _SLOWEST_USUAL_MBIT) * 125_000
+    of_cluster = state.options.bwlimit.get("migration", state.options.bwlimit.get("default", 0.0))
+
+    def is_tame(copy: LongCopy) -> bool:
+        limit = 1024 * (of_cluster if copy.ha else bwlimit or of_cluster)
+        # Whoever has set a limit knows the link better than a guess does.
+        return bool(limit) and (not mbit or limit * at_once <= link * _SAFE_SHARE)
+
+    wild = [copy for copy in copies if not is_tame(copy)]
+    if not wild:
+        return
+    mib = max(1, int(link * _ADVISED_SHARE / at_once / _MIB))
+    remedy = f"set bwlimit={mib}M"
+    if any(copy.ha for copy in wild):
+        remedy = f"limit migrations to {mib} MiB/s in the datacenter options, because HA ignores the option bwlimit"
+    if not mbit:
+        remedy += " (that suits 1 Gbit/s; give link_mbit for another link)"
+    yield FLOODED.found(
+        f"the long copies of {format_short_list(list(dict.fromkeys(copy.label for copy in wild)))} can fill corosync's"
+        " only link, and then HA may fence nodes",
+        remedy,
+        nodes=sorted(shared),
+        bwlimit_kib=mib * 1024,
+    )
+
+
+def _shares_only_link(state: ClusterState, node: str) -> bool:
+    """Return whether a node has one link for corosync, and migrations use it or its ports, as another VLAN does."""
+    facts = state.facts(node)
+    if facts is None or len(facts.links) != 1:
+        return False
+    if state.options is not None and state.options.migration_network is None and facts.address in facts.links:
+        return True
+    return not set(migration_ports(state, node)).isdisjoint(ports_in_network(state, node, facts.links[0]))

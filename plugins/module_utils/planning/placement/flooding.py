@@ -1,0 +1,36 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Whether the copies of a plan can starve corosync."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+from ...checks.corosync_link import LongCopy, check_long_copies
+from ...checks.finding import Finding
+from ...model.state import ClusterState
+from .options import Options
+from .plan import Move, Plan
+
+LONG_S = 60.0
+"""Seconds of copying from which a move counts. HA fences a node that has lost corosync for about that long."""
+_MOST_LOOKED_AT = 100
+
+
+def flooding_findings(plan: Plan, moves: Iterable[Move], state: ClusterState, options: Options) -> list[Finding]:
+    """Return the warning about corosync's only link for some moves of a plan, unless it was accepted."""
+    long = [move for move in moves if plan.rate and move.bytes / plan.rate >= LONG_S]
+    if not long:
+        return []
+    at_once = max(_most_beside(move, long) for move in long[:_MOST_LOOKED_AT])
+    copies = [LongCopy(move.label, move.source, move.target, ha=move.ha) for move in long]
+    found = check_long_copies(state, copies, at_once=at_once, bwlimit=options.bwlimit, thresholds=options.thresholds)
+    return [item for item in found if item.id not in options.accept]
+
+
+def _most_beside(move: Move, moves: Sequence[Move]) -> int:
+    """Return how many moves share the source or the target of a move when it begins, itself included."""
+    running = [other for other in moves if other.start <= move.start < other.end]
+    leaving = sum(other.source == move.source for other in running)
+    arriving = sum(other.target == move.target for other in running)
+    return max(1, leaving, arriving)
