@@ -6,12 +6,12 @@
 #
 #   ansible-playbook pve.mobility.evacuate_node -e node=pve1 --check
 #   ansible-playbook pve.mobility.evacuate_node -e node=pve1
-#   ansible-playbook pve.mobility.evacuate_node -e node=pve1 -e targets=pve2,pve3 -e pinned=stop -e report=pve1.html
+#   ansible-playbook pve.mobility.evacuate_node -e node=pve1 -e targets=pve2,pve3 -e pinned=auto -e report=pve1.html
 #   ansible-playbook pve.mobility.evacuate_node -e node=pve1 -e state=returned
 #
 # The token needs the feature drain. For pinned=stop add stop, and also ha if such a guest is under HA. For maintenance
 # and target_storage add the features of those names, sync to update replicas before a move, and proof for a proof that
-# runs inside VMs.
+# runs inside VMs. pinned=auto needs what pinned=stop does, eject and target_storage.
 #
 # Set the connection in PROXMOX_HOST, PROXMOX_USER, PROXMOX_TOKEN_ID, PROXMOX_TOKEN_SECRET and PROXMOX_CA_PATH, or
 # in the variables pve_api_host, pve_api_user, pve_api_token_id, pve_api_token_secret and pve_ca_path, for example in
@@ -22,7 +22,7 @@
 #   targets (all other nodes): nodes that may take guests (list)
 #   policy: how guests move; its options, such as parallel, max_down, max_pause, bwlimit and target_storage, are also
 #     variables of their own, as in the module migrate (dictionary)
-#   pinned (fail): what to do with running guests that cannot move: fail, stop or skip
+#   pinned (fail): what to do with running guests that cannot move as they are: fail, auto, stop or skip
 #   relax_ha_rules (false): disable an HA rule that keeps guests apart while there are too few nodes for them; the token
 #     needs the feature ha
 #   exclude: guests that stay where they are, such as 111 or tags=gpu (list)

@@ -9,7 +9,8 @@
 #   ansible-playbook pve.mobility.migrate -e guests=web1,web2,web3 -e targets=pve2,pve3 -e parallel=2
 #
 # The token needs the feature migrate. For target_storage add the feature of that name, sync to update replicas
-# before a move, and proof for a proof that runs inside VMs.
+# before a move, and proof for a proof that runs inside VMs. For eject add eject. To restart a VM add stop, and also ha
+# if it is under HA.
 #
 # Set the connection in PROXMOX_HOST, PROXMOX_USER, PROXMOX_TOKEN_ID, PROXMOX_TOKEN_SECRET and PROXMOX_CA_PATH, or
 # in the variables pve_api_host, pve_api_user, pve_api_token_id, pve_api_token_secret and pve_ca_path, for example in
@@ -21,6 +22,7 @@
 #   policy: how guests move; its options, such as parallel, max_down, max_pause, bwlimit and target_storage, are also
 #     variables of their own, as in the module migrate (dictionary)
 #   mode (auto): online, restart or offline, as in the module migrate
+#   eject (false): take out a disc that the target lacks
 #   accept: IDs of findings to accept
 #   move_timeout (0): how long to wait, such as 1h; 0 means no limit
 #   pve_hosts (localhost): inventory hosts that represent clusters
@@ -36,6 +38,7 @@
         moves_guests: true
         takes:
           mode: auto
+          eject: false
           accept: []
           # Ansible warns about a variable with the name timeout, but it works too.
           move_timeout: "{{ timeout | default('0') }}"
@@ -47,6 +50,7 @@
         target: "{{ variables.given.target }}"
         policy: "{{ variables.given.policy }}"
         mode: "{{ variables.given.mode }}"
+        eject: "{{ variables.given.eject }}"
         accept: "{{ variables.given.accept }}"
         timeout: "{{ variables.given.move_timeout }}"
       register: migrated

@@ -6,14 +6,14 @@
 #
 #   ansible-playbook -i nodes.yml pve.mobility.rolling_upgrade --check
 #   ansible-playbook -i nodes.yml pve.mobility.rolling_upgrade
-#   ansible-playbook -i nodes.yml pve.mobility.rolling_upgrade -e auto=true -e pinned=stop -e report=upgrade.html,upgrade.md
+#   ansible-playbook -i nodes.yml pve.mobility.rolling_upgrade -e auto=true -e pinned=auto -e report=upgrade.html,upgrade.md
 #   ansible-playbook -i nodes.yml pve.mobility.rolling_upgrade -e start_until=05:30 -e parallel_nodes=auto
 #
 # The nodes must be hosts in the inventory where Ansible is root.
 #
 # The token needs the feature upgrade. For pinned=stop add stop, and also ha if such a guest is under HA. For
 # target_storage add the feature of that name, sync to update replicas before a move, and proof for a proof that runs
-# inside VMs.
+# inside VMs. pinned=auto needs what pinned=stop does, eject and target_storage.
 #
 # Set the connection in PROXMOX_HOST, PROXMOX_USER, PROXMOX_TOKEN_ID, PROXMOX_TOKEN_SECRET and PROXMOX_CA_PATH, or
 # in the variables pve_api_host, pve_api_user, pve_api_token_id, pve_api_token_secret and pve_ca_path. Give several API
@@ -40,7 +40,7 @@
 #   keep_stopped (false): keep restarts from starting stopped guests that have onboot
 #   record: file keeps the record of the upgrade on this machine, not in the cluster
 #   folder: folder for the journals
-#   pinned (fail): what to do with running guests that cannot move: fail, stop or skip
+#   pinned (fail): what to do with running guests that cannot move as they are: fail, auto, stop or skip
 #   relax_ha_rules (false): disable an HA rule that keeps guests apart while there are too few nodes for them; the token
 #     needs the feature ha
 #   reboot (auto): when a node is restarted: auto, always or never

@@ -34,7 +34,7 @@ It keeps running, and goes to another node.
 
 The demo creates an upgrade plan and carries it out. This is the command:
 
-  ansible-playbook -i nodes.yml pve.mobility.rolling_upgrade -e auto=true -e pinned=stop -e plan_report=… -e report=…
+  ansible-playbook -i nodes.yml pve.mobility.rolling_upgrade -e auto=true -e pinned=auto -e plan_report=… -e report=…
 """
 PAGES_ARE = """
 All times are those of the simulated cluster. Each second that Ansible needs on this machine counts as {speed:.0f}
@@ -104,7 +104,7 @@ def _upgrade(info: dict[str, Any], speed: float, scratch: Path, pages: Path) -> 
     }
     variables = {
         "auto": True,
-        "pinned": "stop",
+        "pinned": "auto",
         "plan_report": str(pages / "plan.html"),
         "report": [str(pages / f"report.{suffix}") for suffix in ("html", "md", "json")],
     }

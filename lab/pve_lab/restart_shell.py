@@ -24,6 +24,17 @@ def boot_id(_cluster: Cluster, node: Node, _words: list[str]) -> str:
     return f"00000000-0000-4000-8000-{int(node.boot_time):012x}\n"
 
 
+@shell_command("systemd-analyze time")
+def boot_time(_cluster: Cluster, node: Node, _words: list[str]) -> str:
+    def spelled(seconds: float) -> str:
+        return (f"{int(seconds // 60)}min " if seconds >= 60 else "") + f"{seconds % 60:.3f}s"
+
+    total = min(node.boot_seconds, 3000.0)
+    kernel, userspace = min(total / 4, 4.0), min(total / 2, 20.0)
+    stages = f"{spelled(total - kernel - userspace)} (firmware) + {spelled(kernel)} (kernel)"
+    return f"Startup finished in {stages} + {spelled(userspace)} (userspace) = {spelled(total)}\n"
+
+
 def loader_on_partitions(node: Node) -> str | None:
     """Return what ``proxmox-boot-tool`` calls the boot loader on its partitions. None if the node has none."""
     if _PARTITIONS not in node.files:

@@ -38,9 +38,9 @@ options:
       - Required unless O(state=absent).
     type: list
     elements: str
-    choices: [audit, migrate, target_storage, sync, proof, trim, move_disk, stop, drain, maintenance, drain_storage,
-              replication, drill, recovery, import, ha, backups, remote_source, remote_target, remote_backup, standards,
-              upgrade, everyday]
+    choices: [audit, migrate, target_storage, sync, proof, trim, eject, move_disk, stop, drain, maintenance,
+              drain_storage, replication, drill, recovery, import, ha, backups, remote_source, remote_target,
+              remote_backup, standards, upgrade, everyday]
     default: []
   user:
     description: The user name with its realm.

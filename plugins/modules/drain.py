@@ -27,8 +27,9 @@ description:
     are waited for, and moved on.
 notes:
   - "Privileges: those of M(pve.mobility.migrate) for each guest, those of M(pve.mobility.cluster_info) to plan, and
-    C(Sys.Audit) on the node to see other users' moves. With O(pinned=stop) also C(VM.PowerMgmt) on the guests to
-    shut down and, if they are under HA, C(Sys.Console) on C(/). O(relax_ha_rules) needs that too. For a
+    C(Sys.Audit) on the node to see other users' moves. For O(pinned) also C(VM.PowerMgmt) on the guests to
+    shut down and, if they are under HA, C(Sys.Console) on C(/). O(relax_ha_rules) needs that too. To take a disc out,
+    C(VM.Config.CDROM). For a
     O(proof) inside a VM C(VM.GuestAgent.Unrestricted). Missing privileges are reported before anything moves."
 extends_documentation_fragment:
   - pve.mobility.api
@@ -48,7 +49,7 @@ options:
   state:
     description:
       - V(drained) moves all guests off the node.
-      - V(restored) starts the guests that were shut down because of O(pinned=stop). It only moves back the guests
+      - V(restored) starts the guests that were shut down because of O(pinned). It only moves back the guests
         that O(placement) keeps at home.
       - V(returned) also moves back the guests that the last drain of the node has moved. Guests that cannot return are
         listed in RV(left). Without a recorded drain, it fails if the node looks drained, and otherwise warns.
@@ -61,9 +62,12 @@ options:
     description:
       - What to do with running guests that cannot move. V(fail) fails before anything moves, V(skip) leaves them
         running on the node. V(stop) shuts them down after all others have left, and not if a move has failed.
-      - A guest that is locked or paused cannot be shut down, so V(stop) fails for it as V(fail) does.
+      - V(auto), since 1.4.0, takes the first way that works. It takes out a disc that the target lacks, and uses the
+        target's ID of the same pool. Otherwise it moves a VM with a restart. Only the rest is shut down. A return
+        undoes these steps. See R(Make your guests movable,ansible_collections.pve.mobility.docsite.movable).
+      - A guest that is locked or paused cannot be shut down, so V(stop) and V(auto) fail for it as V(fail) does.
     type: str
-    choices: [fail, stop, skip]
+    choices: [fail, auto, stop, skip]
     default: fail
   relax_ha_rules:
     description:
@@ -129,7 +133,7 @@ options:
     description: Number of the step in O(plan) to run. Defaults to the step for O(node).
     type: int
   stop_timeout:
-    description: Seconds to wait for a guest to shut down with O(pinned=stop).
+    description: Seconds to wait for a guest to shut down on the node, unless its C(startup) allows more.
     type: str
     default: 3m
   journal:
@@ -373,7 +377,7 @@ from ..module_utils.work.record import RECORD_OPTIONS
 SPEC = spec(
     node={"type": "str"},
     state={"type": "str", "choices": ["drained", "restored", "returned", "abandoned"], "default": "drained"},
-    pinned={"type": "str", "choices": ["fail", "stop", "skip"], "default": "fail"},
+    pinned={"type": "str", "choices": ["fail", "auto", "stop", "skip"], "default": "fail"},
     relax_ha_rules={"type": "bool", "default": False},
     to={"type": "list", "elements": "str", "aliases": ["target", "targets"]},
     order={"type": "list", "elements": "int"},

@@ -68,9 +68,19 @@ options:
       - V(auto) moves a running VM live, restarts a running container on the target, and moves a stopped guest as it is.
       - V(online) only moves a running guest live, V(restart) only with a restart, and V(offline) not at all. A stopped
         guest always moves as it is.
+      - With V(restart), a VM is shut down, moved and started. That works between processors of two vendors, with
+        snapshots on ZFS, and with mapped devices. If the move fails, the VM is started where it is. If the task is
+        interrupted, run it again. It needs C(VM.PowerMgmt), or C(Sys.Console) on C(/) for a VM under HA.
     type: str
     choices: [auto, online, restart, offline]
     default: auto
+  eject:
+    description:
+      - Whether a disc that the target lacks is taken out of its drive first. It is put back if the move fails.
+      - A disc stays in if the VM boots from it, or has read from it in the last minute.
+    type: bool
+    default: false
+    version_added: 1.4.0
   with_local_disks:
     description: Whether a live migration also copies disks on local storage.
     type: bool
@@ -145,6 +155,12 @@ guests:
   elements: dict
   sample: [{"name": "web1", "changed": true, "moved": true, "source": "pve1", "target": "pve3"}]
 guest: {description: The guest., returned: success, type: dict, sample: {vmid: 104, type: qemu, name: billing-db}}
+ejected:
+  description: The discs that were taken out, by drive.
+  returned: success
+  type: dict
+  sample: {ide2: "local:iso/virtio-win.iso"}
+  version_added: 1.4.0
 source:
   description: The node it came from.
   returned: success
@@ -277,11 +293,13 @@ failure:
       sample: ["TASK ERROR: migration aborted"]
 """
 
+from functools import partial
 from typing import Any
 
 from ..module_utils.api.errors import Invalid
 from ..module_utils.argument_spec import FINDINGS, spec
 from ..module_utils.execution.executor.several import migrate_all
+from ..module_utils.execution.guest.restart_note import owing_starts
 from ..module_utils.execution.locate import read_resources
 from ..module_utils.execution.move.migrate import run as migrate
 from ..module_utils.execution.move.policy import WHOLE, parse_move_policy
@@ -295,6 +313,7 @@ SPEC = spec(
     guest={"type": "list", "elements": "str", "aliases": ["guests"], "required": True},
     target={"type": "list", "elements": "str", "aliases": ["targets", "to"], "required": True},
     mode={"type": "str", "choices": ["auto", "online", "restart", "offline"], "default": "auto"},
+    eject={"type": "bool", "default": False},
     with_local_disks={"type": "bool", "default": True},
     migration_type={"type": "str", "choices": ["secure", "insecure"]},
     migration_network={"type": "str"},
@@ -317,10 +336,15 @@ def work(call: Call) -> dict[str, Any]:
         guests = [str(guest.vmid) for guest in select_guests(typed, read_resources(call.session).guests, "guest")]
     request = from_options({**call.params, "guest": "".join(guests[:1])}, call.session.connection)
     if len(guests) > 1 or singles is None:
-        return migrate_all(call.session, request, call.report, guests, policy, call.check)
-    if request.trim and not call.params["wait"]:
+        move = partial(migrate_all, call.session, request, call.report, guests, policy, call.check)
+    elif request.trim and not call.params["wait"]:
         raise Invalid("trim needs the end of the move, so it does not work with wait: false. Omit one of them.")
-    return migrate(call.session, request, call.report, check=call.check, wait=call.params["wait"], policy=policy)
+    else:
+        wait = call.params["wait"]
+        move = partial(migrate, call.session, request, call.report, check=call.check, wait=wait, policy=policy)
+    if request.mode == "restart" and not call.check:
+        return owing_starts(call.session, guests, request.targets, move)
+    return move()
 
 
 if __name__ == "__main__":

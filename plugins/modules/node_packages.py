@@ -137,6 +137,12 @@ why:
   returned: with RV(version)
   type: str
   sample: nothing to install, and its newest kernel is running
+boot_s:
+  description: Seconds that the last boot of the node took, or 0 if that is unknown. Plans estimate outages by it.
+  returned: with RV(version)
+  type: float
+  sample: 148.2
+  version_added: 1.4.0
 restart_for:
   description: What only a restart puts into effect, also if it was installed earlier or by somebody else.
   returned: with RV(version)

@@ -82,8 +82,10 @@ options:
     description:
       - What to do with running guests that cannot move. V(fail) reports them as problems of the plan, V(stop) shuts
         them down while their node is upgraded, V(skip) leaves out their node.
+      - V(auto), since 1.4.0, gives each the way with the least downtime. See
+        R(Make your guests movable,ansible_collections.pve.mobility.docsite.movable).
     type: str
-    choices: [fail, stop, skip]
+    choices: [fail, auto, stop, skip]
     default: fail
   relax_ha_rules:
     description: If an HA rule keeps guests apart and leaves no node for one of them, plan that two of them share a node

@@ -41,6 +41,7 @@ CLUSTER: dict[str, Any] = {
     },
     "ha": {"settled": True},
 }
+WITH_DISC = {"guests": {100: {**CLUSTER["guests"][100], "iso": "local:iso/setup.iso"}}}
 KEPT_APART = {
     "guests": {99 + n: {"node": f"pve{n}", "memory": "1G", "disk": "ceph:8G", "ha": True} for n in (1, 2, 3)},
     "ha": {
@@ -173,6 +174,7 @@ def cases(folder: Path) -> list[Case]:
     drain = _drain(folder)
     on_pve1 = {"vmid": ("100", "102", "103", "110", "200")}
     on_pve3 = {"vmid": ("300",)}
+    web = {"guest": "100", "target": ["pve2"]}
     managed = {**CLUSTER["guests"], 300: {**CLUSTER["guests"][300], "ha": True}}
     return [
         Case("cluster_info", {"subset": ["all"]}),
@@ -183,6 +185,15 @@ def cases(folder: Path) -> list[Case]:
         Case("migrate", {"guest": "100", "target": ["pve2"]}, writes=True),
         Case("migrate.ha", {"guest": "110", "target": ["pve2"]}, {"vmid": ("110",)}, True),
         Case("migrate.target_storage", {"guest": "102", "target": ["pve2"], "target_storage": "other"}, DB, True),
+        Case("migrate.eject", {**web, "eject": True}, writes=True, cluster=WITH_DISC),
+        Case("migrate.restart", {**web, "mode": "restart"}, writes=True),
+        Case(
+            "migrate.restart_ha",
+            {"guest": "110", "target": ["pve2"], "mode": "restart"},
+            {"vmid": ("110",)},
+            True,
+            besides=("migrate.ha",),
+        ),
         Case("migrate.sync", {"guest": "103", "target": ["pve2"], "sync_first": True}, COPIED, True),
         Case(
             "migrate.proof",
@@ -262,6 +273,9 @@ def cases(folder: Path) -> list[Case]:
         Case("drain.target_storage", {**drain, "target_storage": "other"}, on_pve1, True),
         Case("drain.sync", {**drain, "sync_max_age": 0}, on_pve1, True),
         Case("drain.proof", {**drain, "proof": "true"}, on_pve1, True, cluster={"guests": {103: AGENT}}),
+        Case(
+            "drain.eject", {**drain, "policy": {"pinned": "auto"}}, writes=True, cluster=WITH_DISC, besides=("record",)
+        ),
         Case("drain.stop", {**drain, "node": "pve3", "policy": {"pinned": "stop"}}, on_pve3, True),
         Case(
             "drain.stop_ha",

@@ -50,10 +50,26 @@ def vm_status(cluster: Cluster, entry: VmEntry, full: bool = False) -> dict[str,
         if process is not None:
             row["running-machine"] = process.machine
             row["running-qemu"] = process.qemu
+            row["blockstat"] = _block_statistics(config.current, cluster.trait(entry.vmid).reading, uptime)
         if process is not None and nets:
             share = {"netin": row["netin"] // len(nets), "netout": row["netout"] // len(nets)}
             row["nics"] = {f"tap{entry.vmid}i{key.removeprefix('net')}": share for key in nets}
     return row
+
+
+def _block_statistics(config: dict[str, str], reading: list[str], uptime: int) -> dict[str, dict[str, int]]:
+    """What QEMU has counted for each drive. A system looks at a disc once, when it boots."""
+    found = {}
+    for key, value in config.items():
+        if not re.fullmatch(r"(ide|sata|scsi|virtio)\d+", key):
+            continue
+        if value.startswith("none"):
+            found[key] = {"rd_bytes": 0, "wr_bytes": 0}
+        elif "media=cdrom" in value and key not in reading:
+            found[key] = {"rd_bytes": 278_740, "wr_bytes": 0, "idle_time_ns": uptime * 10**9}
+        else:
+            found[key] = {"rd_bytes": 2**28 + uptime * 4096, "wr_bytes": 0, "idle_time_ns": 10**8}
+    return found
 
 
 def vm_current(cluster: Cluster, entry: VmEntry) -> dict[str, Any]:

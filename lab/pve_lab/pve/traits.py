@@ -18,7 +18,7 @@ class Traits:
     :ivar cpu_load: share of its CPUs that it uses, 0…1.
     :ivar boot_seconds: until its services and its guest agent have started; None: it hangs while it boots.
     :ivar guest_agent: it has one. :ivar failing: commands with any of these texts fail in it.
-    :ivar bootable: there is a system on its disks.
+    :ivar bootable: there is a system on its disks. :ivar reading: the drives whose disc it keeps reading.
     """
 
     memory_used: int | None = None
@@ -30,6 +30,7 @@ class Traits:
     guest_agent: bool = True
     failing: list[str] = field(default_factory=list)
     bootable: bool = True
+    reading: list[str] = field(default_factory=list)
 
 
 DEFAULT = Traits()

@@ -32,7 +32,7 @@ def check_memory(move: MoveFacts) -> Iterator[Finding]:
         yield TOO_BIG.found(
             f"{guest.label} has {format_size(guest.maxmem)} of memory, but {target.name} has only"
             f" {format_size(target.maxmem)}{consequence}",
-            severity=None if move.live else Severity.WARN,
+            severity=None if move.needs_qemu else Severity.WARN,
             node=target.name,
             needs=guest.maxmem,
             has=target.maxmem,
@@ -89,7 +89,7 @@ def check_cpu_count(move: MoveFacts) -> Iterator[Finding]:
             consequence = "" if move.live else ", so it would not start there"
             yield TOO_MANY.found(
                 f"{guest.label} has {cpus} virtual CPUs, but {target.name} has only {threads} threads{consequence}",
-                severity=None if move.live else Severity.WARN,
+                severity=None if move.needs_qemu else Severity.WARN,
                 node=target.name,
                 cpus=cpus,
                 threads=threads,

@@ -13,14 +13,14 @@ from ..model.quantity import format_short_list
 from .cpu_models import PASSES_THROUGH, lost_features, required_cpu_flags
 from .finding import Finding, Kind, Severity
 
-VENDOR = Kind("cpu-vendor", Severity.BLOCK, "stop the VM and move it offline")
+VENDOR = Kind("cpu-vendor", Severity.BLOCK, "move it with a restart (mode=restart)")
 FLAGS = Kind(
     "cpu-flags",
     Severity.BLOCK,
     "choose another target, or give the VM a CPU type that every node supports and restart it",
 )
 HOST = Kind(
-    "cpu-host", Severity.BLOCK, "stop the VM and move it offline, or give it a CPU type that every node supports"
+    "cpu-host", Severity.BLOCK, "move it with a restart (mode=restart), or give it a CPU type that every node supports"
 )
 CUSTOM = Kind(
     "cpu-custom", Severity.WARN, "check that the target has the flags of the CPU type, or move the VM offline"
@@ -72,7 +72,7 @@ def _check_cpu_flags(move: MoveFacts, cpu: CpuType, target: Cpu) -> Iterator[Fin
         yield FLAGS.found(
             f"CPU type {cpu.type} of {move.guest.label} needs {format_short_list(missing, 4)}, which {move.target.name}"
             f" ({target.model}) does not have{consequence}",
-            severity=None if move.live else Severity.WARN,
+            severity=None if move.needs_qemu else Severity.WARN,
             node=move.target.name,
             type=cpu.type,
             missing=missing,

@@ -8,6 +8,7 @@ import re
 from collections.abc import Iterator
 from typing import Any
 
+from ..model.discs import why_disc_stays
 from ..model.disk import DiskKind
 from ..model.move import MoveFacts
 from .finding import Finding, Kind, Severity
@@ -33,6 +34,8 @@ def check_local_media(move: MoveFacts) -> Iterator[Finding]:
         else:
             what = f"{drive} holds {disk.volid}, which is on a local storage of {move.guest.node}"
         remedy = f"eject it ({drive}: none), or use an image on shared storage"
+        if move.eject and move.config is not None and (why := why_disc_stays(move.config, drive)):
+            what += f", and stays in: {why}"
         snapshots = ", ".join(disk.snapshots)
         evidence: dict[str, Any] = {}
         if snapshots and disk.attached:

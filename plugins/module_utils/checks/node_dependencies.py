@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from ..model.guest_config import GuestConfig
 from ..model.move import Mode, MoveFacts
@@ -115,7 +116,7 @@ def _check_cpu_affinity(move: MoveFacts, cpus: str) -> Iterator[Finding]:
         yield AFFINITY.found(
             f"{move.guest.label} is bound to CPUs {cpus} (affinity), but {move.target.name} only has 0-{threads - 1},"
             f" so it would {consequence} there",
-            severity=None if none_exists and move.live else Severity.WARN,
+            severity=None if none_exists and move.needs_qemu else Severity.WARN,
             node=move.target.name,
             affinity=cpus,
             threads=threads,
@@ -125,7 +126,9 @@ def _check_cpu_affinity(move: MoveFacts, cpus: str) -> Iterator[Finding]:
 def check_controller_restart(move: MoveFacts) -> Iterator[Finding]:
     """Report the restart of the guest in which Ansible runs."""
     if not move.live and move.guest.running and move.config is not None and move.config.controller:
-        yield stops_controller_finding(move.guest.label)
+        found = stops_controller_finding(move.guest.label)
+        # Proxmox VE finishes the restart of a container or an HA guest by itself. That of a VM is our work.
+        yield replace(found, severity=Severity.BLOCK) if move.restarts_vm and not move.managed else found
 
 
 def stops_controller_finding(label: str) -> Finding:

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 
 from ..model.cluster import Guest
-from ..model.move import MoveFacts, default_move_mode
+from ..model.move import Mode, MoveFacts, default_move_mode
 from ..model.predicted_precondition import predict_precondition
 from .finding import Finding, Kind, Severity
 
@@ -47,10 +47,12 @@ def check_ha_partners(
 
 def _partner_move(move: MoveFacts, partner: Guest) -> MoveFacts:
     """Return the facts for the move of a partner that HA takes along with the guest."""
+    # HA moves all partners in the way in which it is asked to move the guest.
+    restarts = move.restarts_vm and partner.running
     return replace(
         move,
         guest=partner,
-        mode=default_move_mode(partner, partner.running),
+        mode=Mode.RESTART if restarts else default_move_mode(partner, partner.running),
         precondition=predict_precondition(move.state, partner),
         replication=move.state.jobs_of(partner.vmid),
         rules=move.state.rules_of(partner.sid),

@@ -16,6 +16,9 @@ UNPROVEN = Kind(
     "plan-unproven", Severity.BLOCK, "do not accept the finding that blocks the guest, or move the guest by hand"
 )
 
+STAYING_IS_SHORTER = "staying-is-shorter"
+"""The ID of the planner's reason for a guest that could move with a restart, but is off for less time if it stays."""
+
 
 def pinned_finding(
     guest: Guest, blocking: Mapping[str, Sequence[Finding]], severity: Severity | None = None

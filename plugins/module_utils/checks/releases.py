@@ -63,7 +63,7 @@ def check_machine_version(move: MoveFacts) -> Iterator[Finding]:
     yield MACHINE.found(
         f"{move.guest.label} {how} {wanted}, but the newest version on {target.name} is {top}",
         _machine_remedy(move, top),
-        severity=None if move.live else Severity.WARN,
+        severity=None if move.needs_qemu else Severity.WARN,
         node=target.name,
         machine=str(wanted),
         newest=str(newest),

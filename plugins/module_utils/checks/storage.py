@@ -79,7 +79,10 @@ def check_move_storages(move: MoveFacts) -> Iterator[Finding]:
             yield finding
     mapping = {} if move.managed else move.storage_map
     local = {disk.storage for disk in move.precondition.local_disks}
+    ejected = {volid.partition(":")[0] for volid in move.discs.values()}
     for name in move.precondition.hindrance(move.target.name).storages:
+        if name in ejected and move.config is not None and name not in move.config.storages:
+            continue
         # Only storages that are not shared can be mapped.
         if name in reported or (name in local and (name in mapping or "" in mapping)):
             continue
@@ -281,7 +284,7 @@ def check_volumes_exist(move: MoveFacts) -> Iterator[Finding]:
             yield VOLUME_MISSING.found(
                 f"{disk.key} of {guest.label} holds {disk.volid}, which no longer exists, so the VM cannot start",
                 f"eject it ({disk.key}: none)",
-                severity=None if move.live else Severity.WARN,
+                severity=None if move.needs_qemu else Severity.WARN,
                 storage=disk.storage,
                 key=disk.key,
                 volid=disk.volid,

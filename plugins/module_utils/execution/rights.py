@@ -103,6 +103,11 @@ def require_privileges(rights: Rights, uses: Iterable[str], why: str, **names: I
     :param names: the values for each name in braces in a path, such as ``vmid=[100, 101]``.
     :raises PermissionDenied: a privilege is missing; the message starts with the first one.
     """
+    refuse_missing(missing_privileges(rights, uses, **names), why)
+
+
+def missing_privileges(rights: Rights, uses: Iterable[str], **names: Iterable[Any]) -> list[tuple[str, str]]:
+    """Return the path and the name of each privilege without which these uses would fail."""
     missing = []
     for need in needs_of(uses):
         if need.lack is not Lack.FAILS:
@@ -111,6 +116,12 @@ def require_privileges(rights: Rights, uses: Iterable[str], why: str, **names: I
             lacking_on = _path_lacking_privilege(rights, need, needed_on)
             if lacking_on is not None:
                 missing.append((lacking_on, need.privilege))
+    return missing
+
+
+def refuse_missing(missing: Iterable[tuple[str, str]], why: str) -> None:
+    """Raise :class:`PermissionDenied` if a privilege is missing; see :func:`require_privileges`."""
+    missing = list(dict.fromkeys(missing))
     if missing:
         path, privilege = missing[0]
         others = [f"{name} on {where}" for where, name in missing[1:]]

@@ -54,10 +54,12 @@ from ..work.record import Records
 from ..work.report import label_of
 from .drain.hooks import owed_lines
 from .drain.record import open_moves, unrecorded_drains
+from .guest.changes import describe_changes
 from .guest.debts import review_all
 from .guest.disk_note import stopped_for_disks
 from .guest.down_note import still_down
 from .guest.left_down import killed_by_moves, paused_by_moves, paused_for_unknown_reasons, stopped_by_moves
+from .guest.restart_note import stopped_for_restarts
 from .guest.unsure_note import still_unsure
 from .imports.live_lock import LOCK_KIND
 from .locate import read_resources
@@ -130,6 +132,7 @@ def run(session: Session, host_of: HostOf | None = None, rules: Sequence[WantedR
         work.append(_work_row(records, WorkRecord("upgrade", step=step), guests) | {"state": "unknown"})
     lines = [line for row in work for line in _describe_work(row)]
     lines += notes
+    lines += [text for record in everything for text in describe_changes(session, record, resources).values()]
     lines += owed_lines(everything, resources.guests)
     lines += records.problems()
     may_read = read_rights(session).may(f"{RECORDS}/record", "Pool.Audit")
@@ -275,6 +278,7 @@ def _left_down_findings(session: Session, records: Sequence[WorkRecord], resourc
     paused = paused_by_moves(session, resources, guests)
     off = stopped_by_moves(session, resources, guests)
     off += [guest for guest in stopped_for_disks(session, records, resources) if guest not in off]
+    off += [guest for guest in stopped_for_restarts(session, records, resources) if guest not in off]
     unsure = [guest for guest in paused_for_unknown_reasons(resources, guests) if guest not in paused]
     found = [*map(left_paused_finding, paused), *map(maybe_left_paused_finding, unsure), *map(left_off_finding, off)]
     named = owed | {item.guest for item in found}

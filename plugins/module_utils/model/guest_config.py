@@ -216,6 +216,8 @@ class GuestConfig:
     :ivar next_start: the configuration that the guest will have at its next start; None if it has no pending changes.
     :ivar marks: the marks by which the guest is recognized; see :mod:`identity`. An anonymous snapshot drops them: they
         could give a MAC address away.
+    :ivar boot_order: the keys of the devices from which a VM tries to boot.
+    :ivar discs_in_use: the drives whose disc the VM may be using; only read where a disc may keep it on its node.
     """
 
     vmid: int
@@ -265,6 +267,8 @@ class GuestConfig:
     next_start: GuestConfig | None = None
     marks: Comment = ""
     listed_sizes: Mapping[str, int] = field(default_factory=dict)
+    boot_order: tuple[str, ...] = ()
+    discs_in_use: tuple[str, ...] = ()
 
     @property
     def identity(self) -> Identity:
@@ -356,6 +360,7 @@ def _vm_fields(row: Mapping[str, Any], keys: Iterable[str]) -> dict[str, Any]:
     balloon = parse_int(row, "balloon", memory)
     cpu = parse_properties(str(row.get("cpu") or DEFAULT_CPU), "cputype")
     cpu_flags = tuple(part for part in cpu.get("flags", "").split(";") if part)
+    disks = tuple(parse_vm_disk(key, str(row[key])) for key in keys if VM_KEYS.match(key))
     return {
         "memory": memory * MIB,
         "balloon": balloon * MIB if 0 < balloon < memory else None,
@@ -366,8 +371,21 @@ def _vm_fields(row: Mapping[str, Any], keys: Iterable[str]) -> dict[str, Any]:
         "clipboard": parse_properties(str(row.get("vga") or ""), "type").get("clipboard"),
         "snippets": parse_properties(str(row.get("cicustom") or ""), "user"),
         "ties": vm_node_dependencies(row),
-        "disks": tuple(parse_vm_disk(key, str(row[key])) for key in keys if VM_KEYS.match(key)),
+        "disks": disks,
+        "boot_order": _boot_order(row, disks),
     }
+
+
+def _boot_order(row: Mapping[str, Any], disks: Iterable[Disk]) -> tuple[str, ...]:
+    """Return the devices from which a VM boots. In the old form, ``c`` is ``bootdisk`` and ``d`` each CD drive."""
+    boot = parse_properties(str(row.get("boot") or ""), "legacy")
+    if "order" in boot:
+        return tuple(boot["order"].split(";"))
+    by_letter = {
+        "c": parse_list(row.get("bootdisk")),
+        "d": tuple(disk.key for disk in disks if disk.kind is DiskKind.CDROM),
+    }
+    return tuple(key for letter in boot.get("legacy", "cdn") for key in by_letter.get(letter, ()))
 
 
 def _container_fields(row: Mapping[str, Any], keys: Iterable[str]) -> dict[str, Any]:

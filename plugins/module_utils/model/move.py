@@ -6,10 +6,13 @@ from __future__ import annotations
 
 import enum
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 
 from .cluster import Guest, Node
+from .discs import discs_to_eject, without_discs
+from .disk import DiskKind
+from .guest_changes import GuestChanges
 from .guest_config import GuestConfig
 from .ha import HaStatus
 from .ha_config import HaRule
@@ -37,6 +40,19 @@ def default_move_mode(guest: Guest, running: bool) -> Mode:
     return Mode.ONLINE if guest.type == "qemu" else Mode.RESTART
 
 
+def changes_by_move(
+    state: ClusterState, guest: Guest, discs: Mapping[str, str], storage_map: Mapping[str, str], mode: Mode
+) -> GuestChanges:
+    """Return how a guest is before a move that takes out these discs and changes these storages."""
+    config = state.config(guest.vmid) if storage_map else None
+    storages = {}
+    for disk in config.disks if config is not None else ():
+        storage = state.storage(disk.storage or "")
+        if storage is not None and not storage.shared and disk.kind is not DiskKind.CDROM:
+            storages[disk.key] = storage.id
+    return GuestChanges(guest.vmid, discs, storages, restarted=guest.type == "qemu" and mode is Mode.RESTART)
+
+
 @dataclass(frozen=True)
 class MoveFacts:
     """The move of one guest to a node, with the facts needed to check it.
@@ -52,6 +68,7 @@ class MoveFacts:
         force.
     :ivar bwlimit: the requested bandwidth limit in KiB/s; 0 for no limit.
     :ivar following: guests that are kept together with this one, and that the same work will bring to the target.
+    :ivar eject: whether discs that the target lacks are taken out first.
     """
 
     guest: Guest
@@ -71,11 +88,15 @@ class MoveFacts:
     bwlimit: float = 0.0
     placement: Placement = field(default_factory=Placement)
     following: frozenset[int] = frozenset()
+    eject: bool = False
 
     @property
     def local_disks(self) -> tuple[LocalDisk, ...]:
         """Return the volumes, media and paths of a VM that only its node has."""
         config, listed = self.config, self.precondition.local_disks
+        if self.discs:
+            # A snapshot keeps its disc.
+            listed = tuple(disk for disk in listed if disk.snapshots or disk.volid not in self.discs.values())
         if config is None or config.type != "qemu" or not any(disk.shared for disk in config.disks):
             return listed
         return (*listed, *local_disks(self.state, config, flagged=True))
@@ -85,14 +106,46 @@ class MoveFacts:
         return self.mode is Mode.ONLINE
 
     @property
+    def restarts_vm(self) -> bool:
+        """Whether a VM is shut down, moved and started."""
+        return self.mode is Mode.RESTART and self.guest.type == "qemu"
+
+    @property
+    def needs_qemu(self) -> bool:
+        """Whether the target has to start a VM, for a live move or after a restart."""
+        return self.live or self.restarts_vm
+
+    @property
     def managed(self) -> bool:
         """Whether the move goes through the HA manager, which ignores most options of a move."""
         return self.ha is not None
 
     @cached_property
     def config(self) -> GuestConfig | None:
-        """The guest's configuration; None if it was not read."""
-        return self.state.config(self.guest.vmid)
+        """The configuration with which the guest arrives; None if it was not read."""
+        config = self.state.config(self.guest.vmid)
+        if config is None:
+            return None
+        if self.restarts_vm and (pending := config.next_start) is not None:
+            config = replace(config, cpu=pending.cpu, machine=pending.machine, nics=pending.nics)
+        return without_discs(config, self.discs)
+
+    @cached_property
+    def discs(self) -> Mapping[str, str]:
+        """The discs that are taken out before the move, by drive."""
+        config = self.state.config(self.guest.vmid) if self.eject else None
+        return discs_to_eject(self.state, config, self.target.name) if config is not None else {}
+
+    @property
+    def changed_storages(self) -> dict[str, str]:
+        """The new storage of the volumes that get another one, by their present storage."""
+        sources = ((volume.disk.storage or "", volume.to) for volume in self.volumes)
+        return {source: to for source, to in sources if source != to}
+
+    @property
+    def changes(self) -> GuestChanges:
+        """What the move changes about the guest, and its return has to undo."""
+        return changes_by_move(self.state, self.guest, self.discs, self.changed_storages, self.mode)
 
     @cached_property
     def volumes(self) -> tuple[VolumeTransfer, ...]:
@@ -113,7 +166,9 @@ class MoveFacts:
             return {}
         needed = {}
         for volume in self.volumes:
-            source = volume.disk.storage if volume.disk.storage in self.storage_map else ""
+            source = volume.disk.storage or ""
+            if source not in self.storage_map:
+                source = ""
             is_local = volume.copied or volume.storage is None
             if source in self.storage_map and is_local and not volume.replicated:
                 needed[source] = self.storage_map[source]

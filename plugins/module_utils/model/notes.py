@@ -35,6 +35,8 @@ class NoteKind(enum.Enum):
     """A guest that is shut down while its disks move."""
     LIVE_MOVE = "move-of-"
     """VMs that ran when ``migrate`` began."""
+    RESTART = "restart-of-"
+    """A VM that ``migrate`` shuts down in order to move it."""
 
     def subject(self, about: object = "") -> str:
         """Return the subject under which a note of this kind about something is stored."""

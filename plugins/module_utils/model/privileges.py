@@ -122,6 +122,9 @@ USES: tuple[Use, ...] = (
         Need("VM.Config.Disk", GUEST),
         Need("Datastore.AllocateSpace", STORAGE),
     )),
+    Use("migrate", "eject", "``eject`` takes a disc out", needs=(Need("VM.Config.CDROM", GUEST),)),
+    Use("migrate", "restart", "a VM moves with ``mode: restart``", needs=(Need("VM.PowerMgmt", GUEST),)),
+    Use("migrate", "restart_ha", "such a VM is managed by HA", needs=(Need("Sys.Console", "/"),)),
     Use("migrate", "sync", "an existing replica is updated first (``sync_first``)", needs=(REPLICATE,)),
     Use("migrate", "proof", "``proof`` runs inside a VM", needs=(Need("VM.GuestAgent.Unrestricted", GUEST),)),
     Use("migrate", "trim", "with ``trim``, also in a drain or an upgrade", needs=(
@@ -210,7 +213,7 @@ USES: tuple[Use, ...] = (
     Use("replication_policy", "ha", "with ``ha`` other than ``ignore``", needs=(CLUSTER,)),
     Use("replication_policy", "ha_create", "with ``ha: create``", needs=(Need("Sys.Console", "/"),)),
     Use("drain", needs=(*_SIGHT, Need("VM.Migrate", GUEST)), like=("cluster_info",)),
-    Use("drain", "target_storage", "with ``target_storage``", needs=(
+    Use("drain", "target_storage", "disks get another storage ID, by ``target_storage`` or ``pinned: auto``", needs=(
         Need("VM.Config.Disk", GUEST),
         Need("Datastore.AllocateSpace", STORAGE),
     )),
@@ -220,8 +223,9 @@ USES: tuple[Use, ...] = (
     Use("drain", "proof", "``proof`` runs inside a VM, also in an upgrade", needs=(
         Need("VM.GuestAgent.Unrestricted", GUEST),
     )),
-    Use("drain", "stop", "with ``policy.pinned: stop``", needs=(Need("VM.PowerMgmt", GUEST),)),
-    Use("drain", "stop_ha", "guests managed by HA are stopped", needs=(Need("Sys.Console", "/"),)),
+    Use("drain", "eject", "``pinned: auto`` takes a disc out", needs=(Need("VM.Config.CDROM", GUEST),)),
+    Use("drain", "stop", "``pinned`` shuts a guest down, or restarts a VM", needs=(Need("VM.PowerMgmt", GUEST),)),
+    Use("drain", "stop_ha", "such a guest is managed by HA", needs=(Need("Sys.Console", "/"),)),
     Use("drain", "relax", "``relax_ha_rules`` disables a rule, also in an upgrade", needs=(Need("Sys.Console", "/"),)),
     Use("remote_migrate", needs=_SIGHT),
     Use("drain_storage", needs=(
@@ -305,11 +309,12 @@ FEATURES: dict[str, tuple[str, ...]] = {
     ),
     "migrate": (*_MOVE, "cluster_info"),
     "target_storage": ("migrate.target_storage", "drain.target_storage"),
+    "eject": ("migrate.eject", "drain.eject"),
     "sync": ("migrate.sync", "drain.sync"),
     "proof": ("migrate.proof", "drain.proof"),
     "trim": ("migrate.trim",),
     "move_disk": _MOVE_DISK,
-    "stop": ("move_disk.stop", "drain_storage.stop", "drain.stop", "record"),
+    "stop": ("move_disk.stop", "drain_storage.stop", "migrate.restart", "drain.stop", "record"),
     "drain": ("drain", *_MOVE, "cluster_info", "record"),
     "maintenance": ("node_maintenance", "node_maintenance.api"),
     "drain_storage": ("drain_storage", "pools.read", *_MOVE_DISK),
@@ -319,7 +324,7 @@ FEATURES: dict[str, tuple[str, ...]] = {
     "drill": ("failover_drill", "failover_drill.agent", "failover_drill.proof", "pools.read"),
     "recovery": ("recover_node", "recover_node.replicas", "recover_node.returned", "record", "pools.read"),
     "import": ("import_vm", "import_vm.esxi", "import_vm.start", "import_vm.proof", "import_wave", "record"),
-    "ha": ("replication_policy.ha_create", "drain.stop_ha", "drain.relax"),
+    "ha": ("replication_policy.ha_create", "migrate.restart_ha", "drain.stop_ha", "drain.relax"),
     "backups": ("failover_info.backups",),
     "remote_source": ("remote_migrate", "remote.source", "record"),
     "remote_target": ("remote_migrate", "remote.target", "record.read"),
@@ -337,7 +342,7 @@ FEATURES: dict[str, tuple[str, ...]] = {
 GROUPS = {
     "everyday": (
         "audit", "migrate", "target_storage", "sync", "move_disk", "stop", "drain", "maintenance", "drain_storage",
-        "replication",
+        "replication", "eject",
     ),
 }  # fmt: skip
 """Features that stand for several others."""

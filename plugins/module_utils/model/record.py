@@ -17,16 +17,18 @@ from datetime import datetime, timezone
 
 from .cluster import Node
 from .codec import Malformed, deserialize, serialize
+from .guest_changes import GuestChanges
 from .names import TaskSubject
 
-FORMAT = 4
-"""The format in which records are written.
+FORMAT = 5
+"""The newest format of records. Only those that need it are written in it: see :func:`format_of`.
 
 Records of format 1 are only in nested pools, and are removed without a last revision.
 
 Format 3 adds safeguards, and the versions and health of an upgrade. An older release would resume without them.
 Format 4 adds HA rules that are disabled for a while, the identities of guests, and moved disks to the note on offsite
 jobs. A guest in an older record is the one that had its ID when the record was last written.
+Format 5 adds what was changed about guests, and upgrades with ``pinned=auto``.
 """
 PARENT_POOL = "pve-mobility"
 MAX_UNPACKED_BYTES = 2_000_000
@@ -126,6 +128,7 @@ class WorkRecord:
     :ivar stopped: guests to start again.
     :ivar ran: the VMIDs of the guests that ran before their move. They stay until the check at the end of a run has
         seen what became of them.
+    :ivar changes: what was changed about guests of ``away`` so that they could leave.
     :ivar safeguards: the names of the safeguards that a run needs to resume the work, such as ``proof``.
     :ivar through_eight: whether the record is written through a node of Proxmox VE 8, because a write through 9 would
         change a role.
@@ -145,10 +148,11 @@ class WorkRecord:
     stopped: tuple[RecordedGuest, ...] = ()
     flags: tuple[RecordFlag, ...] = ()
     ran: tuple[int, ...] = field(default=(), kw_only=True)
+    changes: tuple[GuestChanges, ...] = field(default=(), kw_only=True)
     safeguards: tuple[str, ...] = ()
     through_eight: bool = False
     data: Mapping[str, object] = field(default_factory=dict)
-    format: int = FORMAT
+    format: int = FORMAT - 1
     problem: str = ""
 
     @property
@@ -160,6 +164,17 @@ class WorkRecord:
     def who(self) -> str:
         """The user of the last run, for messages."""
         return self.owner.who if self.owner is not None else "an unknown user"
+
+    @property
+    def homes(self) -> dict[int, str]:
+        """The node to which each guest of ``away`` returns."""
+        return {debt.vmid: debt.node for debt in self.away}
+
+    @property
+    def owed_changes(self) -> tuple[GuestChanges, ...]:
+        """The changes to undo. They end with the debt to bring their guest home."""
+        homes = self.homes if self.changes else {}
+        return tuple(item for item in self.changes if item.vmid in homes)
 
     @property
     def disabled_rules(self) -> list[str]:
@@ -343,6 +358,16 @@ def printable_line(text: str) -> str:
     return "".join(char if char.isprintable() else " " for char in text[:MAX_TEXT])
 
 
+def format_of(record: WorkRecord) -> int:
+    """Return the oldest format that holds a record, so that older controllers can finish as much work as possible.
+
+    They would drop the changes of guests without a word, and take ``pinned=auto`` for a damaged record.
+    """
+    choices = record.data.get("choices")
+    is_auto = isinstance(choices, Mapping) and choices.get("pinned") == "auto"
+    return FORMAT if record.owed_changes or is_auto else FORMAT - 1
+
+
 def encode_record(record: WorkRecord) -> str:
     """Return a record as the text of a pool comment: a readable sentence, then the packed data.
 
@@ -353,7 +378,8 @@ def encode_record(record: WorkRecord) -> str:
     sentence = f"The {record.title} by {record.who}, since {format_utc(record.since)}: {record.step or 'starting'}."
     # The text has to come back unchanged, whatever encodings are on the way.
     sentence = re.sub(r"[^ -Z_a-z]", "?", sentence)
-    return f"{sentence} See the playbook pve.mobility.status.\n[format {FORMAT}] {base64.b64encode(packed).decode()}"
+    body = f"[format {format_of(record)}] {base64.b64encode(packed).decode()}"
+    return f"{sentence} See the playbook pve.mobility.status.\n{body}"
 
 
 def decode_record(revision: Revision) -> WorkRecord:
@@ -401,6 +427,7 @@ def _validate(record: WorkRecord) -> None:
     wrong += [guest.vmid for guest in guests if not 0 < guest.vmid < 10**9]
     wrong += [process.pid for process in processes if not 0 < process.pid < 2**31]
     wrong += [time for time in (record.since, record.updated, record.lease_until) if not 0 <= time < 10**11]
+    wrong += [item for item in record.changes if not item.is_valid]
     if record.problem:
         wrong.append(record.problem)
     if wrong:

@@ -12,7 +12,9 @@ from ..checks.capacity import MEMORY
 from ..checks.finding import Finding, Severity
 from ..checks.nodes import UNREPORTED
 from ..checks.pinned import PINNED, UNPROVEN, no_target_finding, pinned_finding
+from ..model.cluster import Guest
 from ..model.condition import Condition
+from ..model.ha import MAY_START
 from ..model.move import MoveFacts
 from ..model.recovery import dead_node_remedy
 from ..model.state import ClusterState
@@ -99,8 +101,10 @@ def _plan_and_judge(state: ClusterState, node: str, policy: Policy) -> JudgedPla
         worse=nodes_without_return(state, node) | {work.subject for work in state.work if work.emptied},
     )
     placing.place()
+    budgets = budgets_of(state.guests, policy.max_down)
+    least_downtime = policy.pinned is Pinned.AUTO
     timed = schedule_moves(
-        placing.placed.values(), rates, policy.limits, budgets=budgets_of(state.guests, policy.max_down)
+        placing.placed.values(), rates, policy.limits, budgets=budgets, least_downtime=least_downtime
     )
     if not timed.moves:
         # Nothing is sent.
@@ -117,6 +121,8 @@ def _plan_and_judge(state: ClusterState, node: str, policy: Policy) -> JudgedPla
         cause = item.why.most_common_cause(finding for finding in blocking if finding.id != PINNED.id)
         stay = stay_of(item, 1, policy.pinned, cause)
         held.append(stay)
+        if stay.fate is Fate.STAYS and source.online:
+            causes = [replace(found, severity=Severity.WARN) if found in blocking else found for found in causes]
         findings += causes
         if blocking and stay.fate is Fate.HOLDS and policy.pinned is not Pinned.SKIP:
             problems.append(f"{stay.label} cannot leave {node}: {stay.why}; {stay.remedy}.")
@@ -181,7 +187,7 @@ def _why_guest_stays(placing: TargetSearch, held: HeldGuest) -> list[Finding]:
     reasons = held.why.ranked
     nearest = find_node(placing.state, next(iter(reasons)))
     arriving = placing.arriving.get(nearest.name, frozenset())
-    judged = placing.movers.judge(placing.movers.move(held.guest, nearest, arriving=arriving))
+    judged = placing.movers.judge(placing.facts_for(held.guest, nearest, arriving))
     if not judged.blocking:
         return [*judged.findings, pinned_finding(held.guest, reasons, Severity.BLOCK)]
     first = reasons[nearest.name][0]
@@ -198,7 +204,9 @@ def stay_of(held: HeldGuest, step: int, pinned: Pinned, cause: Finding | None = 
     """
     reason, guest = cause or held.why.first, held.guest
     why, remedy = reason.message, reason.remedy
-    if pinned is not Pinned.STOP:
+    if _is_at_rest(guest):
+        fate = Fate.STAYS
+    elif not pinned.shuts_down:
         fate = Fate.HOLDS
     elif guest.condition is Condition.PAUSED:
         fate = Fate.HOLDS
@@ -211,6 +219,11 @@ def stay_of(held: HeldGuest, step: int, pinned: Pinned, cause: Finding | None = 
     else:
         fate = Fate.STOP if is_running(guest) else Fate.STAYS
     return replace(Stay.of(guest, step, why), fate=fate, findings=held.why.ids, remedy=remedy)
+
+
+def _is_at_rest(guest: Guest) -> bool:
+    """Return whether a guest is known to be off, and neither HA nor a task is about to start it."""
+    return guest.status == "stopped" and guest.hastate not in MAY_START and guest.lock in (None, "suspended")
 
 
 def findings_as_sentences(findings: Iterable[Finding]) -> list[str]:

@@ -7,6 +7,7 @@ Both a single drain and a rolling upgrade are a list of nodes, each with its mov
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import accumulate
 from typing import Any
@@ -179,6 +180,7 @@ def of_nodes(title: str, nodes: Iterable[Mapping[str, Any]], left: Iterable[Mapp
         "guests": _guests(moves),
         "shut_down": list(dict.fromkeys(label_of(item) for row in rows for item in row["stopped"])),
         "restarted": list(dict.fromkeys(label_of(move) for move in moved if move.get("mode") == "restart")),
+        "outages": [{"guest": label, "seconds": round(seconds)} for label, seconds in _outages(rows, moved).items()],
         "totals": {
             "nodes": len(worked),
             "done": sum(row["state"] == "done" for row in worked),
@@ -188,12 +190,24 @@ def of_nodes(title: str, nodes: Iterable[Mapping[str, Any]], left: Iterable[Mapp
             "failed_moves": len(failed),
             "bytes": sum(move.get("bytes") or 0 for move in moved),
             "seconds": round(sum(max(row["seconds"] for row in group) for group in _rounds(rows)), 1),
+            "outage_s": round(sum(_outages(rows, moved).values())),
             "downtime_ms": max(
                 (move.get("downtime_ms") or 0 for move in moved if move.get("mode") != "restart"), default=0
             ),
         },
     }
     return report | {"answer": answer(report), "good": all(row["state"] == "done" for row in rows)}
+
+
+def _outages(nodes: Iterable[Mapping[str, Any]], moved: Iterable[Mapping[str, Any]]) -> Counter[str]:
+    """Return the seconds for which each guest was off, as far as they were measured."""
+    found = Counter[str]()
+    for move in moved:
+        if move.get("mode") == "restart" and move.get("downtime_ms"):
+            found[label_of(move)] += move["downtime_ms"] / 1000
+    for guest in (guest for node in nodes for guest in node["stopped"] if guest.get("outage_s")):
+        found[label_of(guest)] += guest["outage_s"]
+    return found
 
 
 def left_by(plan: Mapping[str, Any]) -> list[dict[str, Any]]:
@@ -205,6 +219,10 @@ def left_by(plan: Mapping[str, Any]) -> list[dict[str, Any]]:
             why = "; ".join(f"{item['guest']} {item['name']} cannot leave: {item['why']}" for item in held[:3])
             found.append({"node": step["node"], "why": why or "a guest cannot leave"})
     return found
+
+
+def _state_of_stopped(guest: Mapping[str, Any]) -> str:
+    return str(guest["state"]) + (f" after {format_duration(guest['outage_s'])}" if guest.get("outage_s") else "")
 
 
 def _title(name: str) -> str:
@@ -267,6 +285,8 @@ def figures(report: Mapping[str, Any]) -> str:
         text += ", but not all guests were moved" + ("" if any("renewing " in row["name"] for row in rest) else " back")
     for key, words in (("shut_down", "Shut down"), ("restarted", "Restarted to move")):
         text += f". {words}: {format_short_list(report[key], 8)}" if report[key] else ""
+    if totals.get("outage_s"):
+        text += f". Without service: {format_duration(totals['outage_s'])} in all"
     return f"{text}."
 
 
@@ -318,7 +338,7 @@ def _rest(report: Mapping[str, Any]) -> list[tuple[str, list[dict[str, Any]]]]:
     stayed = [{"node": row["name"], **item} for row in report["nodes"] for item in row["left"]]
     stayed = [item for item in stayed if item["vmid"] not in {other["vmid"] for other in failed}]
     stopped = [
-        {**item, "node": row["name"], "why": f"{item['why']} ({item['state']})"}
+        {**item, "node": row["name"], "why": f"{item['why']} ({_state_of_stopped(item)})"}
         for row in report["nodes"]
         for item in row["stopped"]
     ]

@@ -15,6 +15,7 @@ from ...module_utils.planning.upgrade.window import WindowForecast
 from ..terminal import software
 from ..terminal.plan import interruptions, shared_nodes, steps, title
 from ..terminal.progress import size
+from ..terminal.ways import is_noteworthy, off_for, price_of, way_of
 from . import page, plan_picture
 
 _HOW = {
@@ -42,13 +43,18 @@ def values(
         "software": _software(plan),
         "steps": steps(plan),
         "moves": [{**move, "note": _note(move)} for move in plan["moves"]],
-        "held": [{**stay, "word": _FATES[stay["fate"]]} for stay in plan["stays"] if stay["fate"] != "stays"],
+        "held": [{**stay, "word": _word(stay)} for stay in plan["stays"] if stay["fate"] != "stays"],
+        "price": price_of(plan["moves"], plan["stays"]),
         "old_qemu": [stay for stay in staying if OLD_QEMU in stay["findings"]],
         "quiet": [stay for stay in staying if OLD_QEMU not in stay["findings"]],
         "timeline": plan_picture.timeline(plan, [node.name for node in state.nodes]),
         "memory": plan_picture.memory(plan, state, headroom),
         "made": f"Fingerprint {plan['fingerprint']}. {page.times(plan['rate'], plan['observed'])}",
     }
+
+
+def _word(stay: Mapping[str, Any]) -> str:
+    return off_for(stay) if stay.get("outage") else _FATES[stay["fate"]]
 
 
 def answer(plan: Mapping[str, Any]) -> str:
@@ -79,6 +85,8 @@ def _software(plan: Mapping[str, Any]) -> dict[str, Any] | None:
 
 def _note(move: Mapping[str, Any]) -> str:
     parts = ["only the difference to its replica"] if move["replica"] else []
+    if is_noteworthy(move):
+        parts.insert(0, way_of(move))
     how = _HOW[move["how"]]
     if how or move["ha"]:
         parts.append(how or "through the HA manager")

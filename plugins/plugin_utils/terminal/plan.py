@@ -24,6 +24,7 @@ from ...module_utils.planning.upgrade.onboot import ONBOOT
 from ...module_utils.planning.upgrade.renewal import OLD_QEMU
 from .progress import size
 from .software import software_lines
+from .ways import is_noteworthy, off_for, price_of, steps_of, way_of
 
 ROWS = 30
 """Moves, guests that stay and problems that are listed; the rest is counted, and is in the result and the report."""
@@ -109,7 +110,10 @@ def upgrade_lines(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
         if left["node"] not in held:
             yield f"  {left['node']} is skipped: {left['why']}", None
     yield from ((f"  {text}", "yellow") for text in shared_nodes(plan["moves"])[:ROWS])
+    yield from _ways(plan)
     yield from _stays(plan)
+    if price := price_of(plan["moves"], plan["stays"]):
+        yield price, None
     yield from _warnings(plan)
     problems = untold(plan, holding[:ROWS])
     for problem in problems[:ROWS]:
@@ -224,10 +228,23 @@ def _line(row: Mapping[str, Any], width: int, room: int) -> tuple[str, str | Non
     return f"{number}  {moves}  {most}".rstrip(), None
 
 
+def _ways(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
+    """Yield a line for each move that changes or restarts its guest, those of VMs first."""
+    moves = sorted(filter(is_noteworthy, plan["moves"]), key=lambda move: move["type"] != "qemu")
+    if plan.get("pinned") != "auto":
+        moves = [move for move in moves if steps_of(move)]
+    for move in moves[:ROWS]:
+        yield f"  {_label(move)}  {move['source']} → {move['target']}  {way_of(move)}", None
+    if len(moves) > ROWS:
+        yield f"  … and {len(moves) - ROWS} more such moves", None
+
+
 def _stays(plan: Mapping[str, Any]) -> Iterator[tuple[str, str | None]]:
     told = [stay for stay in plan["stays"] if stay["fate"] != "stays"]
     for stay in told[:ROWS]:
         word = "will be shut down during the upgrade" if stay["fate"] == "stop" else f"blocks {stay['node']}"
+        if plan.get("pinned") == "auto" and stay.get("outage"):
+            word = f"stays on {stay['node']}, {off_for(stay)}"
         colour = "yellow" if len(untold(plan, [stay])) == len(plan["problems"]) else "red"
         remedy = f"; {stay['remedy']}" if stay["remedy"] and stay["fate"] == "holds" else ""
         yield f"  {stay['guest']} {stay['name']}  {word}: {stay['why']}{remedy}", colour
@@ -284,6 +301,8 @@ def drain_lines(
         }[stay["fate"]]
         remedy = f"; {stay['remedy']}" if stay["remedy"] and stay["fate"] == "holds" else ""
         yield f"  {format_short_list(list(map(_label, alike)), ROWS)}  {word}: {stay['why']}{remedy}", colour
+    if each and not plan.get("problems") and (price := price_of(moves, stays)):
+        yield price, None
     for problem in untold(plan, stays):
         yield f"  {problem}", "red"
 
@@ -311,7 +330,7 @@ def _label(move: Mapping[str, Any]) -> str:
 
 
 def _how(move: Mapping[str, Any]) -> str:
-    parts = [{"online": "live", "restart": "restarts", "offline": "not running"}[move["mode"]]]
+    parts = [way_of(move)]
     if move["how"] == "maintenance":
         parts.append("through maintenance mode")
     elif move["how"] == "along":

@@ -28,9 +28,9 @@ argument_specs:
         default: []
       drain_node_pinned:
         description: What to do with running guests that cannot move. V(fail) fails before anything moves, V(stop) shuts
-          them down, V(skip) leaves them running.
+          them down, V(skip) leaves them running. V(auto) moves them in any way that is safe, and shuts down the rest.
         type: str
-        choices: [fail, stop, skip]
+        choices: [fail, auto, stop, skip]
         default: fail
       drain_node_relax_ha_rules:
         description: >-

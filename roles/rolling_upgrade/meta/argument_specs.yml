@@ -110,8 +110,9 @@ argument_specs:
         description:
           - What to do with running guests that cannot move. V(fail) stops before anything is changed. V(stop) shuts them
             down while their node is upgraded. V(skip) does not upgrade their node.
+          - V(auto) moves them in any way that is safe and shorter. The others are only off while their node restarts.
         type: str
-        choices: [fail, stop, skip]
+        choices: [fail, auto, stop, skip]
         default: fail
       rolling_upgrade_relax_ha_rules:
         description: >-

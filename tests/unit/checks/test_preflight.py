@@ -223,10 +223,6 @@ def test_what_two_checks_say_of_one_guest_is_told_once() -> None:
             "The cluster has no node pve9; its nodes are: pve1, pve2, pve3.",
         ),
         (lambda state: check_move(state, "twin", "pve2"), "2 guests are named twin (105, 106)"),
-        (
-            lambda state: check_move(state, 104, "pve2", "restart"),
-            "is a VM: mode restart is for containers",
-        ),
         (lambda state: check_drain(state, "pve9"), "The cluster has no node pve9"),
     ],
 )

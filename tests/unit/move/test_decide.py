@@ -130,7 +130,6 @@ def test_by_name() -> None:
         (cluster(guest()), ask("pve9"), NotFound, "no node pve9; its nodes are: pve1, pve2, pve3"),
         (cluster(guest(lock="backup")), ask(), Locked, "locked (backup)"),
         (cluster(guest()), ask(mode="offline"), Invalid, "shut it down first"),
-        (cluster(guest()), ask(mode="restart"), Invalid, "is a VM"),
         (cluster(guest(type="lxc")), ask(mode="online"), Invalid, "restart"),
         (cluster(guest(type="lxc")), ask(with_conntrack_state=True), Unsupported, "is a container"),
         (cluster(guest()), ask(restart_timeout=10), Unsupported, "is a VM"),

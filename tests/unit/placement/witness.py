@@ -112,7 +112,7 @@ class Witness:
             self._look(now, move)
             self.under_way[move.guest] = move.target
             self._crowded(move)
-            now = after_moves(now, {move.guest: move.target})
+            now = after_moves(now, {move.guest: move.target}, [move])
         return now
 
     def _leader(self, moves: list[Move], move: Move) -> int | None:
@@ -125,7 +125,8 @@ class Witness:
             self.trouble.append(f"{move.label} is not where it should be")
             return
         movers = MoveBuilder(now, self.policy.judge)
-        blocking = movers.judge(movers.move(guest, target)).blocking
+        facts = movers.move(guest, target, move.mode, eject=bool(move.discs), same_pool=move.same_pool)
+        blocking = movers.judge(facts).blocking
         if move.how is How.MAINTENANCE:
             # Rules that prefer the source do not count while it is in maintenance mode.
             blocking = tuple(item for item in blocking if item.evidence.get("cause") != "node-affinity")
@@ -135,7 +136,8 @@ class Witness:
             self.trouble.append(f"{move.label} goes from {move.source} to the older {move.target}")
         if move.guest in self.identified and self._gives_uids(move.source) and not self._gives_uids(move.target):
             self.trouble.append(f"{move.label} has a uid, so Proxmox VE refuses to move it to {move.target}")
-        if guest.running and guest.type == "qemu" and move.target not in self.copies.get(move.guest, {move.target}):
+        live = guest.running and guest.type == "qemu" and not move.restarts_vm
+        if live and move.target not in self.copies.get(move.guest, {move.target}):
             self.trouble.append(f"{move.label} loses its replica on {move.target}")
         self.trouble += self._rules(move)
 

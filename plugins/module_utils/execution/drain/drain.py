@@ -16,11 +16,11 @@ from ...model.final_state import ClosingLook, casualties_of, describe_failed_gue
 from ...model.ignoring import ignoring
 from ...model.move import Mode
 from ...model.quantity import format_count
-from ...model.record import EMPTIED, RESTORED, RecordFlag, merge_recorded_guests
+from ...model.record import EMPTIED, RESTORED, RecordFlag
 from ...model.state import ClusterState
 from ...planning.placement.plan import Fate
 from ...planning.placement.policy import Pinned
-from ...planning.placement.progress import initial_guest_states
+from ...planning.placement.progress import MAINTENANCE, initial_guest_states
 from ...planning.placement.verdict import DrainGoal, DrainHistory, DrainVerdict, drain_verdict
 from ...work.owner import NotOwner
 from ...work.record import Lease
@@ -31,10 +31,11 @@ from ..executor.journal import Journal, UnsavedJournal
 from ..executor.other_runs import OtherRuns
 from ..executor.state import RunState
 from ..executor.view import ClusterView
+from ..guest.changes import undo_changes
 from ..guest.closing import take_closing_look
 from ..guest.down_note import note_failed_guests
 from ..guest.paused import Repairs, resume_left_paused
-from ..guest.stopped import guest_row, restart_containers, start_stopped
+from ..guest.stopped import guest_row, start_left_off, start_stopped
 from ..move.in_progress import may_be_moving
 from ..move.policy import read_proofs
 from ..move.thin_space import ThinSpace, settle_thin_space
@@ -85,6 +86,8 @@ class DrainRun:
         report: Report,
         last_writes: Callable[[], Collection[int]] = tuple,
     ) -> None:
+        if work.borrowed or work.record.step != RESTORED or not request.emptied:
+            request = replace(request, policy=request.policy.with_debts(work.record.homes, work.record.changes))
         self.work, self.request, self.path, self.report = work, request, path, report
         self.session, self.nodes = work.session, request.emptied
         self.view = ClusterView(self.session, request.policy, work.records)
@@ -228,7 +231,7 @@ class DrainRun:
         if self.nodes and all(map(self.view.seen().node, self.nodes)):
             await_earlier_moves(work, quiet, self.request.timeout)
         if work.record.ran:
-            restart_containers(self.session, work.require_lease(), self.report)
+            start_left_off(self.session, work.require_lease(), self.report)
 
     def _balancer_warnings(self, state: ClusterState, result: dict[str, Any]) -> list[str]:
         """Return a warning if HA's balancer may fill the emptied node again.
@@ -287,9 +290,7 @@ class DrainRun:
         if self.nodes:
             # Guests that were left elsewhere when the node was restored have their home there now.
             restored = not work.borrowed and lease.record.step == RESTORED
-            changes["away"] = merge_recorded_guests(
-                () if restored else lease.record.away, work.leaving(moves, prepared.snapshot)
-            )
+            changes |= work.with_departures(moves, prepared.snapshot, afresh=restored)
         if not work.borrowed:
             direction = "away" if self.nodes else "back"
             changes |= {
@@ -362,7 +363,10 @@ class DrainRun:
             # If the guests that were to share a node have not moved, their rule need not wait for the return.
             with ignoring(MobilityError):
                 enable_rules(self.session, self.work.record, self.work.require_lease, self.report)
-        return self._repair(check=False, but=state.failed_guests)
+        repairs = self._repair(check=False, but=state.failed_guests)
+        leaving = {entry.move.guest for entry in state.entries.values() if entry.stage == MAINTENANCE}
+        undone = undo_changes(self.work.require_lease(), self.report, but=() if state.failed_guests else leaving)
+        return Repairs(repairs.changed or undone.changed, [*repairs.warnings, *undone.warnings])
 
     def _repair(self, *, check: bool, but: Collection[int] = ()) -> Repairs:
         """Resume and start guests that earlier moves have left down.

@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -28,6 +28,7 @@ from ...planning.placement.budgets import budget_problems
 from ...planning.placement.home import terraform_warnings
 from ...planning.placement.moves import MoveBuilder
 from ...planning.placement.plan import Fate, How, Move, Plan, Step, StepKind
+from ...planning.placement.policy import Policy
 from ...planning.placement.versions import nodes_without_return
 from ...work.report import Report
 from ..controller import is_controller
@@ -35,7 +36,8 @@ from ..executor.ha_rules import require_right_to_relax
 from ..locate import read_resources
 from ..move.in_flight import InFlightReader
 from ..move.policy import resolve_placement
-from ..rights import Rights, read_rights, require_privileges
+from ..move.way import uses_of_move
+from ..rights import Rights, missing_privileges, read_rights, refuse_missing, require_privileges
 from ..selector import Selector
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
 from .record import DrainRecord, require_same_cluster
@@ -107,7 +109,7 @@ def prepare_drain(work: DrainRecord, request: DrainRequest, report: Report) -> P
     if request.require_empty and not request.maintenance:
         plan = replace(plan, problems=(*plan.problems, *_failback_problems(state, plan.moves_of(step))))
     stopping = [stay.guest for stay in plan.stays_of(step.number, Fate.STOP)]
-    _require_privileges(rights, plan.moves_of(step), stopping, state, request)
+    require_privileges_for(rights, plan.moves_of(step), stopping, state, request.policy)
     require_right_to_relax(session, plan.moves_of(step))
     if plan.problems and plan.kind == "drain":
         if request.node in state.offline:
@@ -160,7 +162,9 @@ def _planned_findings(state: ClusterState, request: DrainRequest, moves: Iterabl
     for move in moves:
         guest, target = state.guest(move.guest), state.node(move.target)
         if move.warnings and guest is not None and target is not None:
-            found += [item for item in movers.judge(movers.move(guest, target)).findings if item.id in move.warnings]
+            mode = Mode.RESTART if move.restarts_vm else None
+            facts = movers.move(guest, target, mode, eject=bool(move.discs), same_pool=move.same_pool)
+            found += [item for item in movers.judge(facts).findings if item.id in move.warnings]
     return found
 
 
@@ -218,23 +222,27 @@ def _require_policy_kept(work: DrainRecord, request: DrainRequest, plan: Plan, s
         raise Blocked(f"{problems[0]} No guest was moved.")
 
 
-def _require_privileges(
-    rights: Rights, moves: tuple[Move, ...], stopping: list[int], state: ClusterState, request: DrainRequest
+def require_privileges_for(
+    rights: Rights, moves: Collection[Move], stopping: Collection[int], state: ClusterState, policy: Policy
 ) -> None:
-    """Require the privileges to move and to stop the guests of the plan.
+    """Require the privileges to move and to stop the guests of a plan. One refusal names all that are missing.
 
     :raises PermissionDenied: the user lacks the right to move or stop one of the guests.
     """
-    uses = ["drain"]
-    targets = sorted(set(request.policy.judge.storage_map.values()))
-    if targets:
-        uses.append("drain.target_storage")
-    require_privileges(rights, uses, "to move the guests", vmid=[move.guest for move in moves], storage=targets)
     managed = {guest.vmid for guest in state.guests if guest.managed}
-    unmanaged = [vmid for vmid in stopping if vmid not in managed]
-    require_privileges(rights, ["drain.stop"] if unmanaged else (), "to stop guests that cannot move", vmid=unmanaged)
-    require_privileges(
-        rights, ["drain.stop_ha"] if len(unmanaged) < len(stopping) else (), "to stop guests that cannot move"
+    needed = [("drain", move.guest) for move in moves]
+    needed += [(use, move.guest) for move in moves for use in uses_of_move(move)]
+    needed += [("drain.stop_ha" if vmid in managed else "drain.stop", vmid) for vmid in stopping]
+    storages = {name for move in moves for name in move.storage_map.values()}
+    if policy.judge.storage_map and not storages:
+        # Plans of earlier releases do not say which guests change their storage.
+        needed += [("drain.target_storage", move.guest) for move in moves]
+        storages = set(policy.judge.storage_map.values())
+    missing = []
+    for use, vmids in group_by_key(needed).items():
+        missing += missing_privileges(rights, [use], vmid=vmids, storage=sorted(storages))
+    refuse_missing(
+        missing, "to move the guests, and to stop those that cannot move" if stopping else "to move the guests"
     )
 
 

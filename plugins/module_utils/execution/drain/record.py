@@ -4,17 +4,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, field, replace
 from itertools import starmap
 from pathlib import Path
+from typing import Any
 
 from ...api.errors import Conflict, Invalid
 from ...api.session import Session
 from ...model.cluster import Guest
 from ...model.codec import Malformed, deserialize
+from ...model.guest_changes import merge_changes
 from ...model.ignoring import ignoring, log_ignored
+from ...model.move import changes_by_move
 from ...model.record import RESTORED, RecordedGuest, WorkRecord, merge_recorded_guests, printable_line
 from ...model.state import ClusterState
 from ...planning.placement.plan import How, Move, Plan
@@ -143,12 +146,23 @@ class DrainRecord(ExitStack):
         state = RunState.read(Journal.open(path))
         return state if state.journal.unfinished and wanted == _journal_id(state) and state.current_step else None
 
-    def leaving(self, moves: Iterable[Move], snapshot: ClusterState) -> list[RecordedGuest]:
-        """Return the record's entries for the guests that these moves take away from their nodes.
+    def with_departures(self, moves: Sequence[Move], snapshot: ClusterState, *, afresh: bool = False) -> dict[str, Any]:
+        """Return ``away`` and ``changes`` of the record, with the guests that these moves take from their nodes.
 
         The HA manager brings back what it moves by itself.
+
+        :param afresh: whether the guests that are away so far have their home where they are now.
         """
-        return debts_for_departures(self.records, self.require_lease().record, _first_sources(moves), snapshot.config)
+        record = self.require_lease().record
+        leaving = debts_for_departures(self.records, record, _first_sources(moves), snapshot.config)
+        away = merge_recorded_guests(() if afresh else record.away, leaving)
+        homes = {debt.vmid: debt.node for debt in away}
+        changes = [
+            changes_by_move(snapshot, guest, move.discs, move.storage_map, move.mode)
+            for move in moves
+            if (guest := snapshot.guest(move.guest)) is not None and move.target != homes.get(move.guest)
+        ]
+        return {"away": away, "changes": merge_changes(() if afresh else record.changes, changes)}
 
     def running(self, moves: Iterable[Move], snapshot: ClusterState) -> tuple[int, ...]:
         """Return the VMIDs that the record lists as having run, plus the running guests of these moves."""
@@ -245,9 +259,12 @@ def unrecorded_drains(session: Session, recorded: Iterable[WorkRecord]) -> list[
 def _first_sources(moves: Iterable[Move]) -> dict[int, str]:
     """Return by VMID the node that each guest leaves, for requested moves and those taken along.
 
+    A guest that maintenance mode moves only counts if it is owed a disc.
+
     A guest that moves twice comes from the source of its first move.
     """
-    return {move.guest: move.source for move in reversed(list(moves)) if move.how in (How.REQUEST, How.ALONG)}
+    recorded = [move for move in moves if move.how in (How.REQUEST, How.ALONG) or move.discs]
+    return {move.guest: move.source for move in reversed(recorded)}
 
 
 def _journal_id(state: RunState) -> str:

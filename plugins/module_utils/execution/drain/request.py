@@ -34,6 +34,7 @@ class DrainRequest:
     :ivar record: where to keep the record.
     :ivar accepts_failed_guests: whether a guest that fails after its move is only a warning.
     :ivar tried_qemu: what earlier drains of the same upgrade have shown about live moves to QEMU versions.
+    :ivar stops_later: whether guests that stay run on, because the caller shuts them down just before a restart.
     """
 
     node: str
@@ -54,6 +55,7 @@ class DrainRequest:
     accepts_failed_guests: bool = False
     safeguards: Safeguards = field(default_factory=Safeguards)
     tried_qemu: TriedQemu = field(default_factory=TriedQemu)
+    stops_later: bool = False
 
     def step_of(self, plan: Plan) -> Step:
         """Return the step of a plan that this request selects, by its number or by its node.
@@ -107,7 +109,7 @@ def from_options(options: Mapping[str, Any]) -> DrainRequest:
     policy, plan = parse_move_policy(options), read_plan(options.get("plan"))
     if node in (policy.to or ()):
         raise Invalid(f"{node} is the node to drain, so it cannot be a target (to).")
-    if plan is not None and policy.pinned is Pinned.FAIL and plan.pinned in ("stop", "skip"):
+    if plan is not None and policy.pinned is Pinned.FAIL and plan.pinned in ("stop", "skip", "auto"):
         # The default must not overrule what the plan was made with.
         policy = replace(policy, pinned=Pinned(plan.pinned))
     given = {name: value for name, value in options.items() if value is not None}

@@ -28,8 +28,9 @@ from ..executor.arrivals import Arrivals
 from ..executor.ha_rules import enable_rules, rules_to_reenable, still_disabled_warnings
 from ..executor.journal import Journal
 from ..executor.view import ClusterView
+from ..guest.changes import describe_changes, undo_changes
 from ..guest.paused import resume_left_paused
-from ..guest.stopped import guest_row, read_status, restart_containers, start_stopped
+from ..guest.stopped import guest_row, read_status, start_left_off, start_stopped
 from ..locate import find_node, read_resources
 from .drain import DrainRun
 from .earlier_moves import await_earlier_moves
@@ -53,6 +54,7 @@ def restore(session: Session, request: DrainRequest, report: Report = SILENT, *,
             result = _move_back(work, homeward, report, check, result)
         if not check:
             result["warnings"] += still_disabled_warnings(session, work.record)
+            result["warnings"] += describe_changes(session, work.record).values()
         if work.record.settled and work.lease is None and not _would_see_earlier_drain(work):
             result["warnings"].append(_no_record_message(work, "were shut down"))
         return result
@@ -103,6 +105,7 @@ def bring_back(
             raise
         if not check:
             result["warnings"] += still_disabled_warnings(session, work.record)
+            result["warnings"] += describe_changes(session, work.record).values()
         return result
 
 
@@ -132,7 +135,8 @@ def abandon(session: Session, request: DrainRequest, report: Report = SILENT, *,
         try:
             result["started"] = _start_stopped_guests(work, seen, report, check)
             if not check:
-                restart_containers(session, work.require_lease(), report)
+                start_left_off(session, work.require_lease(), report)
+                warnings += undo_changes(work.require_lease(), report).warnings
         except TaskFailed as error:
             warnings.append(error.message)
         enable_rules(session, record, None if check else work.require_lease, report)
@@ -141,6 +145,7 @@ def abandon(session: Session, request: DrainRequest, report: Report = SILENT, *,
         if record.problem:
             warnings.append(_unreadable_message(work, seen, "record", [row["vmid"] for row in result["started"]]))
         warnings += map(_maintenance_warning, _maintenance_in_force(record, seen))
+        warnings += describe_changes(session, work.record, seen).values()
         for guest, home in _guests_away(record, seen, moving_too=True):
             why = f"it is on {guest.node}, not on {home}" if guest.node != home else f"it is moving away from {home}"
             remedy = f"ansible-playbook pve.mobility.migrate -e guests={guest.vmid} -e target={home}"
@@ -184,6 +189,8 @@ def _return_to_service(
         "journal": str(work.path),
         "warnings": warnings,
     }
+    if work.record.owed_changes and not check and not record.cordoned:
+        result = undo_changes(work.require_lease(), report).added_to(result)
     away = [guest for guest, _home in _guests_away(record, seen)]
     return resume_left_paused(work.records, away, check=check).added_to(result)
 
@@ -235,6 +242,8 @@ def _move_back(
         guests = tuple(run.look.guests.values())
     if not plan.moves and not check:
         last_writes()
+        if work.record.owed_changes:
+            result = undo_changes(work.require_lease(), report).added_to(result)
         guests = session.retry(lambda: read_resources(session)).guests
     result["left"] = [{"vmid": stay.guest, "name": stay.name, "why": stay.why} for stay in plan.stays]
     if not check:
@@ -245,6 +254,7 @@ def _move_back(
             for guest, _home in still
             if guest.vmid not in request.policy.exclude and all(stay.guest != guest.vmid for stay in plan.stays)
         ]
+        vmids |= {changes.vmid for changes in work.record.owed_changes if changes.discs}
         owed = tuple(item for item in work.record.away if item.vmid in vmids)
         if owed != work.record.away or work.record.data:
             end = work.require_lease().save if work.record.stopped else work.require_lease().release
@@ -265,7 +275,8 @@ def _plan_return(work: DrainRecord, request: DrainRequest) -> Plan:
     state = replace(state, guests=work.as_started(state.guests))
     away = _guests_away(work.record, Resources(state.guests, state.nodes))
     homes = {guest.vmid: home for guest, home in away if guest.vmid in owed}
-    return plan_return(state, homes, request.policy, work.others)
+    policy = request.policy.with_debts(work.record.homes, work.record.changes)
+    return plan_return(state, homes, policy, work.others)
 
 
 def wait_for_returning(work: DrainRecord, request: DrainRequest, report: Report) -> None:
@@ -274,7 +285,7 @@ def wait_for_returning(work: DrainRecord, request: DrainRequest, report: Report)
     arrivals = Arrivals(ClusterView(work.session, request.policy, work.records), (work.subject,))
     await_earlier_moves(work, arrivals.settled, request.timeout)
     if lease is not None:
-        restart_containers(work.session, lease, report)
+        start_left_off(work.session, lease, report)
 
 
 def _guests_away(record: WorkRecord, seen: Resources, moving_too: bool = False) -> list[tuple[Guest, str]]:

@@ -7,9 +7,9 @@ from __future__ import annotations
 from contextlib import closing
 from dataclasses import replace
 
+from ...checks.pinned import STAYING_IS_SHORTER
 from ...model.codec import serialize
 from ...model.propstring import natural_sort_key
-from ...model.record import merge_recorded_guests
 from ...planning.drain import plan_drain
 from ...planning.placement.plan import Fate, Move
 from ...planning.placement.progress import FAILED, MAINTENANCE
@@ -22,6 +22,7 @@ from ..executor.moves import PATIENCE, StepMoves
 from ..executor.other_runs import OtherRuns
 from ..executor.state import RunState
 from ..executor.view import ClusterView
+from ..guest.discs import take_out
 from ..locate import LIST_LAG_S
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
 from .record import DrainRecord
@@ -80,6 +81,7 @@ class DrainStep:
         self.time_left = TimeLeft(state)
         self.over = self._moved = False
         self._relaxed: set[str] = set()
+        self._ejected: set[int] = set()
 
     def poll(self) -> None:
         """Advance the moves and, once they are over, the shutdowns of guests that cannot leave.
@@ -88,8 +90,10 @@ class DrainStep:
         """
         self.lease.keep_alive()
         if not self._moved:
-            if self.request.policy.max_down and self.moves.followers:
-                # A container that has just moved is still listed as stopped, and would count against its budget.
+            followers = self.moves.followers.values()
+            if any(self.request.policy.max_down or follower.moving.restarts_vm for follower in followers):
+                # A guest that has just restarted is still listed as stopped. It would count against its budget, and
+                # the next plan would move such a VM in the wrong way.
                 self.arrivals.quiet_at = self.session.clock.monotonic() + LIST_LAG_S
             self._relax_rules()
             self.moves.poll()
@@ -98,8 +102,28 @@ class DrainStep:
             # The node cannot be worked on, so no guest is shut down for that.
             self.over = True
         elif self._moved:
+            self._eject_for_maintenance_mode()
+            if self._leaves_shutdowns_to_caller():
+                self.over = True
+                return
             self.shutdowns.poll()
             self.over = self.shutdowns.over and (not self.state.stopped or self.arrivals.settled())
+
+    def _eject_for_maintenance_mode(self) -> None:
+        """Take the discs out of the VMs that maintenance mode is about to move."""
+        for entry in self.state.entries.values():
+            if entry.stage == MAINTENANCE and entry.move.discs and entry.move.id not in self._ejected:
+                self.lease.check()
+                take_out(self.session, entry.guest, entry.move.discs)
+                self._ejected.add(entry.move.id)
+
+    def _leaves_shutdowns_to_caller(self) -> bool:
+        """Return whether the guests that stay run on. Maintenance mode would try to move those under HA."""
+        if not self.request.stops_later:
+            return False
+        staying = (self.view.guest(stay.guest) for stay in self.state.stays if stay.fate is Fate.STOP)
+        needs_maintenance = any(entry.stage == MAINTENANCE for entry in self.state.entries.values())
+        return not (needs_maintenance and any(guest is not None and guest.managed for guest in staying))
 
     def _relax_rules(self) -> None:
         """Disable the HA rules that forbid moves which are still to come, also by maintenance mode."""
@@ -148,6 +172,8 @@ class DrainStep:
         if self.resumed and not state.judged:
             # What held a guest in the earlier run may have been repaired.
             known -= {stay.guest for stay in state.stays if stay.fate is Fate.HOLDS}
+        # What was shorter when the plan was shown stays so.
+        known |= {stay.guest for stay in state.stays if STAYING_IS_SHORTER in stay.findings}
         # A guest that was to stay because it was stopped may have been started since.
         running = {guest.vmid for guest in self.view.guests() if guest.running}
         known -= {stay.guest for stay in state.stays if stay.fate is Fate.STAYS} & running
@@ -168,8 +194,7 @@ class DrainStep:
             first = max([0, *state.entries, *(move.id for move in moves)])
             moves += [_renumbered(move, first, state.step) for move in plan.moves if move.guest in here]
             stays += [stay for stay in plan.stays if stay.guest in here]
-        away = merge_recorded_guests(self.lease.record.away, self.work.leaving(moves, snapshot))
-        self.lease.save(away=away, ran=self.work.running(moves, snapshot))
+        self.lease.save(**self.work.with_departures(moves, snapshot), ran=self.work.running(moves, snapshot))
         state.note("add", moves=serialize(moves), stays=serialize(stays))
         return True
 

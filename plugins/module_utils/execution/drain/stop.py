@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Shutting down guests that cannot leave a node.
 
-All are shut down at once: each takes as long as its operating system does. The record keeps what to start again.
+They stop in the reverse order of ``startup``, those of one order at once. The record keeps what to start again.
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ from ...model.cluster import Guest
 from ...model.condition import Condition
 from ...model.ignoring import ignoring
 from ...model.record import merge_recorded_guests
+from ...model.startup import Startup, parse_startup, start_groups
 from ...planning.placement.budgets import budgets_of
 from ...planning.placement.plan import Fate
 from ...work.engine import WaitNotice
@@ -46,17 +47,20 @@ class Shutdowns:
     timeout: int = 180
     waiting: dict[int, float] = field(default_factory=dict)
     _begun: bool = False
+    _groups: list[list[Guest]] = field(default_factory=list)
     _notice: WaitNotice | None = None
 
     @property
     def over(self) -> bool:
-        return self._begun and not self.waiting
+        return self._begun and not self.waiting and not self._groups
 
     def poll(self) -> None:
         """Request the shutdowns once no task is in the way, and check which guests are off."""
         if not self._begun and not self._waits_for_task():
             self._begin()
         self._check_stopped()
+        while self._groups and not self.waiting:
+            self._shut_down_next_group()
 
     def _locked_by_task(self) -> dict[int, str]:
         """Return the guests that cannot be shut down now, because a task such as a backup holds their lock."""
@@ -78,17 +82,32 @@ class Shutdowns:
         return True
 
     def _begin(self) -> None:
-        """Record and request all shutdowns, or none if they would exceed a disruption budget."""
+        """Put the guests in order. None is shut down if they would exceed a disruption budget."""
         guests = self._guests_to_stop()
         if why := next(filter(None, self._budget_excess(guests)), ""):
             self.state.not_stopped |= {guest.vmid: why for guest in guests}
             guests = []
-        if guests:
-            debts = (make_debt(guest.vmid, guest.node, self.view.cached_state().config(guest.vmid)) for guest in guests)
-            self.lease.save(stopped=merge_recorded_guests(self.lease.record.stopped, debts))
-        for guest in guests:
-            self._shut_down(guest)
+        self._groups = start_groups(guests, self._startup_of)
         self._begun = True
+
+    def _startup_of(self, guest: Guest) -> Startup:
+        config = self.view.cached_state().config(guest.vmid)
+        return parse_startup(config.startup if config is not None else None)
+
+    def _shut_down_next_group(self) -> None:
+        """Record and request the shutdowns of the guests that start last, unless a guest before them still runs."""
+        guests = self._groups[-1]
+        if still_running := self.state.not_stopped.keys() - {guest.vmid for guest in guests}:
+            why = f"guest {min(still_running)} has to stop before it (startup), and still runs"
+            self.state.not_stopped |= {guest.vmid: why for group in self._groups for guest in group}
+            self._groups = []
+            return
+        debts = (make_debt(guest.vmid, guest.node, self.view.cached_state().config(guest.vmid)) for guest in guests)
+        self.lease.save(stopped=merge_recorded_guests(self.lease.record.stopped, debts))
+        while guests:
+            self._shut_down(guests[0])
+            del guests[0]
+        self._groups.pop()
 
     def _guests_to_stop(self) -> list[Guest]:
         """Return the guests to shut down. One that somebody else has stopped is not ours to start again."""
@@ -111,15 +130,16 @@ class Shutdowns:
         """Ask for a guest to be shut down, and note its deadline or why the request has failed."""
         self.lease.check()
         self.state.note("stopping", row=guest_row(guest, "stopping"))
+        timeout = self._timeout_of(guest)
         try:
-            _request_power_off(self.session, guest, self.timeout)
+            _request_power_off(self.session, guest, timeout)
         except TransientError:
             raise
         except MobilityError as error:
             if read_status(self.session, guest_row(guest, "")) != "stopped":
                 self.state.not_stopped[guest.vmid] = error.message
                 return
-        self.waiting[guest.vmid] = self.session.clock.monotonic() + self.timeout + SLACK
+        self.waiting[guest.vmid] = self.session.clock.monotonic() + timeout + SLACK
         try:
             self.lease.check()
         except NotOwner:
@@ -127,6 +147,10 @@ class Shutdowns:
             if all(item.vmid != guest.vmid for record in self.lease.records.all() for item in record.stopped):
                 start_all(self.session, [guest], None)
             raise
+
+    def _timeout_of(self, guest: Guest) -> int:
+        """Return the seconds that a guest may take to shut down. Its own setting can only give it more."""
+        return max(self.timeout, self._startup_of(guest).down_s)
 
     def _check_stopped(self) -> None:
         """Note the guests that are off now, and those whose time to shut down is up."""
@@ -138,7 +162,8 @@ class Shutdowns:
                 self.state.note("stopped", row={**row, "state": "stopped"})
             elif now >= limit:
                 del self.waiting[vmid]
-                self.state.not_stopped[vmid] = f"it did not shut down within {self.timeout} s"
+                timeout = self._timeout_of(Guest(vmid, row["type"], row["node"]))
+                self.state.not_stopped[vmid] = f"it did not shut down within {timeout} s"
 
 
 def _request_power_off(session: Session, guest: Guest, timeout: int) -> None:

@@ -11,7 +11,9 @@ from dataclasses import dataclass, field, replace
 from ...api.errors import Blocked, Conflict
 from ...model.cluster import Guest
 from ...model.in_flight import MovesInFlight
+from ...model.move import Mode
 from ...model.quantity import and_more
+from ...planning.placement.policy import Pinned
 from ...work.claims import Claims
 from ..move.admission import MustWait, claim_of, wait_for_partners, wait_if_space_is_unsure, waiting_if_others_block
 from ..move.budgets import find_exceeded_budget
@@ -21,6 +23,7 @@ from ..move.in_progress import shows_no_move
 from ..move.migrate import check_sync_and_storage_rights
 from ..move.prepare import MoveDecision, decide_move
 from ..move.request import MoveRequest
+from ..move.way import require_rights_for_way
 from .state import RunState
 from .view import ClusterView
 
@@ -104,9 +107,10 @@ class MoveGate:
             request = replace(self.request, guest=str(guest.vmid), targets=targets)
             decision = decide_move(self.view.session, request, around)
             if decision.facts is not None:
+                require_rights_for_way(self.view.session, decision.facts)
                 check_sync_and_storage_rights(self.view.session, request, decision.facts, storages=False)
             return decision
-        request = self.request.for_one_of_many(guest, targets)
+        request = self._in_planned_way(guest).for_one_of_many(guest, targets)
         try:
             return decide_move(self.view.session, request, around)
         except Conflict as conflict:
@@ -115,6 +119,20 @@ class MoveGate:
             if target is None or target == guest.node:
                 raise
             return decide_move(self.view.session, self.request.for_one_of_many(guest, (str(target),)), around)
+
+    def _in_planned_way(self, guest: Guest) -> MoveRequest:
+        """Return the request with the means that the plan has for a guest. No other guest restarts or loses a disc."""
+        entry = self.state.of_guest(guest.vmid)
+        if entry is None:
+            return self.request
+        move = entry.move
+        partners = [item.move for item in self.state.entries.values() if item.move.along == guest.vmid]
+        return replace(
+            self.request,
+            mode=Mode.RESTART.value if move.restarts_vm else self.request.mode,
+            eject=any(item.discs for item in (move, *partners)),
+            same_pool=bool(move.storage_map) and self.view.policy.pinned is Pinned.AUTO,
+        )
 
     @contextmanager
     def _turn(self, guest: Guest) -> Iterator[MovesInFlight]:

@@ -157,6 +157,7 @@ class MoveQueue:
             entry
             for entry in self._waiting_in_order(going)
             if entry.move.id not in tried and entry.not_before <= now and self._predecessors_ended(entry)
+            if not self._would_slow_restart(entry, going)
         ]
         if not waiting:
             return None
@@ -189,6 +190,15 @@ class MoveQueue:
         """Return whether all moves that this one has to wait for have ended."""
         others = (self.state.entries.get(number) for number in entry.move.after)
         return not any(other is not None and other.open for other in others)
+
+    def _would_slow_restart(self, entry: DrainMove, going: Mapping[int, MoveFollower]) -> bool:
+        """Return whether the move would share a link with another, while one of their guests is off for its copy."""
+        move = entry.move
+        for number, follower in going.items():
+            shares_link = move.source == follower.moving.source or move.target == follower.moving.target
+            if shares_link and not follower.landed and (move.alone or self.state.entries[number].move.alone):
+                return True
+        return False
 
     def _free_targets(self, entry: DrainMove, places: MoveSlots) -> tuple[str, ...]:
         """Return the targets that have a free slot now, best first; none unless the best one has."""

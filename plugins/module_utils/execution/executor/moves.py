@@ -18,7 +18,8 @@ from ...api.session import Session
 from ...checks.condition import LIVE_MOVES_KILL, stranded_finding
 from ...model.cluster import Guest
 from ...model.condition import Condition
-from ...model.move import Mode
+from ...model.guest_changes import merge_changes
+from ...model.move import Mode, MoveFacts
 from ...model.quantity import format_count
 from ...model.record import RecordedGuest, merge_recorded_guests
 from ...planning.placement.plan import ParallelLimits
@@ -27,6 +28,7 @@ from ...work.engine import WaitNotice, WorkGroup
 from ...work.owner import NotOwner
 from ...work.record import Lease
 from ...work.report import Report, Row
+from ..guest.discs import take_out
 from ..guest.paused import resume_left_paused
 from ..move import outcome
 from ..move.admission import MustWait
@@ -36,6 +38,7 @@ from ..move.in_progress import overtaken_by_backup, shows_no_move
 from ..move.poll_timing import expected_end
 from ..move.prepare import MoveDecision
 from ..move.request import MoveRequest
+from ..move.restart import make_follower
 from ..move.start import start_move
 from ..node.cordon import FRESH_S
 from .casualties import Casualties
@@ -74,6 +77,7 @@ class StepMoves:
     :ivar maintenance_follows: whether the caller turns HA maintenance mode on next. That waits for the HA manager, so
         the moves need not.
     :ivar tried_qemu: what earlier steps of the same work have shown about live moves to QEMU versions.
+    :ivar ejecting: the last attempt to move each guest whose discs were to be taken out, by VMID.
     """
 
     session: Session
@@ -94,6 +98,7 @@ class StepMoves:
     casualties: Casualties = field(init=False)
     trial: QemuTrial = field(init=False)
     gate: MoveGate = field(init=False)
+    ejecting: dict[int, MoveHandle] = field(default_factory=dict)
     _news: list[Row] = field(default_factory=list)
     _durations: list[float] = field(default_factory=list)
     _led_since: dict[int, float] = field(default_factory=dict)
@@ -132,7 +137,7 @@ class StepMoves:
 
     def _make_follower(self, moving: MoveHandle) -> MoveFollower:
         read_at = self.session.clock.monotonic() - LOG_EVERY + FIRST_LOG
-        return MoveFollower(
+        return make_follower(
             self.session,
             moving,
             log_every=LOG_EVERY,
@@ -469,7 +474,13 @@ class StepMoves:
             if version := self.trial.untried_version(entry, moving.target):
                 self.report.say(f"  {moving.label}  is the first to move to QEMU {version}; other VMs wait for it")
             self.state.change(entry, target=moving.target, asked=True)
+            self._record_changes(decision.facts)
+            if moving.discs:
+                self.ejecting[moving.vmid] = moving
             try:
+                for partner in self.state.entries.values():
+                    if partner.stage == ALONG and partner.move.along == moving.vmid:
+                        take_out(self.session, partner.guest, partner.move.discs)
                 start_move(self.session, self.request, moving, decision.known)
             except NotOwner:
                 raise
@@ -485,6 +496,15 @@ class StepMoves:
         entry.ran |= moving.ran
         self.group.add(entry.move.id, self._make_follower(moving))
         self.state.change(entry, stage=MOVING, handle=moving.as_dict(), asked=True, target=moving.target)
+
+    def _record_changes(self, facts: MoveFacts) -> None:
+        """Record what a move changes, unless the plan has foreseen it. A move home has nothing to undo."""
+        lease, changes = self.lease, facts.changes
+        if lease is None or not changes or lease.record.homes.get(changes.vmid) in (None, facts.target.name):
+            return
+        merged = merge_changes(lease.record.changes, [changes])
+        if merged != lease.record.changes:
+            lease.save(changes=merged)
 
     def _handle_left_off(self, entry: DrainMove, moving: MoveHandle) -> None:
         """Handle a container that a failed move has shut down. HA starts its own again, and then they can go on."""

@@ -14,7 +14,7 @@ from ...api.session import Session
 from ...checks.finding import Finding
 from ...model.cluster import Guest, Resources
 from ...model.final_state import End, GuestEnd, GuestStart, describe_failed_guests, start_instructions
-from ...model.move import default_move_mode
+from ...model.move import Mode, default_move_mode
 from ...model.state import ClusterState
 from ...planning.placement.moves import judge_cluster_scope
 from ...planning.placement.plan import Plan
@@ -36,6 +36,7 @@ from ..move.policy import read_proofs, resolve_placement
 from ..move.prepare import MoveContext, MoveDecision, add_unmoved_guest_details, snapshot_for_moves
 from ..move.request import MoveRequest
 from ..move.thin_space import ThinSpace, settle_thin_space
+from ..move.way import put_discs_back
 from .journal import UnsavedJournal
 from .moves import StepMoves
 from .other_runs import OtherRuns
@@ -125,8 +126,9 @@ class _BatchMove:
         self.state = ClusterState(nodes=seen.nodes, guests=seen.guests)
         self.findings: list[Finding] = []
         self.starts: dict[int, GuestStart] = {}
-        if request.preflight != "skip":
+        if request.preflight != "skip" or request.eject:
             self.state = snapshot_for_moves(session, seen, self._concerned_vmids(), request.targets)
+        if request.preflight != "skip":
             nodes = {*request.targets, *(guest.node for guest in guests)}
             self.findings = judge_cluster_scope(self.state, policy.judge, nodes, guests)
 
@@ -148,7 +150,8 @@ class _BatchMove:
                 self.report.say(f"  {guest.label}  was not moved: {error.message}", "red")
                 add_unmoved_guest_details(error, guest)
                 rows[guest.vmid] = _failed_row({}, error)
-        plan = plan_spread(self.state, [guest for guest in self.guests if guest.vmid not in rows], self.policy)
+        guests = [guest for guest in self.guests if guest.vmid not in rows]
+        plan = plan_spread(self.state, guests, self.policy, restart=self.request.mode == Mode.RESTART.value)
         if plan.moves:
             self.report.findings(item.as_dict() for item in self.findings)
         found = self._check_plan(plan) if check else self._carry_out(plan)
@@ -216,7 +219,11 @@ class _BatchMove:
             moves.stop_following(state.entries[number], unfinished)
         ran = [guest.vmid for guest in self.guests if guest.status == "running" and state.of_guest(guest.vmid)]
         self.starts = {start.guest.vmid: start for start in initial_guest_states(state.entries.values(), ran)}
-        return {entry.move.guest: _guest_result(entry, unfinished) for entry in state.entries.values()}
+        rows = {entry.move.guest: _guest_result(entry, unfinished) for entry in state.entries.values()}
+        for vmid, moving in moves.ejecting.items():
+            if rows[vmid].get("failed") and rows[vmid]["node"] == moving.source:
+                rows[vmid]["msg"] = " ".join([rows[vmid]["msg"], *put_discs_back(session, [moving])])
+        return rows
 
 
 def _with_closing_look(row: Result, end: GuestEnd) -> Result:

@@ -19,6 +19,7 @@ from ...checks.finding import Finding, Severity
 from ...checks.placement import STRICT
 from ...model.cluster import Guest, Resources
 from ...model.in_flight import MoveInFlight, MovesInFlight, describe_moves
+from ...model.move import Mode
 from ...model.placement import Placement
 from ...model.quantity import format_duration
 from ...work.claims import Claim, Claims
@@ -144,6 +145,6 @@ def claim_of(moving: MoveHandle) -> Claim:
         moving.source,
         target=moving.target,
         ran=moving.was_running,
-        stops=moving.was_running and (moving.type == "lxc" or bool(moving.proof)),
+        stops=moving.was_running and (moving.mode == Mode.RESTART.value or bool(moving.proof)),
         storages=dict(moving.storage_map),
     )

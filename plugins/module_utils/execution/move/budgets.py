@@ -34,22 +34,27 @@ def find_exceeded_budget(
     proofs: Proofs,
     down: Collection[int],
     entries: Collection[DrainMove] = (),
+    restarts: bool = False,
 ) -> BudgetExcess | None:
     """Return the budget that the move of a guest would exceed; None if it keeps them all.
 
     :param down: the VMIDs of guests that do not serve because of a move, or have yet to prove that they do.
     :param entries: the moves of the drain or batch that this move belongs to.
+    :param restarts: whether the guest restarts, although it may be a VM and in none of those moves.
     """
     if not policy.max_down or not shows_no_move(guest):
         return None
-    containers = {item.vmid for item in guests if item.type == "lxc"}
+    restarting = {item.vmid for item in guests if item.type == "lxc"}
+    restarting |= {item.move.guest for item in entries if item.move.restarts_vm}
+    if restarts:
+        restarting.add(guest.vmid)
     partners = {item.move.guest for item in entries if item.stage == ALONG and item.move.along == guest.vmid}
-    stopping = containers & partners
-    if guest.running and guest.vmid in containers:
+    stopping = restarting & partners
+    if guest.running and guest.vmid in restarting:
         stopping.add(guest.vmid)
     ours = {item.move.guest for item in entries if item.open and item.asked} - {guest.vmid}
     ours |= {item.move.guest for item in entries if item.stage == ALONG and item.move.along in ours}
-    moving = containers & (ours | {item.vmid for item in guests if not shows_no_move(item)})
+    moving = restarting & (ours | {item.vmid for item in guests if not shows_no_move(item)})
     moving |= {item.move.guest for item in entries if item.error is not None and "proof" in item.error.details}
     moving |= set(down)
     for budget in budgets_of(guests, policy.max_down, policy.failing):

@@ -22,6 +22,8 @@ def should_move_conntrack(session: Session, request: MoveRequest, facts: MoveFac
 
     By default it does if both nodes support that, unless the firewall is known to be off.
     """
+    if facts.restarts_vm:
+        return False
     if request.with_conntrack_state is not None:
         return request.with_conntrack_state
     if not facts.live or not facts.precondition.conntrack:

@@ -14,7 +14,7 @@ from ...api.upid import Upid
 from ...model.ignoring import log_ignored
 from ...model.move import Mode
 from ...work.report import Row
-from ...work.steps import ClusterSteps, StepRunner
+from ...work.steps import ClusterSteps, StepRunner, Steps
 from ..guest.proofs import Inside, Proofs
 from . import outcome
 from .observe import POLL, MoveObserver
@@ -60,9 +60,12 @@ class MoveFollower(MoveObserver):
         if self._danger and verdict.state is MoveState.GOING:
             self._cancel_for_danger()
         if verdict.state is MoveState.DONE and self.moving.proof:
-            proofs = Proofs(self.moving.proof, timeout=self.moving.proof_s, inside=self.inside)
-            arrived = replace(self.moving.guest, node=self.moving.target)
-            self._proving = StepRunner(proofs.require(ClusterSteps(self.session), arrived))
+            self._proving = StepRunner(self.proof_steps())
+
+    def proof_steps(self) -> Steps:
+        """Return the steps that wait for the proof of the guest on its target."""
+        proofs = Proofs(self.moving.proof, timeout=self.moving.proof_s, inside=self.inside)
+        return proofs.require(ClusterSteps(self.session), replace(self.moving.guest, node=self.moving.target))
 
     def call_off(self, why: str) -> None:
         """Cancel a live move as soon as it has a task, unless it has come to the switch. The VM stays on its source."""
@@ -144,7 +147,7 @@ class MoveFollower(MoveObserver):
         if self._proving is not None and not self.over:
             row |= {"state": MoveState.GOING.value, "waiting_for": f"the proof {moving.proof}"}
         elif self.waiting_for:
-            row["waiting_for"] = self.waiting_for
+            row |= {"state": MoveState.GOING.value, "waiting_for": self.waiting_for}
         if self.over:
             row |= {"downtime_ms": self.progress.downtime_ms, "duration_s": outcome.move_duration_s(self)}
         return [row]

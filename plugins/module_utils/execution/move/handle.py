@@ -44,6 +44,8 @@ class MoveHandle:
     :ivar abandoned_since: the monotonic time since which the target has the guest, and the source cannot finish the
         move.
     :ivar proof: the proof that the guest has to pass on the target, within ``proof_s`` seconds; see :class:`Proofs`.
+    :ivar discs: the discs that are taken out before the move, by drive.
+    :ivar parameters: the parameters of the migration, if that follows a shutdown of at most ``stop_timeout`` seconds.
     """
 
     vmid: int
@@ -77,6 +79,9 @@ class MoveHandle:
     abandoned_since: float | None = None
     proof: str = ""
     proof_s: float = 0.0
+    discs: dict[str, str] = field(default_factory=dict)
+    parameters: dict[str, Any] = field(default_factory=dict)
+    stop_timeout: int = 0
 
     @classmethod
     def of(cls, guest: Guest, target: str, *, mode: Mode, was_running: bool, ha: bool) -> MoveHandle:
@@ -107,6 +112,15 @@ class MoveHandle:
     def ran(self) -> bool:
         """Whether the guest worked when the move began."""
         return self.was_running and not self.was_paused
+
+    @property
+    def restarts_vm(self) -> bool:
+        return self.type == "qemu" and self.mode == Mode.RESTART.value
+
+    @property
+    def restarted_by_us(self) -> bool:
+        """Whether the shutdown and the start are requests of their own, and not the HA manager's work."""
+        return self.restarts_vm and not self.ha
 
     @property
     def start(self) -> GuestStart:

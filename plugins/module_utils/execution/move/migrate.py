@@ -9,7 +9,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from ...api.errors import Blocked, Locked, MobilityError, PermissionDenied, TaskFailed, TransientError
+from ...api.errors import Blocked, Locked, MobilityError, PermissionDenied, TaskFailed, TransientError, Unsupported
 from ...api.read import cluster_time
 from ...api.session import Session
 from ...checks.nodes import MAINTENANCE
@@ -37,9 +37,11 @@ from .handle import MoveHandle
 from .policy import read_proofs, resolve_placement
 from .prepare import MoveContext, MoveDecision, decide_move
 from .request import MoveRequest
+from .restart import make_follower
 from .start import start_move
 from .sync import await_replication_idle, job_to_sync, not_synced_finding, sync_replica
 from .thin_space import settle_thin_space
+from .way import discs_back_after_failure, require_rights_for_way
 
 LONGEST_SYNC_S = 86400.0
 """Seconds to wait for replication when there is no time limit."""
@@ -113,7 +115,10 @@ def _decide_and_claim(
         return decision
     require_budgets(seen, policy, decision.guest, Mode(decision.mode))
     guest = replace(decision.guest, status="running" if decision.moving.was_running else "stopped")
-    excess = find_exceeded_budget(seen.guests, policy, guest, proofs=request.proofs, down=others.down)
+    restarts = decision.moving.restarts_vm
+    excess = find_exceeded_budget(
+        seen.guests, policy, guest, proofs=request.proofs, down=others.down, restarts=restarts
+    )
     if excess is not None and (awaited := others.of(excess.members)):
         raise MustWait(awaited, excess.why)
     if claims is not None:
@@ -136,9 +141,13 @@ def _carry_out(
     report.findings(result["findings"])
     if (moving := decision.moving) is None:
         return finish_without_move(session, decision.guest, result, check=check)
-    if check and decision.facts is not None:
+    if moving.restarted_by_us and not wait:
+        raise Unsupported(f"{moving.label} has to be started after its move, so mode restart needs wait: true.")
+    if decision.facts is not None:
         try:
-            check_sync_and_storage_rights(session, request, decision.facts)
+            require_rights_for_way(session, decision.facts)
+            if check:
+                check_sync_and_storage_rights(session, request, decision.facts)
         except MobilityError as error:
             raise outcome.add_guest_location(decision, error) from None
     if check:
@@ -146,7 +155,7 @@ def _carry_out(
     work = partial(_start_and_follow, session, request, decision, moving, report=report, wait=wait, policy=policy)
     if not wait:
         return work()
-    with noting_running_vms(session, [decision.guest]):
+    with noting_running_vms(session, [decision.guest]), discs_back_after_failure(session, [moving]):
         return run_with_closing_look(session, GuestStart(moving.guest, moving.ran, request.targets), work)
 
 
@@ -175,7 +184,7 @@ def _start_and_follow(
     if not wait:
         return result | {"follow": moving.as_dict()}
     try:
-        result |= follow_to_end(MoveFollower(session, moving), request.timeout, request.on_timeout, report)
+        result |= follow_to_end(make_follower(session, moving), request.timeout, request.on_timeout, report)
     except TaskFailed as failure:
         if LOCK_IS_TAKEN not in failure.message:
             raise

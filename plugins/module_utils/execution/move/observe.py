@@ -25,7 +25,7 @@ from ..guest.paused import resume_vm
 from ..guest.restarts import find_restarted_vms
 from ..locate import is_node_offline, read_resources
 from .handle import MoveHandle
-from .outage import ha_outage_s
+from .outage import restart_outage_s
 from .verdict import GOING, GuestOnNode, MoveState, MoveVerdict, Observation, judge_observation, waiting_for
 
 POLL = 2.0
@@ -56,7 +56,7 @@ class MoveObserver:
     :ivar notes: warnings for the result.
     :ivar refusal: the log of a request that the HA manager's command refused.
     :ivar remedy: what the operator has to do because the move has failed.
-    :ivar outage_s: the seconds from the shutdown to the start of a container that HA has moved; 0 if unknown.
+    :ivar outage_s: the seconds from the shutdown to the start of a guest that has restarted; 0 if unknown.
     :ivar called_off: why the task was cancelled before its switch.
     """
 
@@ -107,7 +107,7 @@ class MoveObserver:
         self.verdict = judge_observation(self.moving, seen)
         self.waiting_for = waiting_for(self.moving, seen)
         if self.verdict.state is MoveState.DONE:
-            self.outage_s = ha_outage_s(self.session, self.moving)
+            self.outage_s = restart_outage_s(self.session, self.moving)
         if (
             self.verdict.state is MoveState.GOING
             and seen.task is not None

@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""How long a container under HA was down for its move."""
+"""How long a guest was down for a move whose shutdown and start are tasks of their own."""
 
 from __future__ import annotations
 
@@ -11,24 +11,26 @@ from ...api.task_list import (
 )
 from ...api.upid import Upid
 from ...model.ignoring import ignoring
+from ...model.move import Mode
 from .handle import MoveHandle
 
 
-def ha_outage_s(session: Session, moving: MoveHandle) -> float:
-    """Return the seconds for which an HA container was down for its move.
+def restart_outage_s(session: Session, moving: MoveHandle) -> float:
+    """Return the seconds for which a VM, or a container under HA, was down for its move.
 
     They count from the shutdown to the start. The value is 0 for other moves, and if the tasks cannot be seen.
 
-    The HA manager stops, moves and starts it in three tasks, so the log of the move shows only the shortest part.
+    It is stopped, moved and started in three tasks, so the log of the move shows only the shortest part.
     """
-    if not (moving.ha and moving.type == "lxc" and moving.was_running and moving.task):
+    is_one_task = moving.type == "lxc" and not moving.ha
+    if moving.mode != Mode.RESTART.value or is_one_task or not moving.task:
         return 0.0
     moved = Upid.parse(moving.task).start
     with ignoring(ApiError):
         on_source = newest_tasks(session, moving.source).of_guest(moving.vmid)
         on_target = newest_tasks(session, moving.target).of_guest(moving.vmid)
-        down_at = [task.start for task in on_source.of_type("vzshutdown") if task.start <= moved]
-        up_at = [task.end or task.start for task in on_target.of_type("vzstart").since(moved)]
+        down_at = [task.start for task in on_source.of_type("vzshutdown", "qmshutdown") if task.start <= moved]
+        up_at = [task.end or task.start for task in on_target.of_type("vzstart", "qmstart").since(moved)]
         if down_at and up_at:
             return float(min(up_at) - max(down_at))
     return 0.0

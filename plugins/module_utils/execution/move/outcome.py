@@ -60,6 +60,7 @@ def initial_result(decision: MoveDecision) -> dict[str, Any]:
         "bytes": None,
         "rate_bytes_s": None,
         "warnings": [],
+        "ejected": dict(moving.discs) if moving is not None else {},
         "findings": [finding.as_dict() for finding in decision.findings],
         "diff": {"before": {"node": guest.node}, "after": {"node": decision.target}},
     }
@@ -98,6 +99,7 @@ def success_values(follower: MoveObserver) -> dict[str, Any]:
         "duration_s": took,
         "downtime_ms": follower.downtime_ms,
         "bytes": carried,
+        "ejected": dict(moving.discs),
         "rate_bytes_s": int(carried / took) if took else None,
         "warnings": warnings,
     }

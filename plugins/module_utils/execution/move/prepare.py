@@ -38,6 +38,7 @@ from ...model.precondition import Precondition, parse_precondition
 from ...model.quantity import and_more
 from ...model.recovery import dead_node_remedy
 from ...model.replication import ReplicationJob
+from ...model.startup import parse_startup
 from ...model.state import ClusterState
 from ...planning.placement.grade import TargetGrade, grade_by_findings
 from ...planning.placement.moves import check_storages, find_mode, judge_cluster_scope
@@ -272,7 +273,7 @@ def _choose_target(session: Session, request: MoveRequest, around: MoveContext, 
     jobs = _read_replication_jobs(session, guest, before)
     rules = read.ha_rules(session) if ha is not None else ()
     state = around.state
-    if state is None and request.preflight == "skip":
+    if state is None and request.preflight == "skip" and not request.eject:
         state = ClusterState()
     elif state is None:
         state = _snapshot_with_dependents(session, around.seen, guest, request.targets, before)
@@ -282,6 +283,10 @@ def _choose_target(session: Session, request: MoveRequest, around: MoveContext, 
     placement = around.judge.placement
     for name in request.targets:
         target = find_node(around.seen, name)
+        storage_map = request.storage_map
+        if ha is None:
+            options = replace(around.judge, storage_map=storage_map)
+            storage_map = options.storage_map_of(state, guest.vmid, name, same_pool=request.same_pool)
         facts = MoveFacts(
             guest=guest,
             target=replace(target, cordon=(state.node(name) or target).cordon),
@@ -290,7 +295,8 @@ def _choose_target(session: Session, request: MoveRequest, around: MoveContext, 
             ha=ha,
             replication=jobs,
             with_local_disks=request.with_local_disks,
-            storage_map=request.storage_map,
+            storage_map=storage_map,
+            eject=request.eject,
             rules=rules,
             state=state,
             thresholds=around.judge.thresholds,
@@ -313,6 +319,9 @@ def _choose_target(session: Session, request: MoveRequest, around: MoveContext, 
     moving = MoveHandle.of(guest, facts.target.name, mode=mode, was_running=before.running, ha=facts.managed)
     moving.since = ha.timestamp if ha is not None else 0
     moving.storage_map = facts.needed_storage_map
+    moving.discs = dict(facts.discs)
+    if facts.config is not None:
+        moving.stop_timeout = parse_startup(facts.config.startup).down_s
     moving.conntrack = conntrack.should_move_conntrack(session, request, facts)
     moving.ha_direct = conntrack.needs_direct_ha_request(request, facts)
     return MoveDecision(

@@ -29,6 +29,7 @@ class Restriction:
     :ivar only_for: ``qemu`` or ``lxc``, if only one type of guest has the option.
     :ivar ignored_by_ha: whether the HA manager fails to pass the option on to the move.
     :ivar essential: whether a move of many guests refuses the option too, because leaving it out is not safe.
+    :ivar any_restart: whether both types of guest have the option if the mode is ``restart``.
     """
 
     option: str
@@ -36,16 +37,17 @@ class Restriction:
     only_for: str = ""
     ignored_by_ha: bool = True
     essential: bool = False
+    any_restart: bool = False
 
     @property
     def field_name(self) -> str:
         return self.request_field or self.option
 
-    def fits_type(self, guest: Guest) -> bool:
-        return self.only_for in ("", guest.type)
+    def fits_type(self, guest: Guest, mode: str) -> bool:
+        return self.only_for in ("", guest.type) or (self.any_restart and mode == "restart")
 
-    def works_for(self, guest: Guest) -> bool:
-        return self.fits_type(guest) and not (self.ignored_by_ha and guest.managed)
+    def works_for(self, guest: Guest, mode: str) -> bool:
+        return self.fits_type(guest, mode) and not (self.ignored_by_ha and guest.managed)
 
 
 RESTRICTIONS = (
@@ -54,7 +56,7 @@ RESTRICTIONS = (
     Restriction("migration_type", only_for="qemu", essential=True),
     Restriction("migration_network", only_for="qemu", essential=True),
     Restriction("with_conntrack_state", only_for="qemu"),
-    Restriction("restart_timeout", only_for="lxc"),
+    Restriction("restart_timeout", only_for="lxc", any_restart=True),
     Restriction("with_local_disks"),
 )
 
@@ -69,6 +71,7 @@ class MoveRequest:
     :ivar timeout: the time limit of the move in seconds; 0 for none.
     :ivar max_pause: the longest allowed pause of a live move in seconds; 0 for no limit.
     :ivar trim: whether to trim the VMs whose disks a live move has filled on LVM-thin.
+    :ivar same_pool: whether a storage that the target lacks is replaced by its ID for the same pool.
     """
 
     guest: str
@@ -91,6 +94,8 @@ class MoveRequest:
     max_pause: float = 0.0
     trim: bool = False
     proofs: Proofs = field(default_factory=Proofs)
+    eject: bool = False
+    same_pool: bool = False
 
     @property
     def restricted_options(self) -> list[Restriction]:
@@ -112,7 +117,7 @@ class MoveRequest:
         left_out = {
             restriction.field_name: getattr(_DEFAULTS, restriction.field_name)
             for restriction in request.restricted_options
-            if not restriction.works_for(guest) and not restriction.essential
+            if not restriction.works_for(guest, self.mode) and not restriction.essential
         }
         return replace(request, **left_out)
 
@@ -122,7 +127,7 @@ class MoveRequest:
         :raises Unsupported: the request has such an option.
         """
         for restriction in self.restricted_options:
-            if restriction.fits_type(guest):
+            if restriction.fits_type(guest, self.mode):
                 continue
             if guest.type == "lxc":
                 raise Unsupported(f"{guest.label} is a container, but {restriction.option} is only for VMs.")

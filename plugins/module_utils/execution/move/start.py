@@ -20,6 +20,7 @@ from ...model.cluster import Guest
 from ...model.ignoring import ignoring
 from ...work.engine import wait
 from ...work.owner import require_controller
+from ..guest.discs import take_out
 from ..node.cordon import require_not_stopping, require_uncordoned
 from .handle import MoveHandle
 from .request import MoveRequest, format_storage_map
@@ -27,6 +28,8 @@ from .request import MoveRequest, format_storage_map
 LOOK_FOR = 15.0
 """Seconds to look for a task that may have been started by a request without an answer."""
 LOOK_EVERY = 2.0
+STOP_TIMEOUT_S = 180
+"""Seconds that a VM may take to shut down, as for a container."""
 
 
 def start_move(session: Session, request: MoveRequest, moving: MoveHandle, known: frozenset[str]) -> None:
@@ -41,14 +44,25 @@ def start_move(session: Session, request: MoveRequest, moving: MoveHandle, known
         require_uncordoned(session, moving.target)
     if request.preflight == "enforce" and STOPPING.id not in request.accept:
         require_not_stopping(session, moving.target)
-    path = f"{moving.guest.path}/migrate"
+    take_out(session, moving.guest, moving.discs)
     moving.asked_at = session.clock.monotonic()
-    if moving.ha_direct:
-        _ask_ha_manager(session, moving)
-        return
-    params = migrate_parameters(request, moving)
+    if moving.restarted_by_us:
+        # The follower shuts the VM down, and sends the migration.
+        moving.since = int(session.get(f"/nodes/{moving.source}/time")["time"])
+        moving.parameters = migrate_parameters(request, moving)
+        moving.stop_timeout = request.restart_timeout or moving.stop_timeout or STOP_TIMEOUT_S
+    elif moving.restarts_vm:
+        _ask_ha_manager(session, moving, "relocate", {})
+    elif moving.ha_direct:
+        _ask_ha_manager(session, moving, "migrate", {"with-conntrack-state": True})
+    else:
+        send_migration(session, moving, migrate_parameters(request, moving), known)
+
+
+def send_migration(session: Session, moving: MoveHandle, params: dict[str, Any], known: frozenset[str]) -> None:
+    """Send ``POST …/migrate``, and store its task in ``moving``; see :func:`start_move`."""
     try:
-        upid = Upid.parse(str(session.post(path, params)))
+        upid = Upid.parse(str(session.post(f"{moving.guest.path}/migrate", params)))
     except MaybeSent as doubt:
         types = {HA_MOVE_REQUEST, moving.guest.task_type}
         upid = find_started_task(session, moving.guest, doubt, types=types, known=known, since=moving.since)
@@ -59,21 +73,20 @@ def start_move(session: Session, request: MoveRequest, moving: MoveHandle, known
         moving.task = upid.text
 
 
-def _ask_ha_manager(session: Session, moving: MoveHandle) -> None:
-    """Request the move from the HA manager directly, with connection tracking.
+def _ask_ha_manager(session: Session, moving: MoveHandle, command: str, options: dict[str, Any]) -> None:
+    """Request the move from the HA manager directly.
 
-    This is the one request that is known to pass that option on. It has no task.
+    Only this request can ask for a restart, or pass on the state of connections. It has no task.
     """
     moving.since = read.cluster_time(session, moving.source) or moving.since
     # The status of the manager shows whether the request has arrived.
     with ignoring(MaybeSent):
-        params = {"node": moving.target, "with-conntrack-state": True}
-        session.post(f"/cluster/ha/resources/{moving.sid}/migrate", params)
+        session.post(f"/cluster/ha/resources/{moving.sid}/{command}", {"node": moving.target, **options})
 
 
 def migrate_parameters(request: MoveRequest, moving: MoveHandle) -> dict[str, Any]:
     """Return the parameters of ``POST …/migrate`` for this kind of guest, without those that equal the defaults."""
-    container, running = moving.type == "lxc", moving.was_running
+    container, running = moving.type == "lxc", moving.was_running and not moving.restarts_vm
     params: dict[str, Any] = {"target": moving.target}
     if running:
         params["restart" if container else "online"] = True

@@ -283,7 +283,7 @@ def _has_arrived(moving: MoveHandle, target: GuestOnNode | None) -> bool:
     """Return whether the guest is on the target, unlocked, and in its previous state."""
     if target is None or target.lock is not None:
         return False
-    if target.by_user:
+    if target.by_user or moving.restarted_by_us:
         return True
     now = guest_condition(target.status)
     if not moving.was_running:

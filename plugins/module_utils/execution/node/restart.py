@@ -4,6 +4,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Container
+
 from ...api.errors import Blocked, MaybeSent, PermissionDenied
 from ...api.session import Session
 from ...model.ignoring import ignoring
@@ -20,12 +22,14 @@ The program is looked up at once: that of a lab can be gone after the pause, and
 """
 
 
-def require_no_guests(session: Session, node: str) -> None:
+def require_no_guests(session: Session, node: str, but: Container[int] = ()) -> None:
     """Refuse to restart a node on which the API lists a guest that is not stopped.
 
+    :param but: guests that will be shut down first.
     :raises Blocked: a guest is running on the node.
     """
     rows = [row for kind in ("qemu", "lxc") for row in session.get(f"/nodes/{node}/{kind}") or ()]
+    rows = [row for row in rows if int(row["vmid"]) not in but]
     running = sorted(f"{row['vmid']} {row.get('name', '')}".strip() for row in rows if row["status"] != "stopped")
     if running:
         raise Blocked(

@@ -9,6 +9,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from ...api.errors import MobilityError
+from ...model.boot_time import parse_boot_seconds
 from ...model.kernel import kernel_to_boot
 from ...model.old_code import OldCode, boot_packages, parse_needrestart
 from ..node.host import Host, Output
@@ -32,6 +33,7 @@ class RunningCode:
     :ivar boot_listing: output of ``proxmox-boot-tool kernel list``.
     :ivar vms: the VMIDs of all running VMs.
     :ivar problem: why needrestart is installed but has not answered.
+    :ivar boot_s: the seconds that the last boot took; 0 if unknown.
     """
 
     kernel: str
@@ -39,6 +41,7 @@ class RunningCode:
     vms: tuple[int, ...]
     old: OldCode
     problem: str
+    boot_s: float = 0.0
 
 
 def read_running_code(host: Host, node: str) -> RunningCode:
@@ -46,7 +49,7 @@ def read_running_code(host: Host, node: str) -> RunningCode:
 
     :raises MobilityError: the kernels are unknown.
     """
-    running, listing, flag, flagged, system, times, microcode, needrestart, *processes = host.run(
+    running, listing, flag, flagged, system, times, microcode, needrestart, boot, *processes = host.run(
         ("uname", "-r"),
         ("proxmox-boot-tool", "kernel", "list"),
         ("cat", "/run/reboot-required"),
@@ -55,6 +58,7 @@ def read_running_code(host: Host, node: str) -> RunningCode:
         ("dpkg-query", "-Wf", r"${db:Status-Abbrev}|${Package}|${db-fsys:Last-Modified}\n"),
         LIST_MICROCODE,
         ("timeout", "300", "needrestart", "-b", "-r", "l"),
+        ("systemd-analyze", "time"),
         *LIST_OLD_VMS,
     )
     if failed := next((output for output in (running, listing) if output.rc), None):
@@ -69,7 +73,14 @@ def read_running_code(host: Host, node: str) -> RunningCode:
     old = OldCode((*reasons, *found.restart_for), old_vms(processes), found.services)
     problem = needrestart.reason if found.services is None and needrestart.rc != _NOT_FOUND else ""
     vms = tuple(sorted(_vms_by_process(processes[0]).values()))
-    return RunningCode(kernel=running.text.strip(), boot_listing=listing.text, vms=vms, old=old, problem=problem)
+    return RunningCode(
+        kernel=running.text.strip(),
+        boot_listing=listing.text,
+        vms=vms,
+        old=old,
+        problem=problem,
+        boot_s=parse_boot_seconds(boot.text),
+    )
 
 
 def read_old_code(host: Host, node: str) -> OldCode:

@@ -409,6 +409,7 @@ class NodePackages:
             "reboot": reboot,
             "why": "" if upgrade or reboot else f"nothing to install, and {no_restart}",
             "restart_for": list(dict.fromkeys(reasons)),
+            "boot_s": code.boot_s,
             "old_vms": list(code.vms if foreseen and QEMU_PACKAGE in new else code.old.vms),
             "old_services": None if code.old.services is None else list(code.old.services),
             "qemu": new.get(QEMU_PACKAGE) or before.versions.get(QEMU_PACKAGE),

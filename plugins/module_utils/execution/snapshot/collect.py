@@ -34,6 +34,7 @@ from ..selector import Selector
 from ..zfs.encryption import is_encrypted, locked_by
 from .ceph import read_ceph_part
 from .cluster import ClusterReading
+from .discs import DiscReading
 from .guests import GuestReading
 from .history import HistoryReading
 from .layouts import LayoutReading
@@ -164,7 +165,9 @@ def _read_fields(
         if not wanted.guests or _has_local_disks(configs.found.values(), cluster.storages):
             later += health.steps(nodes.storages)
     failures = cluster.failures()
+    discs = DiscReading(reader, cluster.storages)
     if for_moves:
+        later += discs.steps(configs.guests(), configs.found)
         later += failures.steps({node.name for node in asked if node.name not in reader.dead})
     if "history" in parts:
         later += history.steps()
@@ -184,7 +187,7 @@ def _read_fields(
         "cordons": cordoned_nodes(cluster.records),
         "guests": configs.guests(),
         "guest_configs": tuple(
-            usage.with_usage(volumes.verified(configs.found[vmid])) for vmid in sorted(configs.found)
+            discs.completed(usage.with_usage(volumes.verified(configs.found[vmid]))) for vmid in sorted(configs.found)
         ),
         "history": history.found(),
         "volumes": volumes.found(),

@@ -16,9 +16,12 @@ from ...model.ignoring import ignoring
 from ...model.quantity import format_short_clauses, join_with_and
 from ...model.state import ClusterState
 from ...planning.placement.plan import Fate, Plan, StepKind
+from ...planning.placement.policy import Pinned, Policy
+from ..drain.prepare import require_privileges_for
 from ..executor.ha_rules import require_right_to_relax
 from ..node.ready import NODE_CHECKS, fault_problems, faults_of
 from ..node.restart import require_no_unlisted_guests
+from ..rights import read_rights
 from .readiness import require_ready
 from .run import UpgradeRun, UpgradeTask
 
@@ -30,6 +33,10 @@ def refuse_late_failures(task: UpgradeTask, plan: Plan, state: ClusterState) -> 
     """
     if problems := list(_guests_unable_to_restart(plan, state)):
         raise Blocked(f"{format_short_clauses(problems, 5)}. Bring the storage back, or stop the guest yourself.")
+    stopping = [stay.guest for stay in plan.stays if stay.fate is Fate.STOP]
+    if plan.pinned == Pinned.AUTO.value:
+        # A disc must not come out for the first node, if the token cannot finish the work on the second.
+        require_privileges_for(read_rights(task.session), plan.moves, stopping, state, Policy())
     require_right_to_relax(task.session, plan.moves)
     for step in plan.steps:
         if step.kind is StepKind.UPGRADE and not step.skipped:

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from ...api.errors import ApiError, Blocked, Invalid, MobilityError
+from ...api.errors import ApiError, Blocked, Invalid, MobilityError, TaskFailed
 from ...compat.upgrade import is_unfinished_state
 from ...model.hypervisor import format_versions
 from ...model.ignoring import ignoring, log_ignored
@@ -16,6 +16,8 @@ from ...planning.upgrade.progress import NodeStep, UpgradeProgress
 from ...work.owner import NotOwner
 from ...work.record import Lease
 from ..executor.ha_rules import still_disabled_warnings
+from ..guest.changes import describe_changes, undo_changes
+from ..guest.stopped import start_left_off
 from . import batches, canary, drain_hooks, guests, homes, lock_pool, moves, service, versions
 from .baseline import require_healthy_as_before
 from .effect import describe_old_code
@@ -44,6 +46,7 @@ def complete(run: UpgradeRun, began: int) -> None:
     if disabled := still_disabled_warnings(run.session, run.lease.record):
         raise Blocked(" ".join(disabled))
     moves.warn_of_unrestored_guests(run)
+    moves.settle_changes(run)
     if run.lease.record.away:
         # The load in the report would otherwise be that before the last moves.
         run.session.clock.sleep(guests.LAG_S)
@@ -152,6 +155,9 @@ def abandon(task: UpgradeTask) -> dict[str, Any]:
             say(f"  {name} would {fate}.")
         return {"changed": True, "left": []}
     run = acquire(task, found)
+    with ignoring(TaskFailed):
+        # The guests that ran before and do not run now are listed below.
+        start_left_off(run.session, run.lease, task.report)
     left = [text for name in run.progress.open for text in _release_or_advise(run, name)]
     run.session.clock.sleep(guests.LAG_S)
     left += [
@@ -162,6 +168,8 @@ def abandon(task: UpgradeTask) -> dict[str, Any]:
     if away := [f"{row.vmid} ({row.node})" for row in moved]:
         count = format_count(len(away), "guest")
         left.append(f"Not moved back to the node in parentheses: {count}, {format_short_list(away, 30)}.")
+    left += undo_changes(run.lease, task.report).warnings
+    left += describe_changes(run.session, run.lease.record).values()
     if waiting := run.progress.nodes_at(NodeStep.WAITING):
         left.append(f"Not upgraded: {', '.join(waiting)}.")
     due = {name: rows for name in run.progress.owed if (rows := drain_hooks.guests_due_after_drain(run, name))}

@@ -12,6 +12,7 @@ from ...api.errors import MobilityError
 from ...model.cluster import Resources
 from ...model.codec import Malformed, deserialize, serialize
 from ...model.grouped import group_by_key
+from ...model.guest_changes import GuestChanges
 from ...model.ignoring import log_ignored
 from ...model.notes import NoteKind, note_kind
 from ...model.propstring import natural_sort_key
@@ -30,18 +31,19 @@ class GuestsAway:
 
     :ivar homes: the VMIDs of the guests, by the node that they were on before, and then by the node on which they were
         left.
+    :ivar changes: what was changed about them so that they could leave.
     """
 
     homes: Mapping[str, Mapping[str, tuple[int, ...]]] = field(default_factory=dict)
+    changes: tuple[GuestChanges, ...] = ()
 
 
-def read_saved_homes(task: UpgradeTask) -> dict[int, str]:
-    """Return the homes of the guests that the last upgrade has left elsewhere, and that nobody has moved since."""
+def read_saved_homes(task: UpgradeTask) -> WorkRecord:
+    """Return as debts the guests that the last upgrade has left elsewhere, and that nobody has moved since."""
     record = task.session.retry(lambda: task.records.find(REMINDER, NoteKind.UPGRADE_HOMES.subject()))
     if record is None or task.records.now() - record.updated > VALID_S:
-        return {}
-    reviewed = review(task.records, left_elsewhere(record, task.resources()))
-    return {debt.vmid: debt.node for debt in reviewed.record.away}
+        return WorkRecord(REMINDER)
+    return review(task.records, left_elsewhere(record, task.resources())).record
 
 
 def left_elsewhere(record: WorkRecord, seen: Resources) -> WorkRecord:
@@ -49,18 +51,18 @@ def left_elsewhere(record: WorkRecord, seen: Resources) -> WorkRecord:
     if note_kind(record) is not NoteKind.UPGRADE_HOMES:
         return record
     try:
-        homes = deserialize(GuestsAway, record.data).homes
+        saved = deserialize(GuestsAway, record.data)
     except Malformed as error:
         log_ignored(error)
         return record
     where = {guest.vmid: guest.node for guest in seen.guests}
     away: list[RecordedGuest] = []
-    for home, places in homes.items():
+    for home, places in saved.homes.items():
         if not seen.node(home):
             continue
         for node, vmids in places.items():
             away += [RecordedGuest(vmid, home, since=record.updated) for vmid in vmids if where.get(vmid) == node]
-    return replace(record, away=tuple(away))
+    return replace(record, away=tuple(away), changes=tuple(item for item in saved.changes if item.is_valid))
 
 
 def save_homes(run: UpgradeRun) -> None:
@@ -72,6 +74,7 @@ def save_homes(run: UpgradeRun) -> None:
     where = {guest.vmid: guest.node for guest in task.resources().guests}
     by_home = group_by_key((home, vmid) for vmid, home in homes_of_absent_guests(run, where).items())
     homes = {home: group_by_key((where[vmid], vmid) for vmid in vmids) for home, vmids in by_home.items()}
+    data = serialize({"homes": homes, "changes": run.lease.record.owed_changes}) if homes else {}
     if isinstance(run.lease.store, FileStore):
         # What has kept the record out of the cluster applies to the note too.
         task.records.use_files()
@@ -80,7 +83,7 @@ def save_homes(run: UpgradeRun) -> None:
             with task.records.acquire(
                 REMINDER, NoteKind.UPGRADE_HOMES.subject(), take_over=True, discard=True
             ) as lease:
-                lease.save(step="homing=end can bring guests home", data={"homes": serialize(homes)} if homes else {})
+                lease.save(step="homing=end can bring guests home", data=data)
         else:
             # A run may have been killed while it removed the note.
             task.records.tidy()

@@ -18,7 +18,7 @@ from ...model.quantity import format_count, format_duration, format_short_list, 
 from ...model.record import merge_recorded_guests
 from ...model.state import ClusterState
 from ...planning.placement.home import required_returns
-from ...planning.placement.plan import How, Plan
+from ...planning.placement.plan import Fate, How, Plan
 from ...planning.placement.refusal import plan_refusal_message
 from ...planning.upgrade.batches import Batch, as_one_step
 from ...planning.upgrade.planner import plan_homing, plan_renewal, plan_repair, plan_return, plan_separation
@@ -29,10 +29,12 @@ from ..drain import drain
 from ..drain.request import from_options
 from ..executor.ha_rules import enable_rules, rules_to_reenable
 from ..executor.trial import TriedQemu
+from ..guest.changes import describe_changes, undo_changes
 from ..guest.debts import debts_for_departures
 from ..move.policy import resolve_placement
 from ..move.thin_space import add_up_thin_space
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
+from . import staying
 from .effect import old_vms
 from .readiness import wait_for_backups, wait_for_moves, wait_until_listed
 from .request import GUESTS_CHECK
@@ -253,6 +255,15 @@ def warn_of_unrestored_guests(run: UpgradeRun) -> None:
         _warn(run, placement_row if placement_row in rows else list(rows)[-1], texts)
 
 
+def settle_changes(run: UpgradeRun) -> None:
+    """Put discs back into guests that are at home, and warn of the guests that are not as they were."""
+    notes = undo_changes(run.lease, run.task.report).warnings
+    notes += describe_changes(run.session, run.lease.record).values()
+    rows = list(run.journal["nodes"])
+    if notes and rows:
+        _warn(run, rows[-1], notes)
+
+
 def _warn(run: UpgradeRun, name: str, notes: list[str]) -> None:
     """Print the warnings, and add them to a row of the report."""
     for note in notes:
@@ -265,7 +276,8 @@ def _read_state_when_idle(run: UpgradeRun, homes: Mapping[int, str]) -> tuple[Cl
     wait_for_backups(run.task)
     wait_for_moves(run.task, homes)
     state = collect_snapshot(run.session, SnapshotParts(EVERYTHING | {"history"}))
-    return state, resolve_placement(run.request.policy(run.progress.choices, {}), state.guests, state.nodes)
+    policy = resolve_placement(run.request.policy(run.progress.choices, {}), state.guests, state.nodes)
+    return state, policy.with_debts(run.lease.record.homes, run.lease.record.changes)
 
 
 def carry_out(run: UpgradeRun, batch: Batch) -> None:
@@ -279,6 +291,9 @@ def carry_out(run: UpgradeRun, batch: Batch) -> None:
     if not batch.renews:
         # A move for a placement rule or a new QEMU may lead elsewhere than home.
         targets = {move.guest: move.target for move in batch.plan.moves}
+        for changes in run.lease.record.changes:
+            if changes.discs:
+                targets.pop(changes.vmid, None)
         run.save(away=tuple(guest for guest in run.lease.record.away if targets.get(guest.vmid) != guest.node))
 
 
@@ -315,15 +330,22 @@ def _drain(
     to = request.policy.to
     if to:
         to = tuple(name for name in to if name not in names)
+    progress = run.progress
+    absences = {
+        name: node.absence_s
+        for name, node in progress.nodes.items()
+        if node.absence_s and node.step is not NodeStep.DONE
+    }
     request = replace(
         request,
         node=names[0] if len(names) == 1 else "",
         nodes=tuple(names),
-        policy=replace(request.policy, to=to),
+        policy=replace(request.policy, to=to, absences=absences, returning=progress.choices.homing is not Homing.NEVER),
         move=replace(request.move, proofs=proofs_of(run.task)),
         plan=plan,
         accepts_failed_guests=GUESTS_CHECK in run.request.accept_checks,
         tried_qemu=TriedQemu(_tried_versions(run), old_processes=renews),
+        stops_later=staying.may_run_on(run, names),
         journal=run.task.journal_path.with_name("upgrade-moves.jsonl"),
     )
     try:
@@ -332,6 +354,12 @@ def _drain(
         _note_drain_result(run, names or [row], error.details)
         raise
     _note_drain_result(run, names or [row], result)
+    for name in names:
+        running = {
+            row["vmid"] for row in result["left"] if row["fate"] == Fate.STOP.value and row.get("status") != "stopped"
+        }
+        here = (guest.vmid for guest in run.task.resources().guests if guest.node == name) if running else ()
+        progress.nodes[name].staying = frozenset(running.intersection(here))
     for guest in result["stopped"]:
         run.say(label_of(guest), "is shut down until its node is back", "yellow")
     return result

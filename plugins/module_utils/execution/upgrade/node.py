@@ -17,6 +17,7 @@ from ..packages.apt import Apt
 from ..packages.checklist import checklist_before_restart, is_step_to_nine
 from ..packages.run import PackageRequest
 from ..packages.run import run as run_packages
+from . import staying
 from .baseline import require_healthy_as_before
 from .effect import note_outstanding
 from .node_health import remember_health, require_health_restored, require_modules
@@ -134,13 +135,16 @@ def _restart_is_due(run: UpgradeRun, name: str) -> bool:
     This is checked again at the last moment, because another node may have failed since the round was checked.
     """
     node = run.progress.nodes[name]
-    seen = probe_node(run.task, name)
+    seen = probe_node(run.task, name, but=node.staying)
     if seen.booted_at is not None and next_step(node, seen) is NodeStep.VERIFY:
         return False
     wait_for_backups(run.task, [name])
     require_dispensable(run.task, run.progress.open, ["quorum", "nodes", "ceph"])
     require_modules(run, name)
-    require_no_guests(run.session, name)
+    require_no_guests(run.session, name, but=node.staying)
+    if node.staying:
+        staying.shut_down(run, name)
+        require_no_guests(run.session, name)
     require_no_guest_processes(run.session, name, run.host)
     run.say(name, f"restarts with kernel {node.kernel}" if node.kernel else "restarts")
     return True

@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Container, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta, timezone, tzinfo
 from typing import Any
@@ -179,10 +179,12 @@ def wait_until_listed(task: UpgradeTask, vmids: Collection[int]) -> None:
     )
 
 
-def probe_node(task: UpgradeTask, node: str) -> NodeSeen:
+def probe_node(task: UpgradeTask, node: str, but: Container[int] = ()) -> NodeSeen:
     """Return when the node booted and whether it runs guests; defaults if it does not answer.
 
     The node itself is asked, because the list of resources lags.
+
+    :param but: guests that do not count.
     """
     session = task.session
     try:
@@ -192,7 +194,7 @@ def probe_node(task: UpgradeTask, node: str) -> NodeSeen:
     except ApiError as error:
         log_ignored(error)
         return NodeSeen()
-    return NodeSeen(booted_at, any(row["status"] != "stopped" for row in rows))
+    return NodeSeen(booted_at, any(row["status"] != "stopped" and int(row["vmid"]) not in but for row in rows))
 
 
 def window_of(task: UpgradeTask, began: int) -> Window:

@@ -20,7 +20,7 @@ from ...planning.upgrade.rounds import obstacle
 from ..node.ready import CHECKS
 from ..node.restart import require_no_guests
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
-from . import batches, drain_hooks, guests, moves, service, versions
+from . import batches, drain_hooks, guests, moves, service, staying, versions
 from .baseline import remember_faults, require_healthy_as_before
 from .readiness import (
     ALL_BUT_CEPH,
@@ -82,7 +82,9 @@ def drain_round(run: UpgradeRun) -> None:
             if emptied:
                 # Guests first, maintenance mode second: what the HA manager moves on its own comes back.
                 moves.drain_nodes(run, emptied, plan)
-                service.take_out_of_service(run, emptied)
+                service.take_out_of_service(
+                    run, [name for name in emptied if not staying.delays_maintenance(run, name)]
+                )
                 moves.note_moves_by_ha(run, emptied)
             run.advance(names, NodeStep.PREPARE, "drain")
 
@@ -155,7 +157,7 @@ def _resume_round(run: UpgradeRun) -> None:
     _announce(run, "Finishing", progress.open)
     for name in progress.open:
         node = progress.nodes[name]
-        node.step = next_step(node, probe_node(task, name))
+        node.step = next_step(node, probe_node(task, name, but=node.staying))
         run.note(name, at=now, round=now)
     run.save()
     if names := progress.nodes_at(NodeStep.DRAIN):
@@ -199,9 +201,10 @@ def allow_restarts(run: UpgradeRun) -> None:
             # If the plan has not foreseen this restart, the next run empties the node.
             foreseen = progress.nodes[name].empties
             progress.nodes[name].empties = True
-            run.session.retry(partial(require_no_guests, run.session, name))
+            run.session.retry(partial(require_no_guests, run.session, name, but=progress.nodes[name].staying))
             # The operator may have ended maintenance mode after an earlier run failed.
-            if not foreseen or service.set_maintenance(run, name, True, check=True):
+            is_in_service = not foreseen or service.set_maintenance(run, name, True, check=True)
+            if is_in_service and not staying.delays_maintenance(run, name):
                 service.take_out_of_service(run, [name])
             service.handle_onboot(run, name)
     if names := progress.nodes_at(NodeStep.RESTART):
@@ -227,6 +230,7 @@ def release(run: UpgradeRun) -> None:
 def _return_to_service(run: UpgradeRun) -> None:
     """Return the verified nodes to service, and the failed ones on which nothing was installed."""
     progress = run.progress
+    staying.start_early(run)
     _verify_nodes(run)
     if names := progress.nodes_at(NodeStep.RELEASE):
         with run.failing(*names):
@@ -296,7 +300,7 @@ def _verify_and_mark_done(run: UpgradeRun, names: list[str]) -> None:
         progress.running, progress.affected, progress.round_began = (), (), 0
     for name in names:
         # The record has little room.
-        progress.nodes[name].health = None
+        progress.nodes[name].health, progress.nodes[name].staying = None, frozenset()
     run.advance(names, NodeStep.DONE, "checks")
     for name in names:
         seconds = sum(run.journal["nodes"][name]["times"].values())
@@ -316,5 +320,5 @@ def release_unfinished_node(run: UpgradeRun, name: str) -> None:
         # The HA manager may not have read the request to turn it on yet.
         run.session.clock.sleep(guests.LAG_S)
     service.return_to_service(run, [name])
-    node.health = None
+    node.health, node.staying = None, frozenset()
     run.advance([name], NodeStep.DONE if node.modified else NodeStep.WAITING)

@@ -15,7 +15,8 @@ from ...model.ignoring import ignoring
 from ...model.quantity import format_short_list, join_with_and, singular_or_plural
 from ...planning.upgrade.onboot import started_by_boot
 from ..executor import maintenance
-from ..guest.stopped import guest_row, start_stopped
+from ..guest.changes import undo_changes
+from ..guest.stopped import guest_row, read_uptime, start_stopped
 from ..node import noout
 from ..selector import Selector
 from ..snapshot.collect import SnapshotParts, collect_snapshot
@@ -90,20 +91,23 @@ def return_to_service(run: UpgradeRun, names: Sequence[str]) -> None:
     for name in names:
         run.progress.nodes[name].maintenance = False
     run.save()
-    failure = _start_guests(run, names)
+    failure = start_guests(run, names)
     for name in names:
         restore_onboot(run, name)
         clear_noout(run, name)
+    # HA has brought its guests back, and others may not have left.
+    for text in undo_changes(run.lease, run.task.report).warnings:
+        run.warn(names[0], text)
     run.save()
     if failure:
         raise TaskFailed(f"{failure.rstrip('.')}. Fix that, or accept it with accept_checks={GUESTS_CHECK}.")
 
 
-def _start_guests(run: UpgradeRun, names: Sequence[str]) -> str:
+def start_guests(run: UpgradeRun, names: Sequence[str]) -> str:
     """Start the guests that were shut down. Return why some do not run, unless the user accepts that."""
     if run.lease.record.stopped:
         run.review_debts()
-    due = {item.vmid: item.node for item in run.lease.record.stopped if item.node in names}
+    due = {item.vmid: item for item in run.lease.record.stopped if item.node in names}
     failure = ""
     failed: Sequence[int] = ()
     try:
@@ -113,9 +117,11 @@ def _start_guests(run: UpgradeRun, names: Sequence[str]) -> str:
     accepted = GUESTS_CHECK in run.request.accept_checks
     guests = list(filter(None, map(run.task.resources().guest, due))) if due else []
     for guest in guests:
-        name = due[guest.vmid]
+        name = due[guest.vmid].node
         if guest.vmid not in failed:
-            run.note(name, stopped=[guest_row(guest, "started again")])
+            started_at = run.task.records.now() - read_uptime(run.session, guest)
+            outage_s = max(0, started_at - due[guest.vmid].since)
+            run.note(name, stopped=[guest_row(guest, "started again") | {"outage_s": outage_s}])
         elif accepted:
             text = f"{guest.label} did not start again and stays off (accept_checks={GUESTS_CHECK})."
             run.note(name, stopped=[guest_row(guest, "stopped")], notes=[text])

@@ -18,11 +18,12 @@ from ...model.hypervisor import Versions, differing_versions
 from ...model.ignoring import log_ignored
 from ...model.propstring import natural_sort_key
 from ...model.quantity import format_count, format_short_clauses, format_short_list, join_with_and
-from ...model.record import RecordedGuest, format_utc
+from ...model.record import RecordedGuest, WorkRecord, format_utc
 from ...model.state import ClusterState
 from ...model.version import version_sort_key
 from ...planning.placement.home import terraform_warnings
 from ...planning.placement.plan import Plan, StepKind
+from ...planning.placement.policy import Pinned
 from ...planning.placement.refusal import plan_refusal_message
 from ...planning.preflight import check_cluster
 from ...planning.upgrade.onboot import with_onboot
@@ -34,6 +35,7 @@ from ...work.stores import FileStore
 from ...work.user_cfg import MONITOR
 from ..controller import controller_warnings
 from ..guest.debts import review
+from ..guest.stopped import start_left_off
 from ..locate import find_node
 from ..node.ready import NODE_CHECKS
 from ..packages import major
@@ -50,7 +52,7 @@ from .readiness import (
     wait_for_moves,
     window_of,
 )
-from .run import UpgradeTask, describe
+from .run import KIND, UpgradeTask, describe
 from .serving import failing_now
 from .unfinished import ABANDON, UnfinishedUpgrade, acquire, find_unfinished, noted_safeguards
 
@@ -126,6 +128,15 @@ def resume(task: UpgradeTask, operator: Operator) -> dict[str, Any]:
             versions.read_from_finished_nodes(task, progress)
         operator.confirm(f"Finish {join_with_and(progress.open)}?")
         acquire(task, found)
+    elif (
+        record is not None
+        and not task.check
+        and any(item.restarted and item.vmid in record.ran for item in record.changes)
+    ):
+        # The plan would take a VM for stopped that is off for its way home.
+        run = acquire(task, found)
+        wait_for_moves(task, record.homes)
+        start_left_off(task.session, run.lease, task.report)
     return {"open": progress.open}
 
 
@@ -233,7 +244,8 @@ def _make_plan(
 ) -> Plan:
     """Read the cluster, plan the upgrade and show the plan; refuse one that cannot be carried out."""
     choices = earlier.choices if earlier else task.request.choices
-    away = _homes(task, earlier)
+    debts = _earlier_debts(task, earlier)
+    away = debts.homes
     if earlier is not None and away:
         wait_for_moves(task, away)
     state = collect_snapshot(task.session, SnapshotParts(EVERYTHING | {"history", "ceph"}))
@@ -245,6 +257,7 @@ def _make_plan(
     wanted = _needs_for_planner(task, earlier, state, needs)
     done = earlier.nodes_at(NodeStep.DONE) if earlier else []
     policy = replace(task.policy(choices, wanted), canary=not done, failing=failing_now(task, state.guests))
+    policy = policy.with_debts(away, debts.changes)
     if earlier is None and task.request.audit != "never":
         _audit(task, state, policy)
     new_plan = with_onboot(plan_upgrade(state, policy, away), state, choices.keep_stopped)
@@ -277,12 +290,12 @@ def _make_plan(
     return new_plan
 
 
-def _homes(task: UpgradeTask, earlier: UpgradeProgress | None) -> dict[int, str]:
-    """Return the homes of the guests that earlier runs, or an upgrade just before this one, have moved."""
+def _earlier_debts(task: UpgradeTask, earlier: UpgradeProgress | None) -> WorkRecord:
+    """Return a record with the guests that earlier runs, or an upgrade just before this one, have moved."""
     if earlier is None:
         return homes.read_saved_homes(task)
     record = task.record()
-    return {guest.vmid: guest.node for guest in review(task.records, record).record.away} if record is not None else {}
+    return review(task.records, record).record if record is not None else WorkRecord(KIND)
 
 
 def _needs_for_planner(
@@ -355,6 +368,7 @@ def _record_upgrade(
                 empties=step.kind is not StepKind.INSTALL,
                 reboot=request.reboot_of(step.node, progress.choices),
                 installs=request.installs_on(step.node, progress.choices),
+                absence_s=round(step.absence) if progress.choices.pinned is Pinned.AUTO else 0,
                 own_versions=earlier.get(step.node, {}) | own_versions.get(step.node, {}),
             )
     if not progress.round_began:
@@ -369,8 +383,9 @@ def _record_upgrade(
         lock_pool.unlock(task)
     if new:
         # The homes are saved with the first progress, because a job that resumes only looks into the record.
-        away = tuple(RecordedGuest(vmid, node) for vmid, node in sorted(homes.read_saved_homes(task).items()))
-        found = replace(found, debts={"away": away})
+        saved = homes.read_saved_homes(task)
+        away = tuple(RecordedGuest(vmid, node) for vmid, node in sorted(saved.homes.items()))
+        found = replace(found, debts={"away": away, "changes": saved.owed_changes})
     run = acquire(task, found)
     if made.nodes or not run.journal["plan"]["steps"]:
         run.journal["plan"] = made.as_dict()

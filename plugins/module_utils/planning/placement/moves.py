@@ -74,16 +74,24 @@ class MoveBuilder:
         mode: Mode | None = None,
         arriving: frozenset[int] = frozenset(),
         leaving: frozenset[int] = frozenset(),
+        *,
+        eject: bool = False,
+        same_pool: bool = False,
     ) -> MoveFacts:
         """Return the facts about moving the guest to the target. Nothing is moved.
 
         :param mode: the migration mode; None for the one that keeps the guest running or stopped as it is.
+        :param eject: whether discs that the target lacks are taken out.
+        :param same_pool: whether a storage that the target lacks is replaced by its ID for the same pool.
         """
         state = self.state
         precondition = self.foreseen.get(guest.vmid)
         if precondition is None:
             precondition = self.foreseen[guest.vmid] = predict_precondition(state, guest)
         managed = state.managed(guest)
+        storage_map = self.options.storage_map
+        if not managed:
+            storage_map = self.options.storage_map_of(state, guest.vmid, target.name, same_pool=same_pool)
         return MoveFacts(
             guest=guest,
             target=target,
@@ -92,7 +100,7 @@ class MoveBuilder:
             ha=state.ha if managed else None,
             replication=state.jobs_of(guest.vmid),
             with_local_disks=self.options.with_local_disks or managed,
-            storage_map=self.options.storage_map,
+            storage_map=storage_map,
             rules=state.rules_of(guest.sid) if managed else (),
             state=state,
             thresholds=self.options.thresholds,
@@ -100,6 +108,7 @@ class MoveBuilder:
             leaving=leaving,
             bwlimit=self.options.bwlimit,
             placement=self.options.placement,
+            eject=eject,
         )
 
     def judge(self, facts: MoveFacts) -> JudgedMove:
@@ -206,7 +215,5 @@ def find_mode(guest: Guest, wanted: str, running: bool) -> Mode:
             f"{guest.label} is a container: containers cannot move while running. Use mode: restart (it is shut down,"
             " moved and started), or auto."
         )
-    if mode is Mode.RESTART and guest.type == "qemu":
-        raise Invalid(f"{guest.label} is a VM: mode restart is for containers. Use online, or stop it and use offline.")
     # A stopped guest needs no special mode; Proxmox VE moves it offline whatever is asked.
     return mode if running else Mode.OFFLINE

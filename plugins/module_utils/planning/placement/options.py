@@ -11,8 +11,11 @@ from typing import Any
 
 from ...checks.finding import Finding, Severity
 from ...model.errors import Invalid
+from ...model.guest_changes import GuestChanges
 from ...model.old_code import OldCode
 from ...model.placement import Placement
+from ...model.state import ClusterState
+from ...model.storage_map import storage_map_for
 from ...model.thresholds import Thresholds
 from ...model.zfs_facts import ZfsFacts
 
@@ -25,6 +28,8 @@ class Options:
     :ivar storage_map: the target storage for each source storage; the key ``""`` has the default.
     :ivar isolated: whether nobody else can listen to the migration network.
     :ivar bwlimit: KiB/s of each move, for estimates; 0 for no limit.
+    :ivar homes: the node from which the work has taken each guest, by VMID.
+    :ivar changes: what the work has changed about those guests, by VMID.
     """
 
     accept: frozenset[str] = frozenset()
@@ -37,6 +42,20 @@ class Options:
     placement: Placement = field(default_factory=Placement)
     port_speeds: Mapping[str, Mapping[str, int | None]] = field(default_factory=dict)
     old_code: Mapping[str, OldCode] = field(default_factory=dict)
+    homes: Mapping[int, str] = field(default_factory=dict)
+    changes: Mapping[int, GuestChanges] = field(default_factory=dict)
+
+    def changes_to_undo(self, vmid: int, target: str) -> GuestChanges:
+        """Return what was changed about a guest if the target is its home; otherwise nothing."""
+        nothing = GuestChanges(vmid)
+        return self.changes.get(vmid, nothing) if self.homes.get(vmid) == target else nothing
+
+    def storage_map_of(self, state: ClusterState, vmid: int, target: str, *, same_pool: bool) -> Mapping[str, str]:
+        """Return the storage map for one move. At home, the guest's disks get the storages that they had."""
+        before = self.changes_to_undo(vmid, target).storages
+        return storage_map_for(
+            state, vmid, target, self.storage_map, before=before, same_pool=same_pool or bool(before)
+        )
 
     def blocking(self, findings: Iterable[Finding]) -> tuple[Finding, ...]:
         """Return the findings that block and were not accepted."""

@@ -6,6 +6,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from ...checks.finding import Finding
 from ...model.cluster import Guest
 from .capacity import ResourceNeed
 from .explain import TargetRefusals
@@ -21,6 +22,7 @@ class PlacedGuest:
     :ivar others: the next best targets.
     :ivar after: the VMIDs of the guests that have to leave the target first.
     :ivar reason: why this target was chosen.
+    :ivar not_live: what keeps a VM that restarts from moving live.
     """
 
     judged: JudgedMove
@@ -30,6 +32,7 @@ class PlacedGuest:
     others: tuple[str, ...] = ()
     after: tuple[int, ...] = ()
     reason: str = ""
+    not_live: tuple[Finding, ...] = ()
 
     @property
     def guest(self) -> Guest:

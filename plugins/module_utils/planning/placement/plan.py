@@ -23,7 +23,7 @@ from ...model.move import Mode
 from ...model.software import Software
 from ...model.state import ClusterState
 
-VERSION = 4
+VERSION = 5
 """The version of the format. It grows with each change of the fields.
 
 Earlier versions lack only fields that have defaults; see also ``compat/plans.py``.
@@ -89,6 +89,12 @@ class Move:
     :ivar relaxes: the HA rules that are disabled for the move.
     :ivar beside: the labels of the guests of those rules with which this guest will share its target.
     :ivar warning_texts: problem and remedy by the ID of a warning, unless an earlier move of the step has them.
+    :ivar discs: the discs that are taken out first, by drive.
+    :ivar storage_map: the new storage of the volumes that get another one, by their storage on the source.
+    :ivar same_pool: whether those are only other IDs of the same pools.
+    :ivar why_restart: why a VM does not move live.
+    :ivar outage: the seconds for which the guest is off.
+    :ivar alone: whether no other move shares the links of its nodes, because the guest is off while it is copied.
     :ivar reason: why this target was chosen. It is for the trace, and is not saved.
     """
 
@@ -116,7 +122,17 @@ class Move:
     relaxes: tuple[str, ...] = ()
     beside: tuple[str, ...] = ()
     warning_texts: Mapping[str, str] = field(default_factory=dict)
+    discs: Mapping[str, str] = field(default_factory=dict)
+    storage_map: Mapping[str, str] = field(default_factory=dict)
+    same_pool: bool = False
+    why_restart: str = ""
+    outage: float = 0.0
+    alone: bool = False
     reason: str = field(default="", compare=False, metadata=UNSAVED)
+
+    @property
+    def restarts_vm(self) -> bool:
+        return self.mode is Mode.RESTART and self.type == "qemu"
 
     @property
     def end(self) -> float:
@@ -133,6 +149,7 @@ class Stay:
 
     :ivar findings: the IDs of the findings that keep the guest from moving; none when it may stay.
     :ivar remedy: advice for the user.
+    :ivar outage: the seconds for which an upgrade keeps the guest off. After a drain, the user decides that.
     """
 
     step: int
@@ -143,6 +160,7 @@ class Stay:
     why: str
     findings: tuple[str, ...] = ()
     remedy: str = ""
+    outage: float = 0.0
 
     @classmethod
     def of(cls, guest: Guest, step: int, why: str) -> Stay:
@@ -178,6 +196,7 @@ class Step:
     :ivar limited_by: why its round has no more nodes.
     :ivar restart_for: the updates that only a restart of the node puts into effect.
     :ivar renews: for a step without a node, the node whose VMs move because they run an older QEMU.
+    :ivar absence: the seconds for which guests that stay on the node are off.
     """
 
     number: int
@@ -196,6 +215,7 @@ class Step:
     limited_by: str = ""
     restart_for: tuple[str, ...] = ()
     renews: str = ""
+    absence: float = 0.0
 
 
 def rounds_of(steps: Iterable[Step]) -> list[list[Step]]:

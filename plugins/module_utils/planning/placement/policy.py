@@ -5,24 +5,35 @@
 from __future__ import annotations
 
 import enum
-from collections.abc import Mapping
-from dataclasses import dataclass, field
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field, replace
+from typing import TypeVar
 
+from ...model.guest_changes import GuestChanges
 from ...model.placement import WantedRule
 from .options import Options
 from .plan import ParallelLimits
+
+_Policy = TypeVar("_Policy", bound="Policy")
 
 
 class Pinned(enum.Enum):
     """What becomes of running guests that cannot move.
 
     ``fail``: the plan says so and is not carried out. ``stop``: they are shut down for as long as their node is worked
-    on. ``skip``: they stay, and their node is left as it is.
+    on. ``skip``: they stay, and their node is left as it is. ``auto``: each takes the way with the least downtime; see
+    :mod:`ways`.
     """
 
     FAIL = "fail"
     STOP = "stop"
     SKIP = "skip"
+    AUTO = "auto"
+
+    @property
+    def shuts_down(self) -> bool:
+        """Whether a guest that stays on its node may be shut down."""
+        return self in (Pinned.STOP, Pinned.AUTO)
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,6 +50,8 @@ class Policy:
     :ivar to: the only nodes that guests may go to; None for all.
     :ivar relax_ha_rules: whether an HA rule that keeps guests apart is disabled for a while if one of them cannot
         leave.
+    :ivar absences: for each node that an upgrade has yet to restart, the seconds for which guests that stay are off.
+    :ivar returning: whether an upgrade brings its guests home.
     """
 
     judge: Options = field(default_factory=Options)
@@ -52,3 +65,10 @@ class Policy:
     rules: tuple[WantedRule, ...] = ()
     to: tuple[str, ...] | None = None
     relax_ha_rules: bool = False
+    absences: Mapping[str, float] = field(default_factory=dict)
+    returning: bool = False
+
+    def with_debts(self: _Policy, homes: Mapping[int, str], changes: Iterable[GuestChanges]) -> _Policy:
+        """Return the policy for work that has taken guests from these homes, and changed these things about them."""
+        judge = replace(self.judge, homes=homes, changes={item.vmid: item for item in changes})
+        return replace(self, judge=judge)

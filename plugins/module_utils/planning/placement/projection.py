@@ -5,35 +5,37 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import Any
 
 from ...model.cluster import Node
-from ...model.disk import Disk
+from ...model.discs import without_discs
 from ...model.guest_config import GuestConfig
 from ...model.ha import HaStatus
 from ...model.node_facts import NodeFacts
 from ...model.state import ClusterState, Load
 from ...model.storage import StorageStatus
+from ...model.storage_map import with_storages
 from ...model.volume_transfer import Route, volume_transfers
+from .plan import Move
 
-Mapped = Mapping[str, str]
 
-
-def after_moves(state: ClusterState, moves: Mapping[int, str], storage_map: Mapped | None = None) -> ClusterState:
+def after_moves(state: ClusterState, moves: Mapping[int, str], planned: Iterable[Move] = ()) -> ClusterState:
     """Return the cluster state as it will be after the moves.
 
     :param moves: the target of each guest that moves, by VMID.
-    :param storage_map: the target storage for each source storage, as in :class:`Options`; not used for HA guests.
+    :param planned: those moves as a plan has them, with the discs and storages that they change.
     """
     moves = {vmid: node for vmid, node in moves.items() if (guest := state.guest(vmid)) and guest.node != node}
     if not moves:
         return state
-    mapping = storage_map or {}
+    changing = {move.guest: move for move in planned if move.discs or move.storage_map}
     guests = (replace(guest, node=moves[guest.vmid]) if guest.vmid in moves else guest for guest in state.guests)
     configs = (
-        _config_after_move(state, config, moves[config.vmid], mapping) if config.vmid in moves else config
+        _config_after_move(state, config, moves[config.vmid], changing.get(config.vmid))
+        if config.vmid in moves
+        else config
         for config in state.guest_configs
     )
     running = (replace(item, node=moves[item.vmid]) if item.vmid in moves else item for item in state.running)
@@ -45,12 +47,12 @@ def after_moves(state: ClusterState, moves: Mapping[int, str], storage_map: Mapp
         guest_configs=tuple(configs),
         running=tuple(running),
         replication_jobs=tuple(jobs),
-        storage_status=_storage_after_moves(state, moves, mapping),
+        storage_status=_storage_after_moves(state, moves, changing),
         ha=_ha_status_after_moves(state, moves),
         projected=state.projected.union(moves),
     )
     after.preset(loads=_loads(state, moves))
-    if not mapping:
+    if not changing:
         after.preset(local_sizes=state.local_sizes)
     return after
 
@@ -90,21 +92,11 @@ def _loads(state: ClusterState, moves: Mapping[int, str]) -> dict[str, Load]:
     return loads
 
 
-def _config_after_move(state: ClusterState, config: GuestConfig, node: str, mapping: Mapped) -> GuestConfig:
+def _config_after_move(state: ClusterState, config: GuestConfig, node: str, planned: Move | None) -> GuestConfig:
     config = replace(config, node=node, identified=config.identified or node not in state.outdated)
-    guest = state.guest(config.vmid)
-    if not mapping or guest is None or state.managed(guest):
+    if planned is None:
         return config
-    return replace(config, disks=tuple(_disk_after_move(state, disk, mapping) for disk in config.disks))
-
-
-def _disk_after_move(state: ClusterState, disk: Disk, mapping: Mapped) -> Disk:
-    """Return the disk on the storage that it is mapped to; a shared disk stays as it is."""
-    storage = state.storage(disk.storage) if disk.storage else None
-    if storage is None or storage.shared:
-        return disk
-    to = mapping.get(storage.id, mapping.get("", storage.id))
-    return replace(disk, storage=to, volid=f"{to}:{disk.volid.partition(':')[2]}")
+    return with_storages(without_discs(config, planned.discs), planned.storage_map)
 
 
 def _nodes_after_moves(state: ClusterState, moves: Mapping[int, str]) -> tuple[Node, ...]:
@@ -122,7 +114,9 @@ def _nodes_after_moves(state: ClusterState, moves: Mapping[int, str]) -> tuple[N
     )
 
 
-def _storage_after_moves(state: ClusterState, moves: Mapping[int, str], mapping: Mapped) -> tuple[StorageStatus, ...]:
+def _storage_after_moves(
+    state: ClusterState, moves: Mapping[int, str], changing: Mapping[int, Move]
+) -> tuple[StorageStatus, ...]:
     """Return the storage usage after the moves have copied their local disks."""
     change: dict[tuple[str, str], int] = defaultdict(int)
     leaving_thin: dict[tuple[str, str], int] = defaultdict(int)
@@ -130,7 +124,8 @@ def _storage_after_moves(state: ClusterState, moves: Mapping[int, str], mapping:
         guest, config = state.guest(vmid), state.config(vmid)
         if guest is None or config is None:
             continue
-        for volume in volume_transfers(state, config, target, {} if state.managed(guest) else mapping):
+        mapping = changing[vmid].storage_map if vmid in changing else {}
+        for volume in volume_transfers(state, config, target, mapping):
             if volume.full_copy and volume.storage is not None:
                 route = Route(state, guest.node, target, live=guest.running and guest.type == "qemu")
                 change[volume.to, target] += route.full_size(volume)

@@ -15,10 +15,12 @@ from dataclasses import dataclass, field, replace
 from ...checks.receiving_pool import usable_bytes
 from ...model.cluster import Guest
 from ...model.grouped import group_by_key
+from ...model.guest_config import GuestConfig
 from ...model.move import Mode
 from ...model.quantity import format_size, join_with_and
 from ...model.release import Version
 from ...model.state import ClusterState
+from ...model.storage_map import with_storages
 from ...model.storage_types import ZFS
 from ...model.volume_transfer import Route, volume_transfers
 from .affinity import Affinity
@@ -43,6 +45,8 @@ class _Replay:
     """The target of each guest while it moves, by VMID."""
     data: dict[int, set[str]] = field(default_factory=dict)
     """The nodes that hold the data of each replicated guest, by VMID."""
+    configs: dict[int, GuestConfig] = field(default_factory=dict)
+    """The configuration of each guest whose disks have got other storages, by VMID."""
     used: dict[Place, int] = field(default_factory=dict)
     limit: dict[Place, int] = field(default_factory=dict)
     known: dict[str, Version] = field(default_factory=dict)
@@ -168,11 +172,11 @@ def _check_rules(replay: _Replay, guest: Guest, move: Move) -> None:
 def _room_taken(replay: _Replay, guest: Guest, move: Move, node: str) -> Counter[Place]:
     """Return what the guest takes on the source or on the target, in full; replicas are there already."""
     found = Counter({(node, ""): guest.maxmem}) if guest.running else Counter[Place]()
-    config = replay.state.config(guest.vmid)
+    config = replay.configs.get(guest.vmid) or replay.state.config(guest.vmid)
     if config is None:
         return found
     replicated = move.target in replay.data.get(guest.vmid, ())
-    mapping = {} if move.ha or node == move.source else replay.policy.judge.storage_map
+    mapping = {} if node == move.source else move.storage_map
     for volume in volume_transfers(replay.state, config, move.target, mapping):
         storage = volume.storage
         if not volume.copied or storage is None:
@@ -214,6 +218,8 @@ def _replay_move_end(replay: _Replay, move: Move) -> None:
         holders.discard(move.source)
         holders.add(move.target)
     replay.where[guest.vmid] = move.target
+    if move.storage_map and (config := replay.configs.get(guest.vmid) or replay.state.config(guest.vmid)):
+        replay.configs[guest.vmid] = with_storages(config, move.storage_map)
 
 
 def _check_node_is_empty(replay: _Replay, step: Step, stopped: Collection[int]) -> None:

@@ -46,16 +46,16 @@ def _suggest_relax_ha_rules(plan: Plan, in_upgrade: bool) -> str:
 
 
 def _suggest_pinned_option(plan: Plan, held: list[Stay], in_upgrade: bool) -> str:
-    """Return the advice to set ``pinned=stop`` or ``pinned=skip`` for guests that cannot move."""
+    """Return the advice to set ``pinned`` for guests that cannot move, the least downtime first."""
     guests = format_short_list([stay.label for stay in held])
     nodes = format_short_list(sorted({stay.node for stay in held}))
     them = singular_or_plural(held, "it", "them")
-    stop = f"Set pinned=stop to shut down {guests}"
-    skip = f"Or set pinned=skip to leave {them} running"
-    stop_for_upgrade = f"{stop}; the upgrade starts {them} again."
+    auto = f"Set pinned=auto to move {guests} in any way that is safe; what still cannot move is shut down"
+    stop = f"Or set pinned=stop to shut {them} down"
+    skip = f"pinned=skip to leave {them} running"
     if in_upgrade:
         # It is too late to skip this node.
-        return stop_for_upgrade
+        return f"{auto} while its node restarts. {stop} for all of its upgrade."
     if plan.kind == "upgrade":
-        return f"{stop_for_upgrade} {skip}; the upgrade then skips {nodes}."
-    return f"{stop}; a later run with state=returned starts {them} again. {skip} on {nodes}; the other guests move."
+        return f"{auto} while its node restarts. {stop} for all of its upgrade, or {skip} and skip {nodes}."
+    return f"{auto}. {stop}, or {skip} on {nodes}. A later run with state=returned undoes all that."

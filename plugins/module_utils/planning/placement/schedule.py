@@ -33,6 +33,7 @@ class Job:
     :ivar beside: the ID of the job that takes this one along; this one begins no sooner.
     :ivar limit: the most bytes a second that the move may send.
     :ivar budgets: tags for which its guest counts as down, each with the number of such moves that may run at once.
+    :ivar exclusive: whether no other move from its source or to its target runs at the same time.
     """
 
     id: int
@@ -47,6 +48,7 @@ class Job:
     limit: float = math.inf
     need: ResourceNeed = field(default_factory=ResourceNeed)
     budgets: tuple[tuple[str, int], ...] = ()
+    exclusive: bool = False
 
     def alone(self, rate: float) -> float:
         """Return the seconds that the move takes when nothing else is sent."""
@@ -200,6 +202,9 @@ class _Schedule:
             return False
         if job.beside is not None:
             return job.beside in self.started
+        sharing = (item.job for item in self.running if item.job.source == job.source or item.job.target == job.target)
+        if any(job.exclusive or other.exclusive for other in sharing):
+            return False
         if any(sum(budget in item.job.budgets for item in self.running) >= budget[1] for budget in job.budgets):
             return False
         return self.gate is None or self.gate.may_start(self.units[job.id])

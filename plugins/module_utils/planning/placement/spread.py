@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from ...model.cluster import Guest
+from ...model.move import Mode
 from ...model.state import ClusterState
 from .affinity import Affinity
 from .budgets import budgets_of
@@ -23,10 +24,12 @@ from .targets import TargetSearch
 from .versions import node_versions
 
 
-def plan_spread(state: ClusterState, guests: Sequence[Guest], policy: Policy) -> Plan:
+def plan_spread(state: ClusterState, guests: Sequence[Guest], policy: Policy, *, restart: bool = False) -> Plan:
     """Return a plan with a move for each guest, to the nodes in ``policy.to``.
 
     A guest for which the planner finds no place gets those nodes in their given order, so that its move says why.
+
+    :param restart: whether VMs that run are shut down for their move.
     """
     targets = policy.to or ()
     affinity = Affinity.of(state)
@@ -37,7 +40,7 @@ def plan_spread(state: ClusterState, guests: Sequence[Guest], policy: Policy) ->
     for guest in guests:
         found = chosen.get(guest.vmid)
         target, reason = (found.target, found.reason) if found else (targets[0], "")
-        facts = movers.move(guest, find_node(state, target))
+        facts = movers.move(guest, find_node(state, target), Mode.RESTART if restart and guest.running else None)
         leader = min(vmids.intersection(affinity.unit(guest.vmid)))
         along = leader if leader != guest.vmid else None
         others = tuple(name for name in targets if name != target)

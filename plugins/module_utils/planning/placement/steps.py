@@ -10,6 +10,7 @@ from itertools import chain
 
 from ...model.grouped import group_by_key
 from ...model.move import Mode, MoveFacts
+from ...model.storage_map import is_same_pool
 from .budgets import DisruptionBudget
 from .estimate import HA_OVERHEAD, Estimate, Rates, estimate_move
 from .placed import PlacedGuest
@@ -18,6 +19,8 @@ from .schedule import Gate, Job, schedule
 
 _HA_LEAD = 2 / 3
 """The share of the HA manager's overhead that comes before the copying: it takes most of its time to begin."""
+_ALONE_S = 5.0
+"""Seconds of copying from which a guest that is off meanwhile does not share the link."""
 LAST = 8
 """How many of the shortest moves are kept for the end, the shortest last, so that all slots are used until then."""
 
@@ -97,6 +100,12 @@ def _restart_limits(item: PlacedGuest, budgets: Sequence[DisruptionBudget]) -> t
     return tuple((budget.tag, max(1, budget.limit - len(budget.down))) for budget in affected)
 
 
+def _needs_link(item: PlacedGuest, estimate: Estimate) -> bool:
+    """Return whether a guest is off for long enough, while it is copied, that other moves should wait."""
+    restarts = item.judged.facts.mode is Mode.RESTART and item.how is How.REQUEST
+    return restarts and estimate.bytes > _ALONE_S * estimate.rate
+
+
 def schedule_moves(
     placed: Iterable[PlacedGuest],
     rates: Rates,
@@ -106,14 +115,18 @@ def schedule_moves(
     start: float = 0.0,
     gate: Gate | None = None,
     budgets: Sequence[DisruptionBudget] = (),
+    *,
+    least_downtime: bool = False,
 ) -> TimedMoves:
     """Estimate, order and schedule the moves of placed guests.
 
     :param first: ID of the first move.
+    :param least_downtime: whether a guest that is off while it is copied gets the links of its nodes to itself.
     """
     items = list(placed)
     estimates = {item.guest.vmid: estimate_move(item.judged.facts, rates) for item in items}
     ordered = order_moves(items, {vmid: found.seconds for vmid, found in estimates.items()})
+    alone = {item.guest.vmid for item in items if least_downtime and _needs_link(item, estimates[item.guest.vmid])}
     jobs = [
         replace(
             job_of(item.judged.facts, estimates[item.guest.vmid], rates),
@@ -121,6 +134,7 @@ def schedule_moves(
             beside=item.along if item.along in estimates else None,
             need=item.need,
             budgets=_restart_limits(item, budgets),
+            exclusive=item.guest.vmid in alone,
         )
         for item in ordered
     ]
@@ -139,6 +153,8 @@ def schedule_moves(
         texts = {name: warnings[name].with_remedy for name in sorted(warnings.keys() - explained)}
         explained.update(texts)
         begins, ends = (round(moment, 3) for moment in slots[guest.vmid])
+        storage_map = facts.changed_storages
+        storage = facts.state.storage
         return Move(
             id=ids[guest.vmid],
             step=step,
@@ -162,6 +178,12 @@ def schedule_moves(
             warnings=tuple(sorted(warnings)),
             warning_texts=texts,
             others=item.others,
+            discs=facts.discs,
+            storage_map=storage_map,
+            same_pool=bool(storage_map) and all(is_same_pool(storage(a), storage(b)) for a, b in storage_map.items()),
+            why_restart=item.not_live[0].message if item.not_live else "",
+            outage=round(ends - begins, 3) if facts.mode is Mode.RESTART else 0.0,
+            alone=guest.vmid in alone,
             reason=item.reason,
         )
 

@@ -10,14 +10,18 @@ from dataclasses import dataclass, field, replace
 from itertools import chain, islice
 
 from ...model.cluster import Guest, Node
+from ...model.condition import Condition
+from ...model.move import Mode, MoveFacts
 from ...model.placement import Placement
 from ...model.protection import lost_by_move, moves_can_lose_backups
 from ...model.release import Version
 from ...model.state import ClusterState
 from .affinity import Affinity, is_running
+from .budgets import budgets_of
 from .capacity import Ledger, ResourceNeed, resources_for_move
 from .causes import blame_closed_node
 from .choice import Rank, explain_choice
+from .estimate import Rates
 from .explain import ROOM, TargetRefusals
 from .grade import FLAWLESS, TargetGrade, missing_replicas
 from .moves import MoveBuilder, check_storages
@@ -26,6 +30,7 @@ from .placed import HeldGuest, PlacedGuest
 from .plan import How, Stay
 from .policy import Pinned, Policy
 from .versions import OLDER_RELEASE
+from .ways import Means, reason_to_stay
 
 ENOUGH = 2
 """How many targets of the same worth have to pass before the one with the fewest warnings is taken."""
@@ -67,10 +72,12 @@ class TargetSearch:
     """The units that are still to be placed; the next one is last."""
     freed: dict[str, tuple[int, ...]] = field(default_factory=dict)
     """The guests that leave each node to make room. Guests that are placed there afterwards wait for them."""
+    means: dict[int, Means] = field(default_factory=dict)
+    """What may be done to each guest that cannot leave as it is."""
 
     def __post_init__(self) -> None:
         to = self.policy.to
-        if self.policy.pinned is Pinned.STOP:
+        if self.policy.pinned.shuts_down:
             # Guests that a misspelt storage keeps on the node would be shut down.
             check_storages(self.state, self.policy.judge.storage_map.values())
         self.ledger = Ledger.of(self.state, self.policy.judge.thresholds, self.policy.judge.accept)
@@ -126,7 +133,24 @@ class TargetSearch:
         """
         while self.waiting and not (give_up and self.better_later):
             self._place_unit(self.waiting.pop())
+        if not self.waiting and self.policy.pinned is Pinned.AUTO and self.policy.absences:
+            self._keep_those_better_off_here()
         self.held = dict(sorted(self.held.items()))
+
+    def _keep_those_better_off_here(self) -> None:
+        """Take back the moves that keep a guest off for longer than the restart of its node, within ``max_down``."""
+        restarting = [item for item in self.placed.values() if item.judged.facts.mode is Mode.RESTART]
+        if not restarting:
+            return
+        rates = Rates.of(self.state, self.policy.judge.thresholds)
+        budgets = budgets_of(self.state.guests, self.policy.max_down, self.policy.failing)
+        for item in sorted(filter(self._moves_alone, restarting), key=lambda item: -sum(item.need.disks.values())):
+            reason = reason_to_stay(item, self.policy, rates)
+            down = [item.guest.vmid, *(vmid for vmid, held in self.held.items() if is_running(held.guest))]
+            if reason is not None and not any(budget.excess(down) for budget in budgets):
+                self._undo_placement(item.guest.vmid)
+                why = TargetRefusals((item.guest,), reasons={item.target: (reason,)})
+                self.held[item.guest.vmid] = HeldGuest(item.guest, why)
 
     def place_restricted(self) -> None:
         """Place only the first guests: those that replicas or rules keep from some nodes."""
@@ -167,9 +191,7 @@ class TargetSearch:
 
     def _place_unit(self, unit: tuple[Guest, ...]) -> None:
         """Place a group of guests, making room or splitting it if needed, or else record why it stays."""
-        hindrance = self._place_on_best_node(unit)
-        if hindrance is not None and hindrance.room:
-            hindrance = self._place_by_making_room(unit, hindrance)
+        hindrance = self._place_by_least_means(unit)
         if hindrance is None:
             return
         parts = sorted({self.affinity.unit(guest.vmid) for guest in unit})
@@ -186,6 +208,38 @@ class TargetSearch:
         for guest in unit:
             if guest.node in self.sources:
                 self.held[guest.vmid] = HeldGuest(guest, hindrance)
+
+    def _place_by_least_means(self, unit: tuple[Guest, ...]) -> TargetRefusals | None:
+        """Place the guests in the first way that works. Return None, or what is in the way of the last one."""
+        hindrance = None
+        for means in self._allowed_means(unit):
+            self.means |= {guest.vmid: means for guest in unit}
+            hindrance = self._place_on_best_node(unit)
+            if hindrance is not None and hindrance.room:
+                hindrance = self._place_by_making_room(unit, hindrance)
+            if hindrance is None:
+                break
+        return hindrance
+
+    def _allowed_means(self, unit: tuple[Guest, ...]) -> list[Means]:
+        """Return the means to try, the mildest first."""
+        if self.policy.pinned is not Pinned.AUTO:
+            return [Means.NONE]
+        # A preferred rule yields before a VM restarts. HA moves partners in the way of the first, and maintenance mode
+        # moves VMs live.
+        is_one_request = len(self.affinity.unit(unit[0].vmid)) == len(unit) and self._how_to_move(unit) is How.REQUEST
+        if is_one_request and unit[0].type == "qemu" and unit[0].condition is Condition.RUNNING:
+            return list(Means)
+        return [Means.NONE, Means.STEPS]
+
+    def facts_for(
+        self, guest: Guest, node: Node, arriving: frozenset[int] = frozenset(), leaving: frozenset[int] = frozenset()
+    ) -> MoveFacts:
+        """Return the facts about moving a guest to a node with the means that it has come to."""
+        means = self.means.get(guest.vmid, Means.NONE)
+        mode = Mode.RESTART if means is Means.RESTART and guest.running else None
+        steps = means >= Means.STEPS
+        return self.movers.move(guest, node, mode, arriving, leaving, eject=steps, same_pool=steps)
 
     @property
     def better_later(self) -> bool:
@@ -274,6 +328,8 @@ class TargetSearch:
             for guest in running
         }
 
+        home = self._home_of_restarting(unit[0])
+
         def key(node: Node) -> Rank:
             name = node.name
             priority = max(self.affinity.priority(vmid, name) for vmid in ruled) if ruled else 0
@@ -282,10 +338,20 @@ class TargetSearch:
                 need = ResourceNeed(need.memory + self.reserved[name])
             load = self.ledger.load(name, need)
             avoided = name in self.worse or name in ways_out or (load > 1 and name in self.reserved)
+            avoided |= home not in (None, name)
             older, arriving = self.levels[name] < level, len(self.arriving.get(name, ()))
             return Rank(older, grades.get(name, FLAWLESS), avoided, ha_priority=-priority, load=load, arriving=arriving)
 
         return key
+
+    def _home_of_restarting(self, guest: Guest) -> str | None:
+        """Return the finished home of a guest that is off for each move. Going there now spares it one of them."""
+        policy = self.policy
+        home = policy.judge.homes.get(guest.vmid)
+        if policy.pinned is not Pinned.AUTO or not policy.returning or home in policy.absences:
+            return None
+        restarts = (guest.type == "lxc" and guest.running) or self.means.get(guest.vmid) is Means.RESTART
+        return home if restarts else None
 
     def _grades(self, unit: tuple[Guest, ...]) -> dict[str, TargetGrade]:
         """Return the grade of each open node; nothing if no node can have a drawback, as for most guests."""
@@ -363,7 +429,7 @@ class TargetSearch:
         crowded = [node for node in nodes if why.lacks_only_room(node.name)]
         seen: list[tuple[str, ...]] = []
         for node in crowded:
-            judged = (self.movers.judge(self.movers.move(guest, node)) for guest in unit)
+            judged = (self.movers.judge(self.facts_for(guest, node)) for guest in unit)
             found = [finding for item in judged for finding in item.blocking if finding.id not in ROOM]
             if found:
                 why.blocked(node.name, found)
@@ -412,7 +478,7 @@ class TargetSearch:
             return None
         for guest in moving:
             together = arriving.union(other.vmid for other in moving if other is not guest)
-            facts = self.movers.move(guest, node, arriving=together, leaving=leaving)
+            facts = self.facts_for(guest, node, together, leaving)
             need = resources_for_move(facts)
             disks.update(need.disks)
             if disks and not self.ledger.fits(node.name, ResourceNeed(0, disks)):
@@ -430,7 +496,8 @@ class TargetSearch:
             leader = next((other.vmid for other in partners if other.node in self.sources), partners[0].vmid)
             along = leader if guest.vmid != leader else None
             kind = How.ALONG if along and how is How.REQUEST else how
-            found.append(PlacedGuest(judged, need, how=kind, along=along))
+            not_live = self.movers.judge(replace(facts, mode=Mode.ONLINE)).blocking if facts.restarts_vm else ()
+            found.append(PlacedGuest(judged, need, how=kind, along=along, not_live=not_live))
         return found
 
     def _commit_placement(self, found: list[PlacedGuest], others: tuple[str, ...], reason: str = "") -> None:

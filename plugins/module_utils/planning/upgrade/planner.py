@@ -25,7 +25,7 @@ from ..placement.choice import log_choices
 from ..placement.estimate import Rates
 from ..placement.moves import find_node, judge_cluster_scope
 from ..placement.plan import Bounds, How, Plan, SkippedNode, Stay, StepKind, fingerprint, rounds_of
-from ..placement.policy import Policy
+from ..placement.policy import Pinned, Policy
 from ..placement.proof import verify_plan
 from ..placement.relaxing import (
     rules_in_the_way,
@@ -46,6 +46,9 @@ TRIES = 12
 """How many orders of nodes are planned to the end in a small cluster, before the best one is taken."""
 ENOUGH_WORK = 2400
 """The number of guests, summed over all orders of nodes, after which no further order is tried."""
+
+_SAME_OUTAGE_S = 10.0
+"""Seconds by which the outages of two plans may differ, and still count as the same."""
 
 
 def plan_upgrade(
@@ -93,6 +96,7 @@ def _best_plan(state: ClusterState, policy: UpgradePolicy, homes: Mapping[int, s
             goal=goal,
             safe=set(safe),
             homes=dict(homes),
+            changes=tuple(policy.judge.changes.values()),
         )
         simulation.run(order, installs)
         simulations.append(simulation)
@@ -144,6 +148,8 @@ def _simulation_for_moves_only(state: ClusterState, policy: UpgradePolicy) -> Up
         known=known,
         goal=version_above_all(known),
         safe=set(),
+        homes=dict(policy.judge.homes),
+        changes=tuple(policy.judge.changes.values()),
     )
 
 
@@ -214,11 +220,13 @@ def _reason_to_skip(state: ClusterState, node: Node, policy: UpgradePolicy, need
     return ""
 
 
-def _cost(simulation: UpgradeSimulation) -> tuple[int, int, int, int, float]:
-    """Return what makes a plan worse: skipped nodes, then rounds, moves, bytes and time."""
+def _cost(simulation: UpgradeSimulation) -> tuple[int, int, int, int, int, float]:
+    """Return what makes a plan worse: skipped nodes, with ``pinned=auto`` the outage, rounds, moves, bytes, time."""
+    outage = sum(move.outage for move in simulation.moves) + sum(stay.outage for stay in simulation.stays)
     rounds = max((step.round for step in simulation.steps), default=0)
     return (
         len(simulation.left),
+        round(outage / _SAME_OUTAGE_S) if simulation.policy.pinned is Pinned.AUTO else 0,
         rounds,
         len(simulation.moves),
         sum(move.bytes for move in simulation.moves),

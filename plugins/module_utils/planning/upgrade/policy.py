@@ -9,11 +9,14 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, fields
 
 from ...model.release import Version, parse_version
-from ..placement.policy import Policy
+from ..placement.policy import Pinned, Policy
 from ..placement.versions import version_above_all
 
 AUTO = 0
 """The value of ``parallel_nodes`` with which the planner chooses the size of the rounds."""
+
+_AROUND_BOOT_S = 30.0
+"""Seconds that a guest is off besides the boot of its node: its shutdown, that of the node, and its start."""
 
 
 class Homing(enum.Enum):
@@ -33,6 +36,7 @@ class NodeNeeds:
     :ivar old_vms: the VMs that run an older QEMU; they move if the node does not restart.
     :ivar target_version: the version of pve-manager after the upgrade; empty if unknown.
     :ivar qemu: the version of QEMU's package afterwards; empty if unknown.
+    :ivar boot_s: the seconds that the node's last boot took; 0 if unknown.
     """
 
     upgrade: bool = True
@@ -42,6 +46,7 @@ class NodeNeeds:
     old_vms: frozenset[int] = frozenset()
     target_version: str = ""
     qemu: str = ""
+    boot_s: float = 0.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,6 +86,17 @@ class UpgradePolicy(Policy):
         """Return whether packages are installed on the node; otherwise it is only restarted."""
         needs = self.needs.get(node)
         return needs is None or needs.upgrade
+
+    def absence(self, node: str, before: Version) -> float:
+        """Return the seconds for which guests that stay on a node are off.
+
+        :param before: the node's version before its upgrade.
+        """
+        needs = self.needs.get(node, NodeNeeds())
+        restart = needs.boot_s + _AROUND_BOOT_S if needs.boot_s else max(_AROUND_BOOT_S, self.restart - self.install)
+        is_major = bool(before) and parse_version(needs.target_version or self.goal)[:1] > before[:1]
+        runs_on = self.pinned is Pinned.AUTO and not is_major
+        return restart if runs_on or not needs.upgrade else restart + self.install
 
     def version_after(self, node: str, goal: Version) -> Version:
         """Return the version of a node after its upgrade.

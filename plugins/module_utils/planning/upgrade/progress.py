@@ -66,6 +66,8 @@ class NodeProgress:
         differ.
     :ivar health: what worked before the node's installation, such as ``{"ports:bond0": ["eno1"]}``. None if not read.
     :ivar modules: the modules that DKMS had built for the running kernel before the installation.
+    :ivar absence_s: the seconds for which the plan expects guests that stay on the node to be off.
+    :ivar staying: the guests that run on during the installation, and are shut down just before the restart.
     """
 
     step: NodeStep = NodeStep.WAITING
@@ -87,6 +89,8 @@ class NodeProgress:
     own_versions: dict[str, str] = field(default_factory=dict)
     health: dict[str, tuple[str, ...]] | None = None
     modules: tuple[str, ...] = ()
+    absence_s: int = 0
+    staying: frozenset[int] = frozenset()
 
     @property
     def open(self) -> bool:

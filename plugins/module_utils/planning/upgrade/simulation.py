@@ -9,7 +9,10 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cache
 
+from ...checks.finding import Finding
+from ...checks.pinned import STAYING_IS_SHORTER
 from ...model.grouped import group_by_key
+from ...model.guest_changes import GuestChanges, merge_changes
 from ...model.move import Mode
 from ...model.placement import PlacementRule
 from ...model.propstring import natural_sort_key
@@ -65,6 +68,8 @@ class UpgradeSimulation:
     problems: list[str] = field(default_factory=list)
     homes: dict[int, str] = field(default_factory=dict)
     """The node that each guest left first, by VMID."""
+    changes: tuple[GuestChanges, ...] = ()
+    """What was changed about those guests so that they could leave."""
     time: float = 0.0
     blind_bytes: int = 0
     least: dict[int, Job] = field(default_factory=dict)
@@ -176,6 +181,8 @@ class UpgradeSimulation:
         found: dict[str, str] = {}
         for node, stays in group_by_key((stay.node, stay) for stay in self._stays_of_held_guests(placing)).items():
             for stay in stays:
+                if STAYING_IS_SHORTER in stay.findings:
+                    continue
                 if (hindrance := alone(node).why_guest_cannot_leave(stay.guest)) is None:
                     found.setdefault(node, NO_ROOM)
                 elif stay.fate is Fate.HOLDS or self._may_leave_later(stay.guest, hindrance):
@@ -224,17 +231,23 @@ class UpgradeSimulation:
         """Return a search for targets that empties these nodes and avoids those yet to restart."""
         worse = {item.name for item in self.state.nodes} - self.safe
         later = worse - {node, *beside}
+        absences = {name: self.policy.absence(name, self.known[name]) for name in worse}
         return TargetSearch(
             self.state,
             node,
             self.affinity,
-            policy=self.policy,
+            policy=replace(
+                self._policy_with_debts(), absences=absences, returning=self.policy.homing is not Homing.NEVER
+            ),
             levels=self.known,
             worse=worse,
             beside=beside,
             later=later,
             reserved=self._reserved_memory(sorted(later, key=natural_sort_key)),
         )
+
+    def _policy_with_debts(self) -> UpgradePolicy:
+        return self.policy.with_debts(self.homes, self.changes)
 
     def _reserved_memory(self, later: Collection[str]) -> dict[str, int]:
         """Return the memory that guests of later nodes need where their replicas or HA rules send them.
@@ -258,6 +271,8 @@ class UpgradeSimulation:
         """Add the moves, upgrades and returns of one round, or skip its node if a guest cannot leave."""
         numbers = {node: number for number, node in enumerate(placing.sources, len(self.steps) + 1)}
         held = [stay_of(item, numbers[item.guest.node], self.policy.pinned) for item in placing.held.values()]
+        absences = placing.policy.absences
+        held = [replace(stay, outage=absences[stay.node]) if stay.fate is Fate.STOP else stay for stay in held]
         for node, number in numbers.items():
             self.stays += placing.stays(number, node)
         self.stays += held
@@ -292,7 +307,8 @@ class UpgradeSimulation:
         for node in nodes:
             self.time = start
             self._add_step(node, kind, self.policy.restart if kind is StepKind.UPGRADE else self.policy.install, found)
-            self.steps[-1] = replace(self.steps[-1], round=number, limited_by=limited_by)
+            absence = self.policy.absence(node, self.known[node]) if kind is StepKind.UPGRADE else 0.0
+            self.steps[-1] = replace(self.steps[-1], round=number, limited_by=limited_by, absence=absence)
         for node in nodes:
             self._mark_upgraded(node)
 
@@ -308,15 +324,25 @@ class UpgradeSimulation:
         :param steps: the number of each move's step by VMID, if the moves belong to several steps.
         """
         budgets = budgets_of(self.state.guests, self.policy.max_down)
+        placed = list(placed)
+        self.changes = merge_changes(self.changes, (item.judged.facts.changes for item in placed))
         found = schedule_moves(
-            placed, self.rates, self.policy.limits, number, len(self.moves) + 1, self.time, gate, budgets
+            placed,
+            self.rates,
+            self.policy.limits,
+            number,
+            len(self.moves) + 1,
+            self.time,
+            gate,
+            budgets,
+            least_downtime=self.policy.pinned is Pinned.AUTO,
         )
         if steps and set(steps.values()) != {number}:
             found = replace(found, moves=tuple(replace(move, step=steps[move.guest]) for move in found.moves))
         self.moves += found.moves
         self.blind_bytes += found.blind_bytes
         where = {move.guest: move.target for move in found.moves}
-        self.state = after_moves(self.state, where, self.policy.judge.storage_map)
+        self.state = after_moves(self.state, where, found.moves)
         return found
 
     def _home_after(self, nodes: Collection[str], moved: Collection[int] = ()) -> None:
@@ -338,7 +364,7 @@ class UpgradeSimulation:
         self._add_step(node, StepKind.UPGRADE, 0.0, skipped=True)
         # A lock passes or is removed, so only pinned=skip gives the node up for it.
         locked = any(guest.lock for guest in self.state.guests_on(node) if is_running(guest))
-        if self.policy.pinned is Pinned.FAIL or (self.policy.pinned is Pinned.STOP and locked):
+        if self.policy.pinned is Pinned.FAIL or (self.policy.pinned.shuts_down and locked):
             self.problems.append(f"{first.label} cannot leave {node}: {first.why}{and_more(count - 1)}.")
         self._home_after([node])
 
@@ -423,13 +449,18 @@ class UpgradeSimulation:
             stays.append(Stay.of(guest, number, f"on {node.name}, it would break the placement rule '{rule.name}'"))
         arriving = group_by_key((node.name, vmid) for vmid, (_guest, node) in away.items())
         leaving = group_by_key((guest.node, vmid) for vmid, (guest, _node) in away.items())
-        movers = MoveBuilder(self.state, self.policy.judge)
+        movers = MoveBuilder(self.state, self._policy_with_debts().judge)
         online = [node.name for node in self.state.nodes if node.online]
         placed: list[PlacedGuest] = []
         for vmid, (guest, node) in away.items():
             name, unit = node.name, self.affinity.unit(vmid)
             others, gone = frozenset(arriving[name]) - {vmid}, frozenset(leaving.get(name, ()))
-            judged = movers.judge(movers.move(guest, node, arriving=others, leaving=gone))
+            same_pool = self.policy.pinned is Pinned.AUTO
+            judged = movers.judge(movers.move(guest, node, arriving=others, leaving=gone, same_pool=same_pool))
+            not_live: tuple[Finding, ...] = ()
+            if judged.blocking and judged.facts.live and movers.options.changes_to_undo(vmid, name).restarted:
+                # A VM comes home in the way in which it has left.
+                not_live, judged = judged.blocking, movers.judge(replace(judged.facts, mode=Mode.RESTART))
             if not set(unit).issubset(arriving[name]):
                 why = "guests that belong together were on different nodes before"
             elif self.known[name] < self.known[guest.node]:
@@ -441,7 +472,8 @@ class UpgradeSimulation:
             else:
                 along = unit[0] if unit[0] != vmid else None
                 how = How.ALONG if along else How.REQUEST
-                placed.append(PlacedGuest(judged, resources_for_move(judged.facts), how=how, along=along))
+                need = resources_for_move(judged.facts)
+                placed.append(PlacedGuest(judged, need, how=how, along=along, not_live=not_live))
                 continue
             stays.append(Stay.of(guest, number, why))
         able_to_return = {item.guest.vmid for item in placed}

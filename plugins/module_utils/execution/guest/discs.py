@@ -1,0 +1,92 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Takes discs out of the drives of a VM, and puts them back."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from dataclasses import replace
+from typing import Any
+
+from ...api import read
+from ...api.errors import Locked, MaybeSent, TaskFailed
+from ...api.session import Session
+from ...model.cluster import Guest
+from ...model.discs import EMPTY, drives_in_use, why_disc_stays
+from ...model.disk import DiskKind
+from ...model.guest_config import GuestConfig, parse_guest_config
+from ...model.ignoring import ignoring
+
+
+def take_out(session: Session, guest: Guest, discs: Mapping[str, str]) -> None:
+    """Empty the drives that hold these discs, after asking the VM whether it uses them.
+
+    :raises Locked: a disc is in use. It may not be in a while.
+    :raises MobilityError: a disc is still in its drive.
+    """
+    if not discs:
+        return
+    values, config = _read_config(session, guest)
+    inserted = [disk.key for disk in config.disks if discs.get(disk.key) == disk.volid]
+    config = replace(config, discs_in_use=drives_in_use(config, read.current_status(session, guest)))
+    for drive in inserted:
+        if why := why_disc_stays(config, drive):
+            raise Locked(f"{discs[drive]} stays in {drive} of {guest.label}: {why}. Run this again when it is done.")
+    _change_discs(session, guest, values, dict.fromkeys(inserted, EMPTY))
+
+
+def put_back(session: Session, guest: Guest, discs: Mapping[str, str]) -> dict[str, str]:
+    """Insert the discs whose drives are still empty, and return them. What somebody has inserted meanwhile stays.
+
+    :raises MobilityError: a disc is not in its drive.
+    """
+    if not discs:
+        return {}
+    values, config = _read_config(session, guest)
+    missing = discs_still_out(config, discs)
+    _change_discs(session, guest, values, missing)
+    return missing
+
+
+def discs_still_out(config: GuestConfig, discs: Mapping[str, str]) -> dict[str, str]:
+    """Return those of the discs whose drives are empty."""
+    empty = (disk.key for disk in config.disks if disk.kind is DiskKind.CDROM and disk.empty)
+    return {drive: discs[drive] for drive in empty if drive in discs}
+
+
+def describe_discs(discs: Mapping[str, str]) -> str:
+    """Return words such as ``local:iso/virtio-win.iso (ide2)``."""
+    return ", ".join(f"{volid} ({drive})" for drive, volid in discs.items())
+
+
+def _read_config(session: Session, guest: Guest) -> tuple[Mapping[str, Any], GuestConfig]:
+    values = session.get(f"{guest.path}/config", {"current": True})
+    return values, parse_guest_config(guest.vmid, guest.type, guest.node, values)
+
+
+def _change_discs(session: Session, guest: Guest, values: Mapping[str, Any], wanted: Mapping[str, str]) -> None:
+    """Give drives other contents, and check that the VM has them.
+
+    :param values: the configuration, as it was read a moment ago.
+    """
+    if not wanted:
+        return
+    lines = {drive: _drive_with(volid, str(values[drive])) for drive, volid in wanted.items()}
+    # The configuration shows whether the request has arrived.
+    with ignoring(MaybeSent):
+        session.put(f"{guest.path}/config", {**lines, "digest": values.get("digest")})
+    if unchanged := _drives_without(read.config(session, guest), wanted):
+        raise TaskFailed(
+            f"The disc in {', '.join(unchanged)} of {guest.label} was not changed. Look at its hardware for a pending"
+            " change, and run this again."
+        )
+
+
+def _drive_with(volid: str, line: str) -> str:
+    """Return the line of a drive with another disc. The guest keeps seeing the same drive."""
+    options = [part for part in line.split(",") if "=" in part and not part.startswith(("file=", "volume=", "size="))]
+    return ",".join([volid, *(part for part in options if ":iso/" not in part)])
+
+
+def _drives_without(config: GuestConfig, wanted: Mapping[str, str]) -> Collection[str]:
+    return [disk.key for disk in config.disks if disk.key in wanted and disk.volid != wanted[disk.key]]

@@ -1,0 +1,64 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What a move needs and leaves when it takes discs out, or restarts a VM."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator
+from contextlib import contextmanager
+
+from ...api.errors import MobilityError
+from ...api.session import Session
+from ...model.move import MoveFacts
+from ...planning.placement.plan import Move
+from ..guest.discs import describe_discs, put_back
+from ..rights import read_rights, require_privileges
+from .handle import MoveHandle
+
+
+def require_rights_for_way(session: Session, facts: MoveFacts) -> None:
+    """Require the privileges for all steps of a move, before the first one leaves the guest changed or off.
+
+    :raises PermissionDenied: one is missing.
+    """
+    uses = []
+    if facts.discs:
+        uses.append("migrate.eject")
+    if facts.restarts_vm:
+        uses.append("migrate.restart_ha" if facts.managed else "migrate.restart")
+    storages = sorted(set(facts.needed_storage_map.values()))
+    if uses and storages:
+        uses.append("migrate.target_storage")
+    if uses:
+        why = f"to move {facts.guest.label} in this way"
+        require_privileges(read_rights(session), uses, why, vmid=[facts.guest.vmid], storage=storages)
+
+
+def uses_of_move(move: Move) -> Iterator[str]:
+    """Yield the uses of the table of privileges that a planned move has besides ``drain``."""
+    if move.storage_map:
+        yield "drain.target_storage"
+    if move.discs:
+        yield "drain.eject"
+    if move.restarts_vm:
+        yield "drain.stop_ha" if move.ha else "drain.stop"
+
+
+@contextmanager
+def discs_back_after_failure(session: Session, moves: Collection[MoveHandle]) -> Iterator[None]:
+    """Put the discs back if a move that has no record of work fails."""
+    try:
+        yield
+    except MobilityError as error:
+        failed = [moving for moving in moves if error.details.get("node") == moving.source]
+        error.message = " ".join([error.message, *put_discs_back(session, failed)])
+        raise
+
+
+def put_discs_back(session: Session, failed: Iterable[MoveHandle]) -> Iterator[str]:
+    """Put the discs back into VMs that have not left. Yield a sentence for each that stays without them."""
+    for moving in failed:
+        try:
+            put_back(session, moving.guest, moving.discs)
+        except MobilityError as error:
+            yield f"{moving.label} may lack {describe_discs(moving.discs)}: {error.message}"

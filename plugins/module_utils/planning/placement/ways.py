@@ -1,0 +1,60 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The ways in which ``pinned=auto`` lets a guest leave its node, and whether it is off for less time if it stays."""
+
+from __future__ import annotations
+
+import enum
+
+from ...checks import cpu
+from ...checks.finding import Finding, block
+from ...checks.pinned import STAYING_IS_SHORTER
+from ...model.move import Mode
+from ...model.quantity import format_duration
+from .estimate import Rates, estimate_move
+from .placed import PlacedGuest
+from .plan import How
+from .policy import Policy
+
+_MARGIN = 1.25
+"""By how much the move of a container must be longer than staying. Away, it does not depend on the node's return."""
+
+
+class Means(enum.IntEnum):
+    """What may be done to a guest so that it can leave. Each includes those before it.
+
+    ``STEPS`` can be undone: a disc is taken out, or a pool gets the ID that it has on the target.
+    """
+
+    NONE = 0
+    STEPS = 1
+    RESTART = 2
+
+
+def reason_to_stay(item: PlacedGuest, policy: Policy, rates: Rates) -> Finding | None:
+    """Return why an upgrade keeps a guest on its node that could move with a restart; None if it moves."""
+    guest, facts = item.guest, item.judged.facts
+    staying_s = policy.absences.get(guest.node)
+    if facts.mode is not Mode.RESTART or item.how is not How.REQUEST or not staying_s:
+        return None
+    if facts.config is not None and facts.config.controller:
+        return None
+    home = policy.judge.homes.get(guest.vmid, guest.node)
+    has_to_return = policy.returning or guest.vmid in policy.judge.placement.home
+    if has_to_return and item.target == home:
+        return None
+    moves_again = has_to_return or item.target in policy.absences
+    restarts = 2 if moves_again and not _returns_live(item) else 1
+    moving_s = restarts * estimate_move(facts, rates).seconds
+    if moving_s < staying_s * (1 if facts.restarts_vm else _MARGIN):
+        return None
+    longer = f"moving it with a restart would keep it off for {format_duration(moving_s)}"
+    if item.not_live:
+        return block(STAYING_IS_SHORTER, f"{item.not_live[0].message}, and {longer}", item.not_live[0].remedy)
+    return block(STAYING_IS_SHORTER, longer, "replicate it, or keep its volumes on shared storage")
+
+
+def _returns_live(item: PlacedGuest) -> bool:
+    """Return whether a VM only restarts because the target's processor lacks features of the one that it leaves."""
+    causes = item.not_live
+    return bool(causes) and all(found.id == cpu.HOST.id and not found.evidence["missing_on_return"] for found in causes)

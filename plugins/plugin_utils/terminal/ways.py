@@ -1,0 +1,59 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The way that a plan has for each guest that does not simply move live, and what that costs."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from ...module_utils.model.quantity import format_count, format_duration, singular_or_plural
+
+Row = Mapping[str, Any]
+
+
+def steps_of(move: Row) -> list[str]:
+    """Return what a move changes about its guest, such as ``without its disc virtio-win.iso``."""
+    found = []
+    if discs := [volid.rpartition("/")[2] for volid in move.get("discs", {}).values()]:
+        found.append(f"without its {singular_or_plural(discs, 'disc', 'discs')} {', '.join(discs)}")
+    if storages := [f"{source} → {to}" for source, to in move.get("storage_map", {}).items()]:
+        found.append(", ".join(storages) + (" (the same pool)" if move["same_pool"] else ""))
+    return found
+
+
+def way_of(move: Row) -> str:
+    """Return how a guest moves, such as ``live, tank → zfs2 (the same pool)`` or ``restarts, off for about 1 min``."""
+    parts = [{"online": "live", "restart": "restarts", "offline": "not running"}[move["mode"]], *steps_of(move)]
+    if move.get("outage"):
+        parts.append(off_for(move))
+    why = f": {move['why_restart']}" if move.get("why_restart") else ""
+    return ", ".join(parts) + why
+
+
+def is_noteworthy(move: Row) -> bool:
+    """Return whether a move takes its guest down, or changes it."""
+    return move["mode"] == "restart" or bool(steps_of(move))
+
+
+def off_for(row: Row) -> str:
+    """Return the planned outage of a move, or of a guest that stays."""
+    return f"off for about {_rounded(row['outage'])}"
+
+
+def price_of(moves: Iterable[Row], stays: Iterable[Row]) -> str:
+    """Return ``Without service: 2 guests, about 5 min in all.``; empty if no guest goes down."""
+    stopped = [stay for stay in stays if stay["fate"] == "stop"]
+    timed = [row for row in (*moves, *stopped) if row.get("outage")]
+    parts = []
+    if timed:
+        guests = format_count(len({row["guest"] for row in timed}), "guest")
+        parts.append(f"{guests}, about {_rounded(sum(row['outage'] for row in timed))} in all")
+    if until_return := [stay for stay in stopped if not stay.get("outage")]:
+        parts.append(f"{format_count(len(until_return), 'guest')} until the node is back")
+    return f"Without service: {', and '.join(parts)}." if parts else ""
+
+
+def _rounded(seconds: float) -> str:
+    unit = 60 if seconds >= 180 else 10
+    return format_duration(max(unit, round(seconds / unit) * unit))
