@@ -53,6 +53,7 @@
       ansible.builtin.include_tasks: tasks/notify.yml
       vars:
         notify_subject: "{{ variables.given.node | default('') }}"
+        notify_failed: "{{ not notify_finished }}"
         notify_text: >-
           {{ drain_node_result.msg if drain_node_result.msg is defined else 'no guest was moved'
              if drain_node_result.summary is not defined else '%(moved)s of %(guests)s guests moved' % drain_node_result.summary }}
@@ -84,7 +85,7 @@
       register: variables
 
     - name: Send a notification at the end
-      ansible.builtin.assert: {that: true, quiet: true}
+      ansible.builtin.set_fact: {notify_finished: false}
       changed_when: true
       notify: Send a notification
       when: pve_notify_url is defined and not ansible_check_mode
@@ -113,3 +114,7 @@
         drain_node_drop_safeguards: "{{ variables.given.drop_safeguards }}"
         drain_node_record: "{{ variables.given.record }}"
         drain_node_require_empty: "{{ variables.given.pinned != 'skip' }}"
+
+    - name: Note that the work has not failed
+      ansible.builtin.set_fact: {notify_finished: true}
+      when: notify_finished is defined

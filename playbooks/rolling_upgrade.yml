@@ -74,6 +74,7 @@
     - name: Send a notification
       ansible.builtin.include_tasks: tasks/notify.yml
       vars:
+        notify_failed: "{{ not notify_finished }}"
         notify_text: >-
           Rolling upgrade of {{ rolling_upgrade_cluster.name | default('a cluster', true) }}:
           {{ rolling_upgrade_reported.answer | default(rolling_upgrade_abandoned.answer)
@@ -119,7 +120,7 @@
       register: variables
 
     - name: Send a notification at the end
-      ansible.builtin.assert: {that: true, quiet: true}
+      ansible.builtin.set_fact: {notify_finished: false}
       changed_when: true
       notify: Send a notification
       when: pve_notify_url is defined and not ansible_check_mode
@@ -162,3 +163,7 @@
         rolling_upgrade_after_drain: "{{ variables.given.after_drain and variables.given.after_drain | expanduser | realpath }}"
         rolling_upgrade_plan_report: "{{ variables.given.plan_report }}"
         rolling_upgrade_reports: "{{ variables.given.report }}"
+
+    - name: Note that the work has not failed
+      ansible.builtin.set_fact: {notify_finished: true}
+      when: notify_finished is defined

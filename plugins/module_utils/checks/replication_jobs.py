@@ -56,6 +56,7 @@ UNUSED = Kind(
 )
 SKIPPED = Kind("replica-skipped", Severity.WARN, "put it on shared storage, or set replicate=0 if it needs no copy")
 CLONE = Kind("replica-clone", Severity.WARN)
+FUSE = Kind("replica-fuse", Severity.WARN, "take fuse out of its features, or put it on shared storage instead")
 NO_BASE = "replica-no-base"
 NO_SPACE = Kind("replica-space", Severity.WARN, "free space on the target, or replicate to another node")
 _FULL = 0.8
@@ -116,7 +117,7 @@ def _check_job_can_run(scope: Scope, guest: Guest, job: ReplicationJob) -> Itera
 def check_replica_gaps(
     state: ClusterState, guest: Guest, job: ReplicationJob, others: Sequence[ReplicationJob]
 ) -> Iterator[Finding]:
-    """Report disks that get no replica, or a decrypted one, from a valid job.
+    """Report disks that get no replica, or a decrypted one, from a valid job, and a container that it may hang.
 
     :param others: the replication jobs of the cluster.
     """
@@ -124,6 +125,11 @@ def check_replica_gaps(
     config = state.config(guest.vmid)
     if config is None:
         return
+    if config.fuse and not job.skip_freeze and not job.disabled:
+        yield FUSE.found(
+            f"each run of replication freezes {guest.label} for its snapshot, and with FUSE that can hang it",
+            guest=guest.vmid,
+        )
     for disk in config.disks:
         storage = state.storage(disk.storage or "")
         if storage is None or storage.shared or not disk.replicable:

@@ -68,7 +68,7 @@ def check_volume_users(move: MoveFacts) -> Iterator[Finding]:
     guest = move.guest
     for volume in move.volumes:
         disk = volume.disk
-        if not volume.copied or is_foreign(disk.volid, guest.vmid):
+        if not volume.copied or owner_of(disk.volid) != guest.vmid:
             continue
         verdict = _users_on(move.state, guest.node).judge_source(SeenVolume(guest.node, disk.volid), guest.vmid)
         if verdict.use is VolumeUse.IN_USE:

@@ -202,6 +202,7 @@ class GuestConfig:
     :ivar snapshot: the snapshot that the present state descends from; None when there is none.
     :ivar confidential: the kind of memory encryption, ``amd-sev`` or ``intel-tdx``; None without it.
     :ivar kvm: whether the VM uses KVM; False when QEMU emulates the processor.
+    :ivar fuse: whether a container may mount FUSE file systems.
     :ivar identified: whether the guest has a ``uid``. Proxmox VE then refuses to move it to nodes that are too old to
         keep the ``uid``.
     :ivar snapshot_disks: the volumes that the guest's snapshots refer to; None if the snapshots were not read.
@@ -250,6 +251,7 @@ class GuestConfig:
     hugepages: str | None = None
     kvm: bool = True
     unprivileged: bool = False
+    fuse: bool = False
     disks: tuple[Disk, ...] = ()
     nics: tuple[Nic, ...] = ()
     devices: tuple[Device, ...] = ()
@@ -396,6 +398,7 @@ def _container_fields(row: Mapping[str, Any], keys: Iterable[str]) -> dict[str, 
         "swap": parse_int(row, "swap", 512) * MIB,
         "cores": parse_int(row, "cores"),
         "arch": str(row.get("arch") or "amd64"),
+        "fuse": parse_bool(parse_properties(str(row.get("features") or "")).get("fuse")),
         "ties": container_node_dependencies(row),
         "disks": tuple(parse_ct_disk(key, str(row[key])) for key in keys if CT_KEYS.match(key)),
     }

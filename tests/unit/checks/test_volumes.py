@@ -12,7 +12,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.model.disk import own
 from ansible_collections.pve.mobility.plugins.module_utils.model.guest_config import parse_guest_config
 
 from .fixtures import Fixture, ids
-from .made import STORAGES, TANK, VM, job, move, scope
+from .made import CT, STORAGES, TANK, VM, job, move, scope
 
 OWN = {"scsi0": "tank:vm-104-disk-0,size=1G"}
 FOREIGN = OWN | {"scsi1": "tank:vm-9999-pvc-1a2b,size=1G"}
@@ -28,6 +28,10 @@ def lent(volid):
     return replace(facts, state=replace(state, guests=guests, guest_configs=(*state.guest_configs, other)))
 
 
+def replicated(features):
+    return scope(CT, {"rootfs": "tank:subvol-200-disk-0", "features": features}, replication_jobs=(job(guest=CT.vmid),))
+
+
 FIXTURES = [
     Fixture("volume-foreign", lambda: move(VM, FOREIGN), lambda: move(VM, OWN | {"scsi1": "ceph:vm-9999-pvc-1a2b"})),
     Fixture(
@@ -41,6 +45,7 @@ FIXTURES = [
         lambda: scope(VM, FOREIGN, replication_jobs=(job(),)),
         lambda: scope(VM, OWN, replication_jobs=(job(),)),
     ),
+    Fixture("replica-fuse", lambda: replicated("fuse=1,nesting=1"), lambda: replicated("nesting=1")),
     Fixture(
         "replica-clone",
         lambda: scope(VM, CLONE, replication_jobs=(job(last_sync=0),)),

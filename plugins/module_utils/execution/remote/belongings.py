@@ -23,7 +23,6 @@ from ...planning.remote.rebuild import TOGETHER_OR_APART
 from ...planning.replication.replica_set import JobChange
 from ...work.steps import Steps
 from ...work.user_cfg import ApiHosts
-from ..datacenter.newest_node import newest_first
 from ..replication.policy import RESOURCES, RULES
 from ..replication.writes import Raced, write_job_change
 from ..volume_gate import FRESH_IN_WAVE_S
@@ -229,7 +228,7 @@ def _pool_writer(side: Side) -> Session:
     hosts = ApiHosts(side.session)
     if len(side.session.connection.hosts) > 1 and hosts.safe_way().through_eight:
         return hosts.writer(through_eight=True)
-    return newest_first(side.session)
+    return side.newest()
 
 
 def _join_pool(side: Side, guest: Guest, pool: str) -> bool:

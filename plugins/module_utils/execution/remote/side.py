@@ -18,9 +18,13 @@ from ...model.ignoring import ignoring
 from ...model.remote import GuestCopy
 from ...work.steps import ClusterSteps, Steps
 from ..controller import is_controller
+from ..datacenter.newest_node import newest_first
 from ..locate import read_resources
 from ..node.shell import Shell
 from ..replication.writes import Raced
+
+_RELEASES_FRESH_S = 300.0
+"""Seconds for which the releases of the API hosts are believed. No node is upgraded in less."""
 
 
 @dataclass(slots=True)
@@ -36,6 +40,14 @@ class Side:
     guard: Callable[[], None] = lambda: None
     changed: bool = False
     _shell_problems: dict[str, str] = field(default_factory=dict)
+    _newest: tuple[float, Session] | None = None
+
+    def newest(self) -> Session:
+        """Return a session that begins with the hosts of the newest release. Each guest of a wave needs one."""
+        now = self.session.clock.monotonic()
+        if self._newest is None or now - self._newest[0] > _RELEASES_FRESH_S:
+            self._newest = now, newest_first(self.session)
+        return self._newest[1]
 
     def get(self, path: str, params: dict[str, Any] | None = None) -> Any:
         """Send a GET request, and block while it is retried.
