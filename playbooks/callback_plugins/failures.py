@@ -21,11 +21,19 @@ class CallbackModule(CallbackBase):
     CALLBACK_NAME = "pve_mobility_failures"
     CALLBACK_NEEDS_ENABLED = False
 
+    def __init__(self) -> None:
+        super().__init__()
+        self._of_items: dict[str, Any] = {}
+
+    def v2_runner_item_on_failed(self, result: Any) -> None:
+        """The result of the whole loop only says that an item has failed."""
+        self._of_items[result.host.get_name()] = result.result.get("msg")
+
     def v2_runner_on_failed(self, result: Any, ignore_errors: bool = False) -> None:
+        of_item = self._of_items.pop(result.host.get_name(), None)
         if ignore_errors:
             return
         # The result of a task with no_log has no message.
-        items = [item for item in result.result.get("results", ()) if item.get("failed")]
-        message = (items[0] if items else result.result).get("msg") or f"The task '{result.task_name}' has failed."
+        message = of_item or result.result.get("msg") or f"The task '{result.task_name}' has failed."
         printable = "".join(char if char.isprintable() else " " for char in str(message)[:LONGEST])
         os.environ[f"PVE_MOBILITY_FAILURE_{result.host.get_name().replace('=', '_')}"] = printable

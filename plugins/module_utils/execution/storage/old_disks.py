@@ -29,7 +29,7 @@ def require_sources_unneeded(session: Session, work: DiskWork, steps: Iterable[D
     """
     guest, request = work.guest, work.request
     deleted = [step.disk for step in steps if request.delete and step.task is None and not step.renamed]
-    findings = []
+    findings: list[Finding] = []
     for disk in deleted:
         findings += check_source_users(guest, disk, volume_gate.judge_source(session, guest, disk.volid))
     refuse_blocking(f"Disks of {guest.label} cannot move to {request.storage}", findings, request.accept, "enforce")

@@ -1,0 +1,39 @@
+# SPDX-FileCopyrightText: 2026 pve.mobility contributors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The role ``zfs_storage`` finishes its job, and only shuts guests down with consent."""
+
+import json
+
+from tests.integration.harness import play, running_lab
+
+ZFS = {"type": "zfspool", "content": "images,rootdir", "size": "1T"}
+CLUSTER = {
+    "nodes": ["pve1", "pve2"],
+    "storages": {
+        "tank": ZFS | {"pool": "tank", "nodes": ["pve1"]},
+        "zfs2": ZFS | {"pool": "tank", "nodes": ["pve2"]},
+        "old": ZFS | {"pool": "old"},
+    },
+    "guests": {
+        105: {"node": "pve2", "name": "mail", "disk": "zfs2:4G"},
+        200: {"node": "pve1", "name": "dns", "type": "ct", "disk": "old:1G", "mp0": "old:1G,mp=/srv"},
+    },
+}
+
+
+def test_disks_only_move_with_consent_to_the_shutdowns(tmp_path):
+    file = tmp_path / "fix.yml"
+    file.write_text(json.dumps([{"hosts": "localhost", "gather_facts": False, "roles": ["pve.mobility.zfs_storage"]}]))
+    variables = {"zfs_storage_standard": {"tank": {"pool": "tank"}}, "zfs_storage_move_disks": True}
+
+    def shutdowns():
+        return sorted(row["id"] for row in lab.get("/cluster/tasks") if row["type"].endswith("shutdown"))
+
+    with running_lab(CLUSTER) as lab:
+        refused = play(file, lab, variables=variables)
+        assert (refused.code, shutdowns()) == (2, []), refused.text
+        assert "zfs_storage_allow_stop: true" in refused.text
+        done = play(file, lab, variables=variables | {"zfs_storage_allow_stop": True})
+        assert (done.code, shutdowns()) == (0, ["105", "200"]), done.text
+        assert {row["storage"] for row in lab.get("/storage")} == {"tank", "old"}
+        assert lab.get("/nodes/pve1/lxc/200/config")["mp0"].startswith("tank:")
