@@ -50,6 +50,14 @@ def test_a_disk_that_stays_keeps_its_id_in_snapshots_too():
     assert storages(lab) == storages(lab, snapshot="old") == {"scsi0": "zfs2", "scsi1": "tank"}
 
 
+def test_a_snapshot_that_has_kept_the_old_id_is_found_before_a_job_exists():
+    lab = start(disk="zfs2:4G", snapshots=["old"])
+    succeeds(lab, "move_disk", **MOVE, allow_stop=True, accept=["disk-snapshots-stay"])
+    (found,) = task(lab, "replication_job", guest="100", target="pve1")["findings"]
+    assert (found["id"], lab.get("/cluster/replication")) == ("replica-storage", [])
+    assert "zfs_storage_move_disks" in found["remedy"]
+
+
 def test_without_a_shell_the_guest_is_not_touched():
     lab = start(disk="zfs2:4G", snapshots=["old"])
     assert task(lab, "move_disk", **MOVE, allow_stop=True, shells=False)["failure"]["kind"] == "blocked"

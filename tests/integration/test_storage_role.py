@@ -4,6 +4,8 @@
 
 import json
 
+from tests.conformance.client import Lab
+from tests.integration.by_token import succeeds
 from tests.integration.harness import play, running_lab
 
 ZFS = {"type": "zfspool", "content": "images,rootdir", "size": "1T"}
@@ -27,7 +29,7 @@ def test_disks_only_move_with_consent_to_the_shutdowns(tmp_path):
     variables = {"zfs_storage_standard": {"tank": {"pool": "tank"}}, "zfs_storage_move_disks": True}
 
     def shutdowns():
-        return sorted(row["id"] for row in lab.get("/cluster/tasks") if row["type"].endswith("shutdown"))
+        return sorted(row["id"] for row in lab.api("/cluster/tasks") if row["type"].endswith("shutdown"))
 
     with running_lab(CLUSTER) as lab:
         refused = play(file, lab, variables=variables)
@@ -35,5 +37,16 @@ def test_disks_only_move_with_consent_to_the_shutdowns(tmp_path):
         assert "zfs_storage_allow_stop: true" in refused.text
         done = play(file, lab, variables=variables | {"zfs_storage_allow_stop": True})
         assert (done.code, shutdowns()) == (0, ["105", "200"]), done.text
-        assert {row["storage"] for row in lab.get("/storage")} == {"tank", "old"}
-        assert lab.get("/nodes/pve1/lxc/200/config")["mp0"].startswith("tank:")
+        assert {row["storage"] for row in lab.api("/storage")} == {"tank", "old"}
+        assert lab.api("/nodes/pve1/lxc/200/config")["mp0"].startswith("tank:")
+
+
+def test_the_documented_features_are_enough_for_a_replicated_guest_with_snapshots():
+    guest = {"node": "pve2", "disk": "zfs2:4G", "snapshots": ["old"], "replicate": ["pve1"]}
+    storages = {name: ZFS | {"pool": "tank"} for name in ("tank", "zfs2")}
+    lab = Lab.from_dict(CLUSTER | {"storages": storages, "guests": {105: guest}})
+    lab.advance(20)
+    wanted = {"zfs_storage_standard": {"tank": {"pool": "tank"}}}
+    features = ["standards", "move_disk", "stop", "replication"]
+    succeeds(lab, "apply", wanted=wanted, allow=["moves", "removals", "stops"], features=features)
+    assert [row["storage"] for row in lab.get("/storage")] == ["tank"]

@@ -13,10 +13,11 @@ from ..model.disk import Disk, DiskKind, is_foreign, owner_of
 from ..model.grouped import group_by_key
 from ..model.ha_config import allowed_nodes
 from ..model.quantity import format_short_list, format_size, join_with_and, singular_or_plural
-from ..model.replica import Evidence, Replica, judge_replica, replicated_disks
+from ..model.replica import Evidence, Replica, dataset_of, judge_replica, replicated_disks
 from ..model.replica_failure import repair_command
 from ..model.replication import ReplicationJob
 from ..model.state import ClusterState
+from ..model.storage import storage_aliases
 from ..model.volume_transfer import Route, volume_transfers
 from ..model.zfs_facts import ZfsFacts
 from ..model.zfs_space import SpaceNeed
@@ -325,7 +326,10 @@ def check_replica_storages(
     :param zfs: the results of ``zfs_info`` by node, as far as they are known.
     """
     node, facts = state.node(target), zfs.get(target)
-    used = {disk.storage for disk in replicated_disks(state, guest.vmid)}
+    config = state.config(guest.vmid)
+    # A run also sends the volumes that only snapshots name.
+    disks = [disk for disk in config.all_disks if config.replicates(disk)] if config is not None else []
+    used = {disk.storage for disk in disks if dataset_of(state, disk.volid)}
     for storage in (item for item in state.storages if item.id in used):
         name, pool = storage.id, storage.where or storage.id
         status = state.storage_on(name, target)
@@ -335,6 +339,7 @@ def check_replica_storages(
             why = "disabled" if storage.disabled else only
             yield STORAGE.found(
                 f"storage {name} is {why}",
+                _remedy_for_other_id(state, name, target),
                 guest=guest.vmid,
                 node=target,
                 storage=name,
@@ -348,6 +353,17 @@ def check_replica_storages(
                 storage=name,
                 pool=storage.where,
             )
+
+
+def _remedy_for_other_id(state: ClusterState, name: str, target: str) -> str | None:
+    """Return the remedy if the target has the dataset of a storage under another ID; otherwise None."""
+    aliases = storage_aliases(state.storages, name)
+    for other in (storage for storage in state.storages if storage.id in aliases and storage.on(target)):
+        return (
+            f"{other.id} is the same dataset there, so give the guest's disks and snapshots one ID: the role"
+            " zfs_storage does that with zfs_storage_move_disks: true"
+        )
+    return None
 
 
 def _check_replica_usable_by_ha(scope: Scope, guest: Guest, job: ReplicationJob) -> Iterator[Finding]:
