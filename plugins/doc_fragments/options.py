@@ -204,8 +204,8 @@ options:
         type: str
       link_mbit:
         description:
-          - Speed of the migration network in Mbit/s, which the API does not know. Used for estimates without observed
-            moves, and to check whether encryption is slower than the link. Defaults to V(10000).
+          - Speed of the migration network in Mbit/s, which the API does not know. Used for estimates, and to check
+            whether encryption is slower than the link. Without it and without observed moves, V(10000) is assumed.
         type: float
       min_link_mbit:
         description: Minimum speed in Mbit/s of the links that migrations use. Only

@@ -73,7 +73,9 @@ class Job(Report):
 
     def session(self):
         hosts = tuple(f"{name}:8006" for name in self.lab.cluster.nodes)
-        return Session(Connection(hosts, "root@pam", token_name="lab", token_secret="-"))
+        session = Session(Connection(hosts, "root@pam", token_name="lab", token_secret="-"))
+        session.host_of = lambda _session, node: LabHost(self.lab.cluster, node)
+        return session
 
     def task(self, node=None):
         return UpgradeTask(

@@ -14,6 +14,7 @@ from ..model.storage import DISK_CONTENT, Storage, accepted_disk_content, storag
 from ..model.volume_transfer import VolumeTransfer
 from .finding import Finding, Kind, Severity
 from .scope import Scope
+from .storage_ids import other_id_on
 
 MISSING = Kind(
     "storage-missing", Severity.BLOCK, "define the storage, correct target_storage, or remove the disk from the guest"
@@ -113,8 +114,17 @@ def _not_on_target_finding(move: MoveFacts, name: str, why: str, keys: Sequence[
     else:
         # Shared storage, replicated disks and disks of HA guests are never mapped.
         alternative = f"first move the disks to a storage that {move.target.name} has (move_disk with delete: true)"
+    storage, target = move.state.storage(name), move.target.name
+    other_id = other_id_on(move.state, storage, target) if storage is not None else None
+    if other_id is not None:
+        evidence["other_id"] = other_id
+        alternative = alternative.replace(":OTHER", f":{other_id}")
     if why == _DISABLED:
         remedy = f"enable storage {name}"
+    elif other_id is not None:
+        remedy = f"{target} has that pool as {other_id}: {alternative}, or use one ID on both nodes"
+    elif storage is not None and storage.can.node_local and not _has_storage_of_type(move, storage.type):
+        remedy = alternative
     else:
         remedy = f"add {move.target.name} to the storage's nodes, or {alternative}"
     return NOT_ON_TARGET.found(
@@ -124,6 +134,11 @@ def _not_on_target_finding(move: MoveFacts, name: str, why: str, keys: Sequence[
         storage=name,
         **evidence,
     )
+
+
+def _has_storage_of_type(move: MoveFacts, kind: str) -> bool:
+    """Return whether the target has any storage of a type. Otherwise nothing suggests that it has such a pool."""
+    return any(storage.type == kind and storage.on(move.target.name) for storage in move.state.storages)
 
 
 def _check_known_storages(move: MoveFacts) -> Iterator[Finding]:

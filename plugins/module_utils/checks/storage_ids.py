@@ -37,7 +37,11 @@ def check_pools_with_several_ids(scope: Scope) -> Iterator[Finding]:
         if any(everywhere == set(names) for names in nodes.values()):
             continue
         places = [f"{name} on {format_short_list(names)}" for name, names in nodes.items() if names]
-        how = "with the role zfs_storage" if kind == ZFS else "and give the disks that ID with move_disk"
+        how = (
+            "with the role zfs_storage and zfs_storage_move_disks: true"
+            if kind == ZFS
+            else "and give the disks that ID with move_disk"
+        )
         yield PER_NODE.found(
             f"the pool {pool} is the storage {join_with_and(places)}, so guests can neither be replicated nor move"
             " between these nodes as they are",

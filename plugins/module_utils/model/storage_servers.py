@@ -52,7 +52,7 @@ def storages_served_by_guest(state: ClusterState, guest: Guest, *, ask_agent: bo
         return []
     own = storages_with_disks(state, guest)
     candidates = {storage: host for storage, host in servers.items() if storage not in own}
-    found = _served_by(candidates, [guest.name])
+    found = _served_by(candidates, [guest.name, *config.addresses])
     if found or not candidates or not ask_agent or not config.agent:
         return found
     return _served_by(candidates, state.agent_addresses(guest))

@@ -36,6 +36,7 @@ from .placement.relaxing import (
     with_rules_as_preferences,
     without_rules,
 )
+from .placement.servers import check_servers_of_plan
 from .placement.steps import schedule_moves
 from .placement.targets import TargetSearch
 from .placement.versions import node_versions, nodes_without_return
@@ -148,6 +149,9 @@ def _plan_and_judge(state: ClusterState, node: str, policy: Policy) -> JudgedPla
         maintenance=any(move.how is How.MAINTENANCE for move in timed.moves) or bool(state.ha_resources),
         before=version_of(state, node),
     )
+    servers = list(check_servers_of_plan(state, [step], held))
+    problems += findings_as_sentences(options.blocking(servers))
+    findings += servers
     proof = verify_plan(state, timed.moves, (step,), policy, held, releases_only=True)
     broken = [UNPROVEN.found(sentence.rstrip("."), node=node) for sentence in proof.broken]
     if options.blocking(broken):

@@ -25,6 +25,7 @@ from ...model.recovery import dead_node_remedy
 from ...model.state import ClusterState
 from ...planning.drain import JudgedPlan, judge_drain
 from ...planning.placement.budgets import budget_problems
+from ...planning.placement.flooding import flooding_findings
 from ...planning.placement.home import terraform_warnings
 from ...planning.placement.moves import MoveBuilder
 from ...planning.placement.plan import Fate, How, Move, Plan, Step, StepKind
@@ -40,6 +41,7 @@ from ..move.way import uses_of_move
 from ..rights import Rights, missing_privileges, read_rights, refuse_missing, require_privileges
 from ..selector import Selector
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
+from ..snapshot.link_speeds import with_link_speeds
 from .record import DrainRecord, require_same_cluster
 from .request import DrainRequest
 from .result import check_mode_result, explain_refusal
@@ -124,6 +126,7 @@ def prepare_drain(work: DrainRecord, request: DrainRequest, report: Report) -> P
         for stay in plan.stays
         if stay.guest in stopping and is_controller(stay.name)
     ]
+    findings += flooding_findings(plan, plan.moves_of(step), state, request.policy.judge)
     shown = [item for item in findings if item.id not in request.policy.judge.accept]
     report.findings(_one_row_per_id(shown if step.moves or stopping else []))
     return PreparedDrain(
@@ -188,6 +191,8 @@ def planning_snapshots(work: DrainRecord, may_move: Callable[[Guest], bool]) -> 
     for configs in attempts:
         parts = SnapshotParts(EVERYTHING | {"history"}, configs=configs, history=EARLIER_MOVES)
         state = collect_snapshot(work.session, parts, seen)
+        if few_configs:
+            state = with_link_speeds(work.session, state, next(filter(may_move, seen.guests)).node)
         if any(task.type == "vzmigrate" for task in state.tasks):
             # A container that is off for its move is waited for, unlike one that is down.
             moving = InFlightReader(work.session).read(seen, (), own=few_configs)

@@ -16,6 +16,7 @@ from ...model.cluster import Guest, Resources
 from ...model.final_state import End, GuestEnd, GuestStart, describe_failed_guests, start_instructions
 from ...model.move import Mode, default_move_mode
 from ...model.state import ClusterState
+from ...planning.placement.flooding import flooding_findings
 from ...planning.placement.moves import judge_cluster_scope
 from ...planning.placement.plan import Plan
 from ...planning.placement.policy import Policy
@@ -152,6 +153,7 @@ class _BatchMove:
                 rows[guest.vmid] = _failed_row({}, error)
         guests = [guest for guest in self.guests if guest.vmid not in rows]
         plan = plan_spread(self.state, guests, self.policy, restart=self.request.mode == Mode.RESTART.value)
+        self.findings += flooding_findings(plan, plan.moves, self.state, self.policy.judge)
         if plan.moves:
             self.report.findings(item.as_dict() for item in self.findings)
         found = self._check_plan(plan) if check else self._carry_out(plan)

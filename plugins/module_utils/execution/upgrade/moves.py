@@ -9,7 +9,7 @@ from dataclasses import replace
 from typing import Any
 
 from ...api.errors import Blocked, MobilityError, TaskFailed
-from ...checks.placement import describe_violation
+from ...checks.placement import describe_broken, describe_violation
 from ...checks.protection import report_unprotected
 from ...model.grouped import group_by_key
 from ...model.propstring import natural_sort_key
@@ -34,6 +34,7 @@ from ..guest.debts import debts_for_departures
 from ..move.policy import resolve_placement
 from ..move.thin_space import add_up_thin_space
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
+from ..snapshot.link_speeds import with_link_speeds
 from . import staying
 from .effect import old_vms
 from .readiness import wait_for_backups, wait_for_moves, wait_until_listed
@@ -248,9 +249,8 @@ def warn_of_unrestored_guests(run: UpgradeRun) -> None:
         unprotected = [item for item in report_unprotected(state, homes) if item.guest in homes]
         _warn(run, protection_row, [f"{item.with_remedy}." for item in unprotected])
     if broken:
-        texts = [
-            f"The placement rule '{rule.name}' does not hold: {describe_violation(rule, state)}." for rule in broken
-        ]
+        texts = [f"{describe_broken(rule)}: {describe_violation(rule, state)}." for rule in broken]
+        texts = [text[0].upper() + text[1:] for text in texts]
         # The report only shows the rows of steps that took place.
         _warn(run, placement_row if placement_row in rows else list(rows)[-1], texts)
 
@@ -275,7 +275,7 @@ def _read_state_when_idle(run: UpgradeRun, homes: Mapping[int, str]) -> tuple[Cl
     """Wait for backups and for these guests' moves to end, then return the cluster state and policy."""
     wait_for_backups(run.task)
     wait_for_moves(run.task, homes)
-    state = collect_snapshot(run.session, SnapshotParts(EVERYTHING | {"history"}))
+    state = with_link_speeds(run.session, collect_snapshot(run.session, SnapshotParts(EVERYTHING | {"history"})))
     policy = resolve_placement(run.request.policy(run.progress.choices, {}), state.guests, state.nodes)
     return state, policy.with_debts(run.lease.record.homes, run.lease.record.changes)
 

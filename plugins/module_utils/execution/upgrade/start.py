@@ -21,6 +21,7 @@ from ...model.quantity import format_count, format_short_clauses, format_short_l
 from ...model.record import RecordedGuest, WorkRecord, format_utc
 from ...model.state import ClusterState
 from ...model.version import version_sort_key
+from ...planning.placement.flooding import flooding_findings
 from ...planning.placement.home import terraform_warnings
 from ...planning.placement.plan import Plan, StepKind
 from ...planning.placement.policy import Pinned
@@ -31,6 +32,7 @@ from ...planning.upgrade.planner import plan_upgrade
 from ...planning.upgrade.policy import UpgradePolicy
 from ...planning.upgrade.progress import NodeProgress, NodeStep, Reboot, UpgradeProgress
 from ...planning.upgrade.window import WindowForecast
+from ...work.report import format_warning
 from ...work.stores import FileStore
 from ...work.user_cfg import MONITOR
 from ..controller import controller_warnings
@@ -41,6 +43,7 @@ from ..node.ready import NODE_CHECKS
 from ..packages import major
 from ..packages.apt import Apt
 from ..snapshot.collect import EVERYTHING, SnapshotParts, collect_snapshot
+from ..snapshot.link_speeds import with_link_speeds
 from . import drain_hooks, effect, homes, lock_pool, removed, roles, versions
 from .baseline import refuse_late_failures
 from .policy import NEEDS, require_complete_snapshot
@@ -250,7 +253,7 @@ def _make_plan(
         wait_for_moves(task, away)
     state = collect_snapshot(task.session, SnapshotParts(EVERYTHING | {"history", "ceph"}))
     require_complete_snapshot(state)
-    state = after_temporary_tasks(state)
+    state = after_temporary_tasks(with_link_speeds(task.session, state))
     if busy := nodes_with_running_backup(task):
         task.report.say(f"A backup is running on {format_short_list(busy)}. No node starts before it has finished.")
         state = replace(state, tasks=tuple(row for row in state.tasks if row.type != "vzdump"))
@@ -282,6 +285,8 @@ def _make_plan(
         )
     for text in (*controller_warnings(new_plan), *terraform_warnings(new_plan, state, policy.judge.placement)):
         task.report.say(text, "yellow")
+    for found in flooding_findings(new_plan, new_plan.moves, state, policy.judge):
+        task.report.say(f"Warning: {format_warning(found.as_dict())}", "yellow")
     if new_plan.problems:
         raise Blocked(
             f"The plan cannot be carried out: {plan_refusal_message(new_plan)}", problems=list(new_plan.problems)

@@ -36,6 +36,7 @@ from ..placement.relaxing import (
     without_rules,
 )
 from ..placement.repair import Repair
+from ..placement.servers import check_servers_of_plan
 from ..placement.versions import node_versions, version_above_all
 from .onboot import with_onboot
 from .order import candidate_orders, count_target_choices
@@ -247,6 +248,7 @@ def _build_plan(
         step.node for step in simulation.steps if step.kind in (StepKind.UPGRADE, StepKind.INSTALL) and not step.skipped
     )
     cluster_findings = judge_cluster_scope(state, policy.judge, {node.name for node in state.nodes}, None)
+    cluster_findings += check_servers_of_plan(state, simulation.steps, simulation.stays)
     problems = findings_as_sentences(policy.judge.blocking(cluster_findings))
     if policy.max_down:
         for group in rounds_of(simulation.steps):
