@@ -31,12 +31,14 @@ class Step:
 
 STEPS = {
     "migrate": Step(
-        what="Migrate a guest. That restarts a container, and Proxmox VE deletes the local disks on the source",
+        what="Migrate a guest. That restarts a container, or a VM with ``mode: restart``, and Proxmox VE"
+        " deletes the local disks on the source",
         by="migrate drain upgrade_step recover_node remote_migrate apply",
         proof="No check blocks the move, unless you accept its finding or skip the checks. No other guest of the node"
         " uses its local disks. A move to another cluster keeps its source.",
         places=(
-            "execution/move/start.py:start_move migrate",
+            "execution/move/start.py:send_migration migrate",
+            "execution/move/restart.py:_shut_down stop",
             "execution/move/start.py:_ask_ha_manager migrate",
             "execution/remote/mover.py:_start migrate",
         ),
@@ -57,7 +59,8 @@ STEPS = {
     "shut-down-pinned": Step(
         what="Shut down a guest that cannot leave its node",
         by="drain upgrade_step",
-        proof="You have set ``pinned: stop``, the guest still runs there, and ``max_down`` allows it now. Its start is"
+        proof="You have set ``pinned`` to ``stop`` or ``auto``, the guest still runs there, and ``max_down``"
+        " allows it now. Its start is"
         " recorded first. Only a VM that is stranded by a failed migration is stopped hard.",
         places=("execution/drain/stop.py:_request_power_off stop",),
     ),

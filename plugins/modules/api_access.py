@@ -38,7 +38,7 @@ options:
       - Required unless O(state=absent).
     type: list
     elements: str
-    choices: [audit, migrate, target_storage, sync, proof, trim, eject, move_disk, stop, drain, maintenance,
+    choices: [audit, migrate, target_storage, eject, sync, proof, trim, move_disk, stop, drain, maintenance,
               drain_storage, replication, drill, recovery, import, ha, backups, remote_source, remote_target,
               remote_backup, standards, upgrade, everyday]
     default: []

@@ -19,10 +19,10 @@ def label_of(row: Row) -> str:
 
 
 def format_downtime(row: Row) -> str:
-    """Return ``, paused for 64 ms`` for a VM, ``, down for 6 s`` for a container; empty if unknown."""
+    """Return ``, paused for 64 ms`` for a live move, ``, down for 6 s`` for a restart; empty if unknown."""
     if (downtime_ms := row.get("downtime_ms")) is None:
         return ""
-    if row.get("type") == "lxc":
+    if row.get("type") == "lxc" or row.get("mode") == "restart":
         return f", down for {format_duration(downtime_ms / 1000)}"
     return f", paused for {downtime_ms} ms"
 

@@ -412,7 +412,22 @@ def _blocked_error(guest: Guest, request: MoveRequest, judged: list[tuple[MoveFa
     where = " nor to ".join(facts.target.name for facts, _findings in judged)
     how = " while it runs" if judged[0][0].live else ""
     return Blocked(
-        f"{guest.label} cannot move from {guest.node} to {where}{how}. {'. '.join(parts)}.",
+        f"{guest.label} cannot move from {guest.node} to {where}{how}. {'. '.join(parts)}.{_offer(request, judged)}",
         findings=[item.as_dict() for item in everything],
         node=guest.node,
     )
+
+
+def _offer(request: MoveRequest, judged: list[tuple[MoveFacts, list[Finding]]]) -> str:
+    """Return a sentence with the options that would let a VM move; empty if there are none."""
+    blocking = Options(request.accept).blocking
+    for facts, _findings in judged:
+        without_discs = replace(facts, eject=True)
+        eject = ["eject=true"] if without_discs.discs and not facts.eject else []
+        ways = [(eject, without_discs)] if eject else []
+        if facts.live:
+            ways.append(([*eject, "mode=restart"], replace(without_discs, mode=Mode.RESTART)))
+        for options, changed in ways:
+            if not blocking(judge_move(changed)):
+                return f" Or move it with {' and '.join(options)}."
+    return ""

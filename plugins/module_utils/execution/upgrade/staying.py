@@ -62,7 +62,8 @@ def shut_down(run: UpgradeRun, name: str) -> None:
     only = SnapshotParts(frozenset({"guests", "guest_configs"}), Selector(frozenset(guest.vmid for guest in guests)))
     view.start_with(collect_snapshot(run.session, only))
     state = RunState(UnsavedJournal(), stays=[replace(Stay.of(guest, 0, ""), fate=Fate.STOP) for guest in guests])
-    shutdowns = Shutdowns(run.session, run.lease, state, view, timeout=int(run.request.options["stop_timeout"]))
+    timeout = int(run.request.options["stop_timeout"])
+    shutdowns = Shutdowns(run.session, run.lease, state=state, view=view, timeout=timeout)
 
     def are_off() -> bool:
         shutdowns.poll()
