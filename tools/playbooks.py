@@ -10,14 +10,16 @@ from __future__ import annotations
 
 import re
 import sys
+from collections import Counter
 from collections.abc import Iterator
+from itertools import groupby
 from pathlib import Path
-from typing import Any
+from typing import NamedTuple
 
 import yaml
 
 from tools.area import CHECKOUT
-from tools.privileges import table, wrapped
+from tools.privileges import wrapped
 
 PAGE = CHECKOUT / "docs" / "docsite" / "rst" / "playbooks.rst"
 _HEAD = """\
@@ -30,65 +32,92 @@ _HEAD = """\
 Playbooks
 =========
 
-Run a playbook by its name, and set its variables with ``-e``. All playbooks support ``--check``.
-
-* In the inventory, put the name of the playbook in front: ``migrate_parallel``. ``evacuate_node`` takes the variables
-  of its role, ``drain_node``. A name without a prefix works there too, with a warning: other playbooks would read it.
-* The connection comes from the environment, as on the page
-  `Install <install.rst>`__, or from the variables ``pve_api_host``,
-  ``pve_api_user``, ``pve_api_token_id``, ``pve_api_token_secret`` and ``pve_ca_path``.
-* Each playbook names the features that its token needs. ``api_access`` grants them.
-* ``pve_hosts`` selects the inventory hosts that represent clusters, by default ``localhost``. See
-  `Many clusters <scale.rst>`__.
-* Lists can be separated by commas. Singular and plural are the same variable: ``target=pve2``, ``targets=pve2,pve3``.
-  ``to`` is another name for ``targets``.
-* A variable that should limit the work, such as ``guests`` or ``max_down``, is obeyed or refused, never ignored.
-* A misspelt variable is refused with a suggestion. If it is really for something else, set the suggested one too.
-* For ``pve_notify_url``, see `Notifications <notifications.rst>`__.
+Run a playbook by its name, such as ``ansible-playbook pve.mobility.audit``, and set its `variables <input.rst>`__
+with ``-e``. All playbooks support ``--check``, and read the connection as on the page `Install <install.rst>`__.
+``pve_hosts`` selects `several clusters <automation.rst>`__. Defaults are in brackets.
 
 .. contents::
    :local:
 
 """
+_REQUIRED = "**required**"
+_SHARED_BY = 2
+"""A variable is described once if this many playbooks describe it alike."""
 _ENTRY = re.compile(r"  ((?:\w+(?: \([^()]*\))?(?:, )?)+): (.*)")
+
+
+class Variable(NamedTuple):
+    name: str
+    default: str
+    text: str
 
 
 def page() -> str:
     """The text that the page must have."""
-    parts = [line for file in sorted((CHECKOUT / "playbooks").glob("*.yml")) for line in _playbook(file)]
+    files = sorted((CHECKOUT / "playbooks").glob("*.yml"))
+    variables = {file: list(_variables(file)) for file in files}
+    shared = _shared([variable for found in variables.values() for variable in found])
+    parts = ["Shared variables", "----------------", "", *_described(shared), ""]
+    for file in files:
+        parts += _playbook(file, variables[file], shared)
     return _HEAD + "\n".join(parts).rstrip() + "\n"
 
 
-def _playbook(file: Path) -> Iterator[str]:
-    text = file.read_text(encoding="utf-8")
-    about, _heading, listed = "\n".join(re.findall(r"^#(?: (.*))?$", text, re.MULTILINE)).partition("\nVariables")
+def _shared(variables: list[Variable]) -> list[Variable]:
+    """Return for each name the description that most playbooks have, if enough do."""
+    found: dict[str, Variable] = {}
+    for variable, count in Counter(variables).most_common():
+        stands_alone = not variable.text.startswith("the same")
+        if count >= _SHARED_BY and stands_alone and variable.default != _REQUIRED:
+            found.setdefault(variable.name, variable)
+    return sorted(found.values())
+
+
+def _comment(file: Path) -> tuple[str, str]:
+    """Return what the comment of a playbook says about it, and about its variables."""
+    lines = re.findall(r"^#(?: (.*))?$", file.read_text(encoding="utf-8"), re.MULTILINE)
+    about, _heading, listed = "\n".join(lines).partition("\nVariables")
+    return re.sub(r"^SPDX.*\n", "", about, flags=re.MULTILINE).strip("\n"), listed
+
+
+def _playbook(file: Path, variables: list[Variable], shared: list[Variable]) -> Iterator[str]:
+    about, listed = _comment(file)
     yield from (f".. _ansible_collections.pve.mobility.docsite.playbooks.{file.stem}:", "")
     yield from (f"``{file.stem}``", "-" * (len(file.stem) + 4), "")
-    for paragraph in re.split(r"\n{2,}", re.sub(r"^SPDX.*\n", "", about, flags=re.MULTILINE).strip("\n")):
+    for paragraph in re.split(r"\n{2,}", about):
         if paragraph.startswith("  "):
             yield from (".. untried: the guides run these playbooks", "", ".. code-block:: bash", "")
             yield from (*(f"  {line}" for line in paragraph.splitlines()), "")
         elif not paragraph.startswith("Set the connection"):
             yield from (*wrapped(paragraph.replace("\n", " ")), "")
-    if rows := list(_variables(yaml.safe_load(text), _entries(listed))):
-        yield from table(("Variable", "Type", "Default", "Description"), rows)
-    yield from (line for line in listed.splitlines()[1:] if line[:1].strip())
+    yield from _described([variable for variable in variables if variable not in shared])
+    if names := [f"``{variable.name}``" for variable in variables if variable in shared]:
+        yield from wrapped(f"* Shared: {', '.join(names)}")
     yield ""
+    if closing := [line for line in listed.splitlines()[1:] if line[:1].strip()]:
+        yield from (*closing, "")
 
 
-def _variables(plays: list[dict[str, Any]], described: dict[str, tuple[str, str]]) -> Iterator[tuple[str, ...]]:
-    """Name, type, default and description of each variable that the playbook takes."""
+def _described(variables: list[Variable]) -> Iterator[str]:
+    """Return a list item for each variable. Neighbours with one description share an item."""
+    for (default, text), alike in groupby(variables, lambda variable: variable[1:]):
+        names = ", ".join(f"``{variable.name}``" for variable in alike)
+        yield from wrapped(f"* {names} ({default}): {text}" if default else f"* {names}: {text}")
+
+
+def _variables(file: Path) -> Iterator[Variable]:
+    """Return each variable that the playbook takes."""
+    plays = yaml.safe_load(file.read_text(encoding="utf-8"))
+    described = _entries(_comment(file)[1])
     (task,) = (task for play in plays for task in play.get("tasks", []) if "pve.mobility.variables" in task)
     options = task["pve.mobility.variables"]
     for name in options.get("needs", []):
-        yield f"``{name}``", "str", "**required**", described[name][1]
+        yield Variable(name, _REQUIRED, described[name][1])
     for name, value in (options.get("takes", {}) | ({"policy": {}} if options.get("moves_guests") else {})).items():
         if name in options.get("needs", []):
             # Here it only says that it is text.
             continue
         said, text = described[name]
-        # A list can also come from a template.
-        kind = "list" if "[]" in str(value) else type(value).__name__.replace("NoneType", "str")
         default = ", ".join(value) if isinstance(value, list) else str(value).lower() if value is not None else ""
         if default in ("", "0", "{}") or "{{" in default:
             default = said
@@ -96,7 +125,7 @@ def _variables(plays: list[dict[str, Any]], described: dict[str, tuple[str, str]
             raise ValueError(f"the default of {name} is {default}, and {said} in the comment")
         else:
             default = f"``{default}``"
-        yield f"``{name}``", kind, default, text
+        yield Variable(name, default, text)
 
 
 def _entries(listed: str) -> dict[str, tuple[str, str]]:

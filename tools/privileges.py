@@ -1,6 +1,6 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Write the tables on the page of privileges: ``python -m tools.privileges``."""
+"""Write the lists on the page of privileges: ``python -m tools.privileges``."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ import re
 import sys
 import textwrap
 from collections.abc import Iterable, Iterator, Sequence
+from itertools import groupby
 from typing import Any
 
 from tools.area import CHECKOUT, COLLECTIONS
@@ -16,53 +17,64 @@ from tools.tree import sync
 
 PAGE = CHECKOUT / "docs" / "docsite" / "rst" / "privileges.rst"
 _PLUGINS = "ansible_collections.pve.mobility.plugins.module_utils"
+_ABOUT_MODULES = (
+    "Without one of these privileges, a module fails with ``permission`` and changes nothing, unless the list says"
+    " otherwise. *Unknown* means that the result lists what may be incomplete. ``zfs_info`` and ``upgrade_report`` do"
+    " not use the API."
+)
 
 
 def page() -> str:
-    """The text that the page must have: what it says about features is written there, the tables are not."""
+    """The text that the page must have: what it says about features is written there, their privileges are not."""
     sys.path.insert(0, str(COLLECTIONS))
     known = importlib.import_module(f"{_PLUGINS}.model.privileges")
     access = importlib.import_module(f"{_PLUGINS}.planning.access")
     features = PAGE.read_text(encoding="utf-8").partition("Modules\n-------\n")[0]
-    for name in known.FEATURES:
-        rows = [
-            (f"``{item.path}``{'' if item.propagate else ' (not below)'}", ", ".join(sorted(item.privileges)))
+    grants = {
+        name: {
+            (f"``{item.path}``{'' if item.propagate else ' (not below)'}", privilege)
             for item in access.least_grants([name], access.AccessScope(), "")
-        ]
-        new = "\n".join(table(("Path", "Privileges"), rows))
-        section = re.compile(rf"(privileges\.{name}:\n.*?)\.\. list-table::\n.*?\n\n(?=\S)", re.DOTALL)
-        found = section.search(features)
-        assert found, f"{PAGE}: write a section with a table about the feature {name}"
+            for privilege in item.privileges
+        }
+        for name in known.FEATURES
+    }
+    for name, needed in grants.items():
+        if name != "audit" and needed >= grants["audit"]:
+            line = f"those of ``audit``; {_by_path(needed - grants['audit'])}"
+        else:
+            line = _by_path(needed)
+        found = re.search(rf"(privileges\.{name}:\n.*?)\* Privileges: .*?\n(?=\*)", features, re.DOTALL)
+        assert found, f"{PAGE}: write a section about the feature {name}, with an item 'Privileges:'"
+        new = "\n".join(wrapped(f"* Privileges: {line}."))
         features = f"{features[: found.end(1)]}{new}\n{features[found.end() :]}"
-    parts = ["Modules", "-------", ""]
+    parts = ["Modules", "-------", "", *wrapped(_ABOUT_MODULES), ""]
     for module in dict.fromkeys(use.module for use in known.USES):
         parts += _module(module, [use for use in known.USES if use.module == module])
-    parts += [
-        "Without the API",
-        "---------------",
-        "",
-        "``zfs_info`` runs on a node as root, over SSH, and does not use the API.",
-        "``upgrade_report`` only uses files on the controller. See",
-        "`Security <security.rst>`__.",
-        "",
-    ]
     return features + "\n".join(parts).rstrip() + "\n"
 
 
+def _by_path(grants: Iterable[tuple[str, str]]) -> str:
+    """Return ``VM.Audit, VM.Migrate on /vms; …`` for pairs of a path and a privilege."""
+    paths = groupby(sorted(grants), lambda grant: grant[0])
+    return "; ".join(f"{', '.join(privilege for _path, privilege in found)} on {path}" for path, found in paths)
+
+
 def _module(module: str, uses: Sequence[Any]) -> Iterator[str]:
-    yield from (f"``{module}``", "~" * (len(module) + 4), "")
-    rows = []
+    yield f"``{module}``"
     for use in uses:
-        for name in use.like:
-            yield from (f"Includes the privileges of ``{name}``.", "")
-        rows += [(use.when or "always", need.privilege, f"``{need.path}``", _without(need))
-                 for need in use.needs]  # fmt: skip
-    if rows:
-        yield from table(("When", "Privilege", "Path", "Without"), rows)
+        if use.like:
+            yield f"  * Those of {' and '.join(f'``{name}``' for name in use.like)}."
+        for lack in dict.fromkeys(map(_without, use.needs)):
+            needed = _by_path((f"``{need.path}``", need.privilege) for need in use.needs if _without(need) == lack)
+            when = f"{use.when[0].upper()}{use.when[1:]}: " if use.when else ""
+            yield from (f"  {line}" for line in wrapped(f"* {when}{needed}.{lack}"))
 
 
 def _without(need: Any) -> str:
-    return need.lost or f"**{need.lack.value}**"
+    """Return the sentence about what happens without a privilege; empty if the module fails."""
+    if need.lost:
+        return f" Otherwise {need.lost}."
+    return "" if need.lack.value == "fails" else " Otherwise unknown."
 
 
 def table(head: Sequence[str], rows: Iterable[Sequence[str]]) -> Iterator[str]:

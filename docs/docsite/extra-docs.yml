@@ -7,57 +7,42 @@ sections:
     toctree:
       - install
       - first_audit
-      - concepts
+      - first_migration
+      - first_drain
+      - movable
   - title: Move
     toctree:
-      - first_migration
       - disks
-      - preflight
       - between_clusters
       - moving_from_vmware
+  - title: Upgrade
+    toctree:
+      - rolling_upgrade
+      - rehearsal
+      - work_in_progress
   - title: Replicate and recover
     toctree:
       - replication
       - offsite_copies
       - failover_drills
       - recovery
-      - runbooks
-  - title: Maintain
-    toctree:
-      - first_drain
-      - rolling_upgrade
-      - packages
-      - upgrade_details
-      - ceph
-      - rehearsal
-      - work_in_progress
   - title: Keep as code
     toctree:
       - as_code
       - placement
       - standards
       - inventory
-      - molecule
-  - title: Automate
-    toctree:
-      - scale
-      - awx
-      - notifications
+      - automation
   - title: Reference
     toctree:
       - playbooks
       - input
       - findings
       - errors
-      - troubleshooting
       - privileges
       - security
   - title: More
     toctree:
-      - faq
-      - updating
-      - by_hand
-      - from_community
+      - other_tools
       - acceptance
       - how_it_is_tested
-      - architecture

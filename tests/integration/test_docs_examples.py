@@ -14,7 +14,10 @@ from tools.tree import sync
 
 PAGES = [*sorted((CHECKOUT / "docs" / "docsite" / "rst").glob("*.rst")), CHECKOUT / "README.md"]
 LANGUAGES = {"yaml", "console", "text", "bash"}
-ELSEWHERE = {name: CHECKOUT / "tests" / "package" / f"test_{name.lower()}.py" for name in ("scale", "README")}
+ELSEWHERE = {
+    "automation": CHECKOUT / "tests/package/test_scale.py",
+    "README": CHECKOUT / "tests/package/test_readme.py",
+}
 """Pages whose examples need more than one lab or a new checkout, and the test that runs them."""
 WITH_EXAMPLES = [
     page for page in PAGES if page.stem not in ELSEWHERE and any(piece.kind in LANGUAGES for piece in pieces(page))

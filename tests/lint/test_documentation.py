@@ -94,7 +94,7 @@ def test_each_module_says_how_it_fails(module: Path) -> None:
 
 def test_each_kind_of_failure_is_explained() -> None:
     page = (SITE / "rst" / "errors.rst").read_text(encoding="utf-8")
-    explained = set(re.findall(r"^``(\w+)``\n-+$", page, re.MULTILINE))
+    explained = set(re.findall(r"^``(\w+)``\n  ", page, re.MULTILINE))
     assert explained == kinds()
 
 

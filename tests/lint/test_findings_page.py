@@ -61,14 +61,13 @@ def test_the_page_describes_each_finding_and_no_other() -> None:
 def test_the_page_and_the_checks_agree() -> None:
     described = sections()
     for kind in kinds().values():
-        assert f"* Severity: {kind.severity.value}\n" in described[kind.id], kind.id
+        assert re.search(rf"^\* Severity: {kind.severity.value}( \(refused\))?$", described[kind.id], re.M), kind.id
 
 
 def test_the_page_names_what_proxmox_refuses_as_the_agreement_with_the_lab_does() -> None:
     described = sections()
     for name in importlib.import_module(JUDGE).move_kinds():
-        fact = f"Proxmox VE: {'refuses' if refuses(name) else 'does not check'}"
-        assert f"* {fact}\n" in described[name], f"{name}: {fact}"
+        assert ("(refused)\n" in described[name]) == refuses(name), name
 
 
 def test_the_page_has_the_reasons_of_the_planner() -> None:

@@ -24,7 +24,7 @@ from tests.integration.harness import HUNG
 from tests.package.outside import Outside
 from tools.area import CHECKOUT
 
-PAGE = CHECKOUT / "docs" / "docsite" / "rst" / "scale.rst"
+PAGE = CHECKOUT / "docs" / "docsite" / "rst" / "automation.rst"
 EXAMPLES = CHECKOUT / "docs" / "examples" / "clusters"
 BROKEN = "cluster07"
 

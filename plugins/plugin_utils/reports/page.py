@@ -25,7 +25,8 @@ from .markdown import markdown
 
 TYPES = (".html", ".md", ".json")
 _PAGES = Path(__file__).parent / "pages"
-_FINDINGS = re.compile(r"^``(\S+)``\n~+\n\n((?:.*\n)+?)\n\* Severity: .+(?:\n\* Why: (.+(?:\n  .+)*))?", re.MULTILINE)
+_FINDINGS = re.compile(r"^``(\S+)``\n~+\n\n((?:.*\n)+?)\n\* Severity: ", re.MULTILINE)
+_LINK = re.compile(r"`([^`<]+?)\s+<[^`>]+>`__")
 _PUBLIC = frozenset("auto fail_on goal homing node nodes pinned report rpo state storage targets versions".split())
 """Variables whose values are shown."""
 _UNIT = re.compile(r"(?<=\d) (?=(?:[KMGTP]?i?B|ms|s|min|h|%)(?!\w))")
@@ -92,7 +93,7 @@ def explanations() -> dict[str, str]:
     """Return what findings mean and why they matter, from their page in the documentation, by ID."""
     page = Path(__file__).parents[3] / "docs" / "docsite" / "rst" / "findings.rst"
     found = _FINDINGS.findall(page.read_text(encoding="utf-8")) if page.is_file() else ()
-    return {name: " ".join(f"{meaning} {why}".replace("``", "").split()) for name, meaning, why in found}
+    return {name: " ".join(_LINK.sub(r"\1", text).replace("``", "").split()) for name, text in found}
 
 
 def times(rate: float, observed: bool) -> str:
