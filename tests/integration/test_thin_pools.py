@@ -239,3 +239,12 @@ def test_the_feature_trim_lets_a_token_trim(features):
     assert not outcome.failed
     assert (allocated(lab) == GIB) == ("trim" in features)
     assert ("VM.GuestAgent.FileSystemMgmt" in outcome.said) != ("trim" in features)
+
+
+def test_work_with_nothing_to_do_reads_no_metadata():
+    lab = with_thin(vm())
+    assert not run(lab, "drain", node="pve3")["changed"]
+    assert not run(lab, "drain_storage", storage="tank")["changed"]
+    with connected(lab):
+        Job(lab).succeed()
+    assert not [row for row in lab.gateway.log.since(0) if row.path.endswith("/disks/lvmthin")]

@@ -163,3 +163,12 @@ def test_no_privilege_is_asked_for_when_a_list_of_volumes_has_only_failed():
     assert "is missing" not in run(lab, "migrate", guest=100, target="pve2")["msg"]
     result = run(lab, "cluster_info", subset=["all"])
     assert (result["unsearched"], result["volumes_hidden"]) == (["tank"], False)
+
+
+@pytest.mark.parametrize("sees_tasks", [False, True])
+def test_after_a_killed_move_only_a_missing_privilege_is_named(sees_tasks):
+    lab = cluster({100: {"node": "pve1", "disk": "nas:1G", "lock": "migrate"}}, NAS)
+    rights = [("/vms", "VM.Audit"), ("/vms", "VM.Migrate"), *[("/nodes", "Sys.Audit")] * sees_tasks]
+    result = call(lab, "migrate", {"guest": 100, "target": "pve2"}, grant(lab, rights)).result
+    assert result["failure"]["kind"] == "locked"
+    assert ("Sys.Audit" in result["msg"]) != sees_tasks

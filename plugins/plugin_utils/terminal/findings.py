@@ -103,7 +103,9 @@ def _pinned_by_cure(rows: Sequence[Mapping[str, Any]], names: Mapping[str, str])
     """Return one row for the guests that have the same causes and cure, with the cure that frees the most first."""
 
     def causes(row: Mapping[str, Any]) -> tuple[str, ...]:
-        return tuple(min(row["evidence"]["blocked_by"].values(), key=len))
+        by_node: Mapping[str, Sequence[str]] = row["evidence"]["blocked_by"]
+        fewest = min(by_node.values(), key=len)
+        return tuple(fewest)
 
     def cure(row: Mapping[str, Any]) -> str:
         return _OWN_WORDS.sub("", row["remedy"])

@@ -189,7 +189,9 @@ def planning_snapshots(work: DrainRecord, may_move: Callable[[Guest], bool]) -> 
     few_configs = frozenset(guest.vmid for guest in seen.guests if may_move(guest))
     attempts = (few_configs, None) if len(seen.guests) > MANY_GUESTS else (None,)
     for configs in attempts:
-        parts = SnapshotParts(EVERYTHING | {"history"}, configs=configs, history=EARLIER_MOVES)
+        parts = SnapshotParts(
+            EVERYTHING | {"history"}, configs=configs, history=EARLIER_MOVES, thin_metadata=bool(few_configs)
+        )
         state = collect_snapshot(work.session, parts, seen)
         if few_configs:
             state = with_link_speeds(work.session, state, next(filter(may_move, seen.guests)).node)

@@ -39,10 +39,11 @@ class FullPool:
             return f"{cause} It is unknown whether that has halted VMs there: look for the status {IO_ERROR}."
         if not self.halted:
             return f"{cause} No VM there is halted now."
+        them = singular_or_plural(list(self.halted), "it", "them")
         commands = "; ".join(f"qm resume {vmid}" for vmid in self.halted)
         return (
             f"{cause} That has halted {format_short_list(list(self.halted.values()))} ({IO_ERROR}). When the storage"
-            f" has space again, resume {singular_or_plural(self.halted, 'it', 'them')} on {self.node} (`{commands}`)."
+            f" has space again, resume {them} on {self.node} (`{commands}`)."
         )
 
     @property

@@ -67,7 +67,7 @@ def seconds_worked_after_move(session: Session, guest: Guest, nodes: Iterable[st
     move = history.of_guest(guest.vmid).of_type(*MIGRATIONS).newest_first().first()
     if move is None or not move.good:
         return 0
-    rows = session.get(f"{guest.path}/rrddata", {"timeframe": "hour"}) or ()
+    rows = session.get(f"{guest.path}/rrddata", {"timeframe": "hour"}) or []
     # Only a running guest reports its memory.
     last_running = max((int(row["time"]) for row in rows if "mem" in row), default=0)
     if last_running - move.end < SURVIVED_S:

@@ -30,6 +30,7 @@ from ...model.ignoring import ignoring, log_ignored
 from ...model.move import default_move_mode
 from ...work.engine import wait
 from ..locate import is_node_offline
+from ..rights import read_rights
 from .handle import MoveHandle
 
 _COPYING = re.compile(r"^copying volume '([^']+)' from current storage '[^']+' to target storage '([^']+)'")
@@ -57,9 +58,11 @@ def find_move(session: Session, guest: Guest) -> tuple[Guest, MoveHandle | None]
     if not now.lock:
         # The list of resources shows a lock up to a second after it has gone.
         return now, None
+    seen = "no migration task runs there"
+    if not read_rights(session).may(f"/nodes/{guest.node}", "Sys.Audit"):
+        seen = f"the user can see no running migration task (Sys.Audit on /nodes/{guest.node} shows all)"
     raise Locked(
-        f"{guest.label} on {guest.node} is locked (migrate), but the user can see no running migration task"
-        f" (Sys.Audit on /nodes/{guest.node} shows all). Check that no other node runs it, then"
+        f"{guest.label} on {guest.node} is locked (migrate), but {seen}. Check that no other node runs it, then"
         f" {stale_lock_remedy(now, 'migrate')}.",
     )
 

@@ -71,6 +71,7 @@ class SnapshotParts:
     :ivar all_processes: whether to read the processes of all VMs, and not only where their version matters to a move.
     :ivar all_pending: whether to read the pending changes of running containers, however many there are.
     :ivar replicas: whether a snapshot for moves also reads which disks the replicas have, and why jobs fail.
+    :ivar thin_metadata: whether it also reads the metadata of thin pools, which only matters if a guest moves.
     """
 
     parts: frozenset[str] = EVERYTHING
@@ -82,6 +83,7 @@ class SnapshotParts:
     all_processes: bool = False
     all_pending: bool = False
     replicas: bool = True
+    thin_metadata: bool = True
 
 
 def collect_snapshot(session: Session, wanted: SnapshotParts, seen: Resources | None = None) -> ClusterState:
@@ -165,7 +167,7 @@ def _read_fields(
         later += usage.steps(configs.found.values(), nodes.storages)
         later += layouts.steps(configs.found.values() if "guest_configs" in parts else None, nodes.storages)
         if not wanted.guests or _has_local_disks(configs.found.values(), cluster.storages):
-            later += health.steps(nodes.storages)
+            later += health.steps(nodes.storages, metadata=wanted.thin_metadata)
     failures = cluster.failures()
     discs = DiscReading(reader, cluster.storages)
     if for_moves:

@@ -45,7 +45,7 @@ def with_layouts(session: Session, node: str, places: Mapping[str, StoragePlace]
         vdevs = read_layout(session, node, name) if may_be_short else place.vdevs
         found[place.id] = replace(place, vdevs=vdevs, health=recent_health(session, node).get(name))
     thin = [place for place in places.values() if place.thin_pool and place.active]
-    metadata = read_thin_metadata(session, node, FRESH) if thin else {}
+    metadata = read_thin_metadata(session, node, FRESH) if thin and size else {}
     return found | {place.id: replace(place, metadata=metadata.get(place.thin_pool or "")) for place in thin}
 
 

@@ -68,16 +68,17 @@ class PoolHealthReading:
         self._health: dict[str, Mapping[str, str]] = {}
         self._metadata: dict[str, Mapping[str, ThinMetadata]] = {}
 
-    def steps(self, statuses: Mapping[str, Iterable[StorageStatus]]) -> Iterator[Callable[[], None]]:
+    def steps(self, statuses: Mapping[str, Iterable[StorageStatus]], *, metadata: bool) -> Iterator[Callable[[], None]]:
         """Yield the functions that read the pools of each node.
 
         :param statuses: the statuses of the storages, by node. Only nodes with such an active storage are asked.
+        :param metadata: whether to read that of thin pools too.
         """
         for node, rows in statuses.items():
             active = {row.storage for row in rows if row.active}
             if not active.isdisjoint(self._pools):
                 yield partial(self._read_health, node)
-            if not active.isdisjoint(self._thin_pools):
+            if metadata and not active.isdisjoint(self._thin_pools):
                 yield partial(self._read_metadata, node)
 
     def completed(self, statuses: Iterable[StorageStatus]) -> tuple[StorageStatus, ...]:

@@ -251,9 +251,12 @@ def _make_plan(
     away = debts.homes
     if earlier is not None and away:
         wait_for_moves(task, away)
-    state = collect_snapshot(task.session, SnapshotParts(EVERYTHING | {"history", "ceph"}))
+    may_move = earlier is not None or choices.restart_only or bool(away) or not _is_up_to_date(needs)
+    state = collect_snapshot(task.session, SnapshotParts(EVERYTHING | {"history", "ceph"}, thin_metadata=may_move))
     require_complete_snapshot(state)
-    state = after_temporary_tasks(with_link_speeds(task.session, state))
+    if may_move:
+        state = with_link_speeds(task.session, state)
+    state = after_temporary_tasks(state)
     if busy := nodes_with_running_backup(task):
         task.report.say(f"A backup is running on {format_short_list(busy)}. No node starts before it has finished.")
         state = replace(state, tasks=tuple(row for row in state.tasks if row.type != "vzdump"))
@@ -301,6 +304,12 @@ def _earlier_debts(task: UpgradeTask, earlier: UpgradeProgress | None) -> WorkRe
         return homes.read_saved_homes(task)
     record = task.record()
     return review(task.records, record).record if record is not None else WorkRecord(KIND)
+
+
+def _is_up_to_date(needs: Mapping[str, Any]) -> bool:
+    """Return whether each node has said that it needs no packages, no restart, and no new QEMU for its VMs."""
+    wants = (row.get("upgrade", True) or row.get("reboot", True) or row.get("old_vms") for row in needs.values())
+    return bool(needs) and not any(wants)
 
 
 def _needs_for_planner(
