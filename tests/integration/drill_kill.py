@@ -18,7 +18,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.session import Se
 from ansible_collections.pve.mobility.plugins.module_utils.execution.failover.drill import DrillRequest, run
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
 from tests.conformance.client import Lab
-from tests.integration.inprocess import Killed, LabSession, lab_shell
+from tests.integration.inprocess import Killed, LabSession, lab_shell, with_reading
 
 GUESTS = 50
 
@@ -71,7 +71,7 @@ def drill(lab: Lab, step: Callable[[], None] | None = None, check: bool = False,
 
     session = LabSession(lab, lambda _number: note(), lambda _number: note())
     request = DrillRequest(**{"guests": {"names": "g*"}, "parallel": 16, **options})
-    return run(session, request, SILENT, watched, check)
+    return with_reading(run)(session, request, SILENT, watched, check)
 
 
 def killed(seed: int, steps: int) -> tuple[set[str], set[str], dict[str, Any]]:
