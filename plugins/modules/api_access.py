@@ -40,7 +40,7 @@ options:
     elements: str
     choices: [audit, migrate, target_storage, eject, sync, proof, trim, move_disk, stop, drain, maintenance,
               drain_storage, replication, drill, recovery, import, ha, backups, remote_source, remote_target,
-              remote_backup, standards, upgrade, everyday]
+              remote_backup, standards, upgrade, servers, everyday]
     default: []
   user:
     description: The user name with its realm.

@@ -30,7 +30,8 @@ notes:
     C(Sys.Audit) on the node to see other users' moves. For O(pinned) also C(VM.PowerMgmt) on the guests to
     shut down and, if they are under HA, C(Sys.Console) on C(/). O(relax_ha_rules) needs that too. To take a disc out,
     C(VM.Config.CDROM). For a
-    O(proof) inside a VM C(VM.GuestAgent.Unrestricted). Missing privileges are reported before anything moves."
+    O(proof) inside a VM C(VM.GuestAgent.Unrestricted). With C(VM.GuestAgent.Audit), a VM that serves a storage is
+    recognized by its addresses. Missing privileges are reported before anything moves."
 extends_documentation_fragment:
   - pve.mobility.api
   - pve.mobility.attributes

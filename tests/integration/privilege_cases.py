@@ -41,6 +41,10 @@ CLUSTER: dict[str, Any] = {
     },
     "ha": {"settled": True},
 }
+ON_THIN = {
+    "storages": {"thin": {"type": "lvmthin", "vgname": "pve", "thinpool": "data"}},
+    "guests": {100: {"node": "pve1", "agent": 1, "disk": "thin:1G,discard=on"}},
+}
 WITH_DISC = {"guests": {100: {**CLUSTER["guests"][100], "iso": "local:iso/setup.iso"}}}
 KEPT_APART = {
     "guests": {99 + n: {"node": f"pve{n}", "memory": "1G", "disk": "ceph:8G", "ha": True} for n in (1, 2, 3)},
@@ -202,6 +206,7 @@ def cases(folder: Path) -> list[Case]:
             True,
             cluster={"guests": {103: AGENT}},
         ),
+        Case("migrate.trim", {"guest": "100", "target": ["pve2"], "trim": True}, writes=True, cluster=ON_THIN),
         Case("move_disk", {"guest": "102", "disk": ["scsi0"], "storage": "other"}, DB, True),
         Case(
             "move_disk.stop",
@@ -275,6 +280,14 @@ def cases(folder: Path) -> list[Case]:
         Case("drain.proof", {**drain, "proof": "true"}, on_pve1, True, cluster={"guests": {103: AGENT}}),
         Case(
             "drain.eject", {**drain, "policy": {"pinned": "auto"}}, writes=True, cluster=WITH_DISC, besides=("record",)
+        ),
+        Case("drain.trim", {**drain, "policy": {"trim": True}}, writes=True, cluster=ON_THIN),
+        Case(
+            "drain.servers",
+            {**drain, "node": "pve3", "policy": {"pinned": "stop"}},
+            on_pve3,
+            True,
+            besides=("drain.stop",),
         ),
         Case("drain.stop", {**drain, "node": "pve3", "policy": {"pinned": "stop"}}, on_pve3, True),
         Case(

@@ -6,8 +6,10 @@ from __future__ import annotations
 
 import pytest
 
+from ansible_collections.pve.mobility.plugins.module_utils.planning.access import AccessScope, least_grants
 from ansible_collections.pve.mobility.plugins.module_utils.planning.preflight import check_cluster
 from tests.chaos.wire import connected
+from tests.integration.as_user import call, grant
 from tests.integration.drift_case import run
 from tests.integration.test_apply import _own_folder, cluster
 from tests.integration.test_thin_pools import snapshot
@@ -25,7 +27,7 @@ CONTAINER = {
 SERVERS = {
     "node": ("10.0.0.11", {}),
     "cloud-init": ("10.0.0.50", {150: TIED | {"cloudinit": "tank", "ipconfig0": "ip=10.0.0.50/24"}}),
-    "agent": ("10.0.0.50", {150: TIED | {"agent": 1}}),
+    "agent": ("10.0.0.50", {150: TIED | {"agent": 1, "addresses": ["10.0.0.50/24"]}}),
     "name": ("filer.example.org", {150: TIED}),
     "container": ("10.0.0.50", {150: CONTAINER}),
 }
@@ -36,15 +38,6 @@ def served(how, user="pve2", **app):
     nas = {"nas": {"type": "nfs", "server": server, "export": "/vms", "content": "images,rootdir"}}
     lab = cluster(guests | {151: {"node": user, "name": "app", "disk": "nas:2G", **app}}, nas, node_defaults=NODES)
     lab.advance(30)
-    request = lab.request
-
-    def with_address(method, path, *args, **more):
-        answer = request(method, path, *args, **more)
-        if path.endswith("/network-get-interfaces") and answer.status == 200:
-            answer.body["data"]["result"].append({"name": "eth0", "ip-addresses": [{"ip-address": "10.0.0.50"}]})
-        return answer
-
-    lab.request = with_address
     return lab
 
 
@@ -88,3 +81,9 @@ def test_a_guest_cannot_fail_over_if_its_storage_fails_with_its_node(how):
     assert rows["pve2"]["ok"] and any("on nas" in text for text in rows["pve2"]["warnings"])
     failure = check_cluster(snapshot(served(how, user="pve1"))).node_failures[0]
     assert failure.restarts[-1].fate.value == "cannot_start"
+
+
+def test_the_everyday_token_recognizes_a_server_by_its_agent():
+    lab = served("agent")
+    rights = [(item.path, right) for item in least_grants(["everyday"], AccessScope(), "") for right in item.privileges]
+    assert "storage-server" in call(lab, "drain", {"node": "pve1", "pinned": "stop"}, grant(lab, rights)).result["msg"]

@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import ipaddress
 from typing import Any
 
 import pve_lab.remote_shell  # noqa: F401  # pylint: disable=unused-import  # registers the shell's commands
@@ -44,8 +45,16 @@ def ping(call: Call) -> Sim:
 @route("GET", "/nodes/{node}/qemu/{vmid}/agent/network-get-interfaces", NODE, VMID, permission=_ASK, protected=True)
 def interfaces(call: Call) -> Sim:
     yield from _agent(call)
-    return {"result": [{"name": "lo", "ip-addresses": [{"ip-address": "127.0.0.1", "ip-address-type": "ipv4",
-                                                        "prefix": 8}]}]}  # fmt: skip
+    own = call.cluster.trait(int(call["vmid"])).addresses
+    return {"result": [_interface("lo", ["127.0.0.1/8"]), *([_interface("eth0", own)] if own else [])]}
+
+
+def _interface(name: str, addresses: list[str]) -> dict[str, Any]:
+    rows = [
+        {"ip-address": str(item.ip), "ip-address-type": f"ipv{item.version}", "prefix": item.network.prefixlen}
+        for item in map(ipaddress.ip_interface, addresses)
+    ]
+    return {"name": name, "ip-addresses": rows}
 
 
 @route("POST", "/nodes/{node}/qemu/{vmid}/agent/fstrim", NODE, VMID, permission=_TRIM, protected=True)

@@ -19,6 +19,7 @@ class Traits:
     :ivar boot_seconds: until its services and its guest agent have started; None: it hangs while it boots.
     :ivar guest_agent: it has one. :ivar failing: commands with any of these texts fail in it.
     :ivar bootable: there is a system on its disks. :ivar reading: the drives whose disc it keeps reading.
+    :ivar addresses: the IP addresses that it has given itself, and that only its agent tells.
     """
 
     memory_used: int | None = None
@@ -31,6 +32,7 @@ class Traits:
     failing: list[str] = field(default_factory=list)
     bootable: bool = True
     reading: list[str] = field(default_factory=list)
+    addresses: list[str] = field(default_factory=list)
 
 
 DEFAULT = Traits()

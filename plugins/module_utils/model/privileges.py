@@ -89,6 +89,7 @@ _SIGHT = (
 )
 """The privileges to read all that a plan for moves depends on. With fewer, the plan would fit only on paper."""
 _SNAPSHOT = tuple(replace(need, lack=Lack.UNKNOWN) for need in _SIGHT)
+_TRIM = _optional_need("VM.GuestAgent.FileSystemMgmt", GUEST, "the VM is moved, but not trimmed")
 
 USES: tuple[Use, ...] = (
     Use("cluster_info", needs=_SNAPSHOT),
@@ -127,9 +128,7 @@ USES: tuple[Use, ...] = (
     Use("migrate", "restart_ha", "such a VM is managed by HA", needs=(Need("Sys.Console", "/"),)),
     Use("migrate", "sync", "an existing replica is updated first (``sync_first``)", needs=(REPLICATE,)),
     Use("migrate", "proof", "``proof`` runs inside a VM", needs=(Need("VM.GuestAgent.Unrestricted", GUEST),)),
-    Use("migrate", "trim", "with ``trim``, also in a drain or an upgrade", needs=(
-        _optional_need("VM.GuestAgent.FileSystemMgmt", GUEST, "the VM is moved, but not trimmed"),
-    )),
+    Use("migrate", "trim", "with ``trim``", needs=(_TRIM,)),
     Use("move_disk", needs=(
         SEE,
         Need("VM.Config.Disk", GUEST),
@@ -224,6 +223,10 @@ USES: tuple[Use, ...] = (
         Need("VM.GuestAgent.Unrestricted", GUEST),
     )),
     Use("drain", "eject", "``pinned: auto`` takes a disc out", needs=(Need("VM.Config.CDROM", GUEST),)),
+    Use("drain", "trim", "with ``trim``, also in an upgrade", needs=(_TRIM,)),
+    Use("drain", "servers", "VMs with the guest agent are shut down, also in an upgrade", needs=(
+        _optional_need("VM.GuestAgent.Audit", GUEST, "one that serves a storage is only known by name and cloud-init"),
+    )),
     Use("drain", "stop", "``pinned`` shuts a guest down, or restarts a VM", needs=(Need("VM.PowerMgmt", GUEST),)),
     Use("drain", "stop_ha", "such a guest is managed by HA", needs=(Need("Sys.Console", "/"),)),
     Use("drain", "relax", "``relax_ha_rules`` disables a rule, also in an upgrade", needs=(Need("Sys.Console", "/"),)),
@@ -312,7 +315,7 @@ FEATURES: dict[str, tuple[str, ...]] = {
     "eject": ("migrate.eject", "drain.eject"),
     "sync": ("migrate.sync", "drain.sync"),
     "proof": ("migrate.proof", "drain.proof"),
-    "trim": ("migrate.trim",),
+    "trim": ("migrate.trim", "drain.trim"),
     "move_disk": _MOVE_DISK,
     "stop": ("move_disk.stop", "drain_storage.stop", "migrate.restart", "drain.stop", "record"),
     "drain": ("drain", *_MOVE, "cluster_info", "record"),
@@ -337,12 +340,13 @@ FEATURES: dict[str, tuple[str, ...]] = {
         "upgrade_plan", "preflight", "cluster_info", *_READY, "drain", *_MOVE, "record",
         "node_maintenance", "node_maintenance.api", "node_packages", "node_restart", "node_restart.api",
     ),
+    "servers": ("drain.servers",),
 }  # fmt: skip
 """The uses of each feature that an account can be given. The page of privileges says what a stolen token could do."""
 GROUPS = {
     "everyday": (
         "audit", "migrate", "target_storage", "sync", "move_disk", "stop", "drain", "maintenance", "drain_storage",
-        "replication", "eject",
+        "replication", "eject", "servers",
     ),
 }  # fmt: skip
 """Features that stand for several others."""

@@ -25,7 +25,7 @@ argument_specs:
         elements: str
         choices: [audit, migrate, target_storage, eject, sync, proof, trim, move_disk, stop, drain, maintenance, drain_storage,
                   replication, drill, recovery, import, ha, backups, remote_source, remote_target, remote_backup,
-                  standards, upgrade, everyday]
+                  standards, upgrade, servers, everyday]
         default: []
       api_access_user:
         description: The user name with its realm.
