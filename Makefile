@@ -12,11 +12,12 @@ PORT    ?= 8006
 SPEED   ?= 1
 INVENTORY   ?=
 COLLECTIONS ?=
+WITHOUT_ZFS ?=
 OPTIONS     ?=
 PAIRS   ?= 3.11 core 3.12 core-2.20 3.12 core 3.13 core 3.13 core-2.22
 
 ENTER = @PYTHON='$(PYTHON)' sh tools/enter.sh
-ACCEPTANCE = env ACCEPTANCE_INVENTORY="$(INVENTORY)" ACCEPTANCE_COLLECTIONS="$(COLLECTIONS)"
+ACCEPTANCE = env ACCEPTANCE_INVENTORY="$(INVENTORY)" ACCEPTANCE_COLLECTIONS="$(COLLECTIONS)" ACCEPTANCE_WITHOUT_ZFS="$(WITHOUT_ZFS)"
 
 .PHONY: help demo lab acceptance acceptance-bench bench mutants test test-all test-rest oldest matrix lint unit integration real zfs sanity molecule docs picture package format pins clean
 

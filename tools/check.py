@@ -238,7 +238,11 @@ def _spread(title: str, marks: str) -> Step:
 def _acceptance() -> Iterator[Step]:
     step = _pytest("each playbook on the lab: pytest tests/acceptance", "acceptance")
     # Only make acceptance may choose a genuine cluster.
-    yield replace(step, environment={"ACCEPTANCE_INVENTORY": "", "ACCEPTANCE_COLLECTIONS": ""}, beside=400)
+    on_the_lab = {"ACCEPTANCE_INVENTORY": "", "ACCEPTANCE_COLLECTIONS": "", "ACCEPTANCE_WITHOUT_ZFS": ""}
+    yield replace(step, environment=on_the_lab, beside=450)
+    moves = (sys.executable, "-m", "pytest", "-q", "tests/acceptance/test_moves.py", "-k", "not role")
+    without_zfs = on_the_lab | {"ACCEPTANCE_WITHOUT_ZFS": "yes"}
+    yield Step("a move and a drain on a lab without ZFS", moves, folder=CHECKOUT, environment=without_zfs, beside=40)
 
 
 def _real() -> Iterator[Step]:

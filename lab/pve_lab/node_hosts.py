@@ -29,7 +29,9 @@ PROGRAMS = (
     "ethtool",
     "ha-manager",
     "hostname",
+    "lvcreate",
     "lvextend",
+    "lvremove",
     "lvs",
     "mv",
     "openssl",
@@ -55,6 +57,7 @@ PROGRAMS = (
     "tee",
     "timeout",
     "uname",
+    "vgs",
     "zfs",
     "zpool",
 )

@@ -34,6 +34,22 @@ _SSH_OPTIONS = (
     "ControlPersist=60",
     "ServerAliveInterval=5",
 )
+# Proxmox VE activates a logical volume only while it needs it, and the suite must not hide it if that goes wrong.
+_WHILE_ACTIVE = """
+set -e
+device=${1%/mark} file=$(mktemp)
+trap 'rm "$file"; [ -z "$activated" ] || lvchange -an "$device"' EXIT
+[ -b "$device" ] || { lvchange -ay -K "$device"; activated=yes; }
+"""
+_READ_VOLUME = f"""{_WHILE_ACTIVE}
+if [ "$device" = "$1" ]; then dd "if=$1" bs=4K count=1 iflag=direct; else debugfs -R 'cat mark' "$device"; fi
+"""
+_WRITE_VOLUME = f"""{_WHILE_ACTIVE}
+cat > "$file"
+chmod 644 "$file"
+if [ "$device" = "$1" ]; then dd "if=$file" "of=$1" conv=fsync; exit; fi
+printf 'rm mark\\nwrite %s mark\\n' "$file" | debugfs -w -f - "$device"
+"""
 
 
 class ClusterError(Exception):
@@ -156,6 +172,14 @@ class Cluster:
         if done.returncode:
             raise ClusterError(f"{shlex.join(words)} failed on {host}: {done.stderr.decode(errors='replace')}")
         return done.stdout
+
+    def read_logical_volume(self, node: str, path: str) -> bytes:
+        """Return the first block of a device, or for ``DEVICE/mark`` that file in its ext4."""
+        return self.run(node, "sh", "-c", _READ_VOLUME, "sh", path)
+
+    def write_logical_volume(self, node: str, path: str, data: bytes) -> None:
+        """Write what :meth:`read_logical_volume` reads. A container must be stopped."""
+        self.run(node, "sh", "-c", _WRITE_VOLUME, "sh", path, data=data)
 
     def build_template(self, node: str, path: str) -> None:
         self.run(node, "sh", "-c", linux.BUILD_TEMPLATE, "sh", path)

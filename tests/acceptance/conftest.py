@@ -86,11 +86,17 @@ def empty_stage(cluster):
 
 @pytest.fixture(scope="session")
 def storages(empty_stage):
-    if empty_stage.dataset is None:
-        pytest.skip("no ZFS pool of the same name is on all nodes")
+    if not empty_stage.has_local_storage:
+        pytest.skip("no ZFS pool, and no volume group with free space, has the same name on all nodes")
     empty_stage.add_storage(NAME, "usual")
     empty_stage.add_files()
     empty_stage.add_pool(NAME)
+
+
+@pytest.fixture(scope="session")
+def zfs(empty_stage):
+    if empty_stage.dataset is None:
+        pytest.skip("no ZFS pool of the same name is on all nodes")
 
 
 @pytest.fixture
@@ -99,6 +105,7 @@ def stage(empty_stage, storages):
     yield empty_stage
     empty_stage.remove_guests(*(vmid for vmid in IDS if vmid not in USUAL))
     empty_stage.remove_storages(f"{NAME}-test")
+    empty_stage.thin_pools.remove("test")
     empty_stage.remove_backup_jobs(f"{NAME}-test")
 
 

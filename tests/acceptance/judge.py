@@ -124,7 +124,7 @@ class Judge:
             status=status,
             settings=settings,
             storages={key: volid.partition(":")[0] for key, volid in disks.items()},
-            marks={key: self.mark(node, self.path(volid)) for key, volid in disks.items() if holds_a_mark(key, volid)},
+            marks=self._marks(node, config),
             memory=self._memory(node, vmid) if status == "running" and runs_linux(config) else None,
             firewall=self._firewall(place),
             snapshots=sorted(row["name"] for row in self.cluster.get(f"{place}/snapshot")),
@@ -143,12 +143,17 @@ class Judge:
         rules = [_normalize(row) for row in self.cluster.get(f"{owner}/firewall/rules")]
         return {"options": _normalize(self.cluster.get(f"{owner}/firewall/options")), "rules": rules}
 
-    def path(self, volid: str) -> str:
-        """Return the file or device that has the mark of a volume."""
+    def path(self, volid: str, key: str = "") -> str:
+        """Return the file or device that has the mark of a volume.
+
+        :param key: on LVM, only this tells the volume of a container. Its mark is then named as a file in the device.
+        """
         storage, _colon, name = volid.partition(":")
         definition = next((row for row in self.cluster.get("/storage") if row["storage"] == storage), None)
         if definition is None:
             return f"/undefined-storage/{volid}"
+        if definition["type"] == "lvmthin":
+            return f"/dev/{definition['vgname']}/{name}" + ("/mark" if key.startswith(("rootfs", "mp")) else "")
         if definition["type"] != "zfspool":
             return f"{definition['path']}/images/{name}"
         return dataset_path(f"{definition['pool']}/{name.rpartition('/')[2]}")
@@ -164,6 +169,8 @@ class Judge:
         # The page cache of a zvol does not notice a receive or a rollback.
         direct = ["iflag=direct"] if path.startswith("/dev/") else []
         try:
+            if is_on_lvm(path):
+                return self.cluster.read_logical_volume(host, path)
             with self._mounted(host, path):
                 return self.cluster.run(host, "dd", f"if={path}", *options, "status=none", *direct)
         except ClusterError as error:
@@ -186,8 +193,11 @@ class Judge:
 
     def marks_on(self, host: str, vmid: int) -> dict[str, str]:
         """Return the marks in a host's copies of a guest's disks, which have the names of the originals."""
-        disks = disks_of(self.cluster.get(f"{self.places()[vmid]}/config"))
-        return {key: self.mark(host, self.path(volid)) for key, volid in disks if holds_a_mark(key, volid)}
+        return self._marks(host, self.cluster.get(f"{self.places()[vmid]}/config"))
+
+    def _marks(self, host: str, config: Mapping[str, Any]) -> dict[str, str]:
+        disks = disks_of(config)
+        return {key: self.mark(host, self.path(volid, key)) for key, volid in disks if holds_a_mark(key, volid)}
 
     def disks(self, vmid: int) -> dict[str, str]:
         """Return the dataset of each disk of a guest on ZFS."""
@@ -271,6 +281,10 @@ def differences(found: Any, expected: Any, place: str = "") -> Iterator[str]:
 
 def dataset_path(dataset: str) -> str:
     return f"/{dataset}/mark" if "subvol-" in dataset.rpartition("/")[2] else f"/dev/zvol/{dataset}"
+
+
+def is_on_lvm(path: str) -> bool:
+    return path.startswith("/dev/") and not path.startswith("/dev/zvol/")
 
 
 def _normalize(row: Mapping[str, Any]) -> dict[str, list[str]]:

@@ -4,6 +4,8 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from pve_lab.handout import environment
 from tests.acceptance import linux
 from tests.acceptance.cluster import Cluster, ClusterError
@@ -11,16 +13,21 @@ from tests.integration.harness import Lab
 
 _STORAGES = {
     "local": {"type": "dir", "path": "/var/lib/vz", "content": "iso,vztmpl,backup"},
-    "tank": {"type": "zfspool", "pool": "tank/vm", "sparse": True},
+    "local-lvm": {"type": "lvmthin", "vgname": "pve", "thinpool": "data", "content": "images,rootdir"},
     "shared": {"type": "dir", "path": "/mnt/shared", "content": "images", "shared": True},
 }
-CLUSTER_FILE = {
-    "node_defaults": {"updates": {"pve-manager": "9.2.12"}},
-    "nodes": ["pve1", "pve2", "pve3"],
-    "storages": _STORAGES,
-    "others": {"backup": {"address": "192.0.2.9", "pools": {"tank": "1T"}}},
-    "remote": {"name": "far", "nodes": ["far1"], "storages": _STORAGES},
-}
+_ZFS = {"tank": {"type": "zfspool", "pool": "tank/vm", "sparse": True}}
+
+
+def cluster_file(*, zfs: bool) -> dict[str, Any]:
+    storages = _STORAGES | (_ZFS if zfs else {})
+    return {
+        "node_defaults": {"updates": {"pve-manager": "9.2.12"}},
+        "nodes": ["pve1", "pve2", "pve3"],
+        "storages": storages,
+        "others": {"backup": {"address": "192.0.2.9", "pools": {"tank": "1T"}}},
+        "remote": {"name": "far", "nodes": ["far1"], "storages": storages},
+    }
 
 
 class LabCluster(Cluster):
@@ -40,6 +47,12 @@ class LabCluster(Cluster):
         if done["exit"]:
             raise ClusterError(f"{' '.join(words)} failed on {host}: {done['output']}")
         return str(done["output"]).encode("latin-1")
+
+    def read_logical_volume(self, node: str, path: str) -> bytes:
+        return self.run(node, "dd", f"if={path.removesuffix('/mark')}")
+
+    def write_logical_volume(self, node: str, path: str, data: bytes) -> None:
+        self.run(node, "dd", f"of={path.removesuffix('/mark')}", data=data)
 
     def build_template(self, node: str, path: str) -> None:
         self.run(node, "dd", f"of={path}", data=b"template")

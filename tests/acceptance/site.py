@@ -12,8 +12,8 @@ from pathlib import Path
 
 from pve_lab.handout import write_inventory
 from tests.acceptance.cluster import Cluster, ClusterError, read_inventory
-from tests.acceptance.lab import CLUSTER_FILE, LabCluster
-from tests.acceptance.stage import Stage, Unsuitable
+from tests.acceptance.lab import LabCluster, cluster_file
+from tests.acceptance.stage import Stage, Unsuitable, without_zfs
 from tests.integration.harness import Lab, running_lab
 from tools.area import COLLECTIONS
 
@@ -51,7 +51,7 @@ def open_site(folder: Path) -> Iterator[Site]:
     if inventory := os.environ.get("ACCEPTANCE_INVENTORY"):
         yield _checked(_genuine(Path(inventory).expanduser().resolve()))
         return
-    with running_lab(CLUSTER_FILE) as lab:
+    with running_lab(cluster_file(zfs=not without_zfs())) as lab:
         inventory = write_inventory(lab.info, folder / "lab")
         remote = LabCluster(Lab(lab.info["remote"], lab.speed))
         yield _checked(

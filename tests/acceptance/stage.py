@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import os
 import secrets
 from contextlib import suppress
 from functools import cached_property
@@ -11,7 +12,8 @@ from typing import Any
 
 from tests.acceptance import linux
 from tests.acceptance.cluster import Cluster, ClusterError
-from tests.acceptance.judge import BLOCK, Judge, block_with, disks_of, holds_a_mark, runs_linux
+from tests.acceptance.judge import BLOCK, Judge, block_with, disks_of, holds_a_mark, is_on_lvm, runs_linux
+from tests.acceptance.thin_pools import ThinPools
 
 IDS = range(9100, 9200)
 DRILL_IDS = range(9_009_100, 9_009_200)
@@ -47,6 +49,11 @@ def _boot_sector(busy: bool) -> bytes:
     return system.ljust(510, b"\0") + b"\x55\xaa"
 
 
+def without_zfs() -> bool:
+    """Whether the user wants the suite to work as on a cluster that has no ZFS."""
+    return bool(os.environ.get("ACCEPTANCE_WITHOUT_ZFS"))
+
+
 class Unsuitable(Exception):
     """The suite must not or cannot run on this cluster."""
 
@@ -56,6 +63,7 @@ class Stage:
         self.cluster = cluster
         self.judge = Judge(cluster)
         self.nodes = cluster.nodes
+        self.thin_pools = ThinPools(cluster, NAME)
         self._membership: dict[str, str] = {}
         self._inherited_syncs: dict[str, int] = {}
 
@@ -92,7 +100,11 @@ class Stage:
     def dataset(self) -> str | None:
         """The parent of the suite's datasets; None if no ZFS pool is on all nodes."""
         pools = set.intersection(*map(self.pools_of, self.nodes))
-        return f"{max(pools)}/{NAME}" if pools else None
+        return f"{max(pools)}/{NAME}" if pools and not without_zfs() else None
+
+    @property
+    def has_local_storage(self) -> bool:
+        return bool(self.dataset or self.thin_pools.group)
 
     @cached_property
     def shared(self) -> str | None:
@@ -108,13 +120,30 @@ class Stage:
         """Whether the others keep their quorum without one node. Otherwise HA would fence them."""
         return len(self.nodes) > 2 or bool(self.cluster.get("/cluster/config/qdevice"))
 
-    def add_storage(self, storage: str, dataset: str) -> None:
-        """:param dataset: below :attr:`dataset`. It may have another storage ID already."""
-        pool = f"{self.dataset}/{dataset}"
+    def add_storage(self, storage: str, place: str) -> None:
+        """Add one on ZFS, or without that on LVM-thin.
+
+        :param place: names its dataset or thin pool, which may have another storage ID already.
+        """
+        if self.dataset is None:
+            self.add_thin_storage(storage, place)
+            return
+        pool = f"{self.dataset}/{place}"
         for node in self.nodes:
             self.cluster.run(node, "zfs", "create", "-p", pool)
         options = {"type": "zfspool", "pool": pool, "sparse": 1, "content": "images,rootdir"}
         self.cluster.change("POST", "/storage", storage=storage, **options)
+
+    def add_thin_storage(self, storage: str, place: str) -> None:
+        (pool,) = {self.thin_pools.provide(node, place) for node in self.nodes}
+        options = {"type": "lvmthin", "vgname": self.thin_pools.group, "thinpool": pool, "content": "images,rootdir"}
+        self.cluster.change("POST", "/storage", storage=storage, **options)
+
+    def volumes(self, node: str, place: str) -> list[str]:
+        """Return the names of the volumes in a place of :meth:`add_storage`, as ZFS or LVM lists them."""
+        if self.dataset is None:
+            return self.thin_pools.volumes(node, place)
+        return [name.rpartition("/")[2] for name in self.judge.datasets(node, f"{self.dataset}/{place}")[1:]]
 
     def add_files(self) -> None:
         """Add a storage with a container template on the first node."""
@@ -204,13 +233,16 @@ class Stage:
         for key, volid in disks_of(self.cluster.get(f"{place}/config")):
             if holds_a_mark(key, volid):
                 mark = f"{vmid} {key} {secrets.token_hex(4)}"
-                self.write_mark(place.split("/")[2], self.judge.path(volid), mark, busy=busy)
+                self.write_mark(place.split("/")[2], self.judge.path(volid, key), mark, busy=busy)
 
     def write_mark(self, node: str, path: str, mark: str, *, busy: bool = False) -> None:
         data = block_with(mark)
         if not path.endswith("/mark"):
             data = (_boot_sector(busy) + data)[:BLOCK]
-        self.cluster.run(node, "dd", f"of={path}", "conv=notrunc,fsync", "status=none", data=data)
+        if is_on_lvm(path):
+            self.cluster.write_logical_volume(node, path, data)
+        else:
+            self.cluster.run(node, "dd", f"of={path}", "conv=notrunc,fsync", "status=none", data=data)
 
     def start(self, *places: str) -> None:
         for place in places:
@@ -283,6 +315,10 @@ class Stage:
             for dataset in self._own_datasets(node):
                 if any(f"-{vmid}-" in dataset for vmid in vmids):
                     self.cluster.run(node, "zfs", "destroy", "-r", dataset)
+        for node in self.nodes:
+            for volume in self.thin_pools.volumes(node):
+                if any(f"-{vmid}-" in volume for vmid in vmids):
+                    self.thin_pools.remove_volume(node, volume)
 
     def _remove_guest(self, vmid: int, place: str) -> None:
         config = self.cluster.get(f"{place}/config")
@@ -324,7 +360,8 @@ class Stage:
         self.remove_storages(NAME)
         self.remove_backup_jobs(NAME)
         self._remove_pool()
-        self.cluster.run(self.nodes[0], "rm", "-rf", FILES_PATH)
+        self.thin_pools.remove()
         for node in self.nodes:
+            self.cluster.run(node, "rm", "-rf", FILES_PATH)
             if self.dataset and self._own_datasets(node):
                 self.cluster.run(node, "zfs", "destroy", "-r", self.dataset)

@@ -15,6 +15,8 @@ import pytest
 from tests.acceptance.stage import DISK_GIB, NAME
 from tests.acceptance.usual_guests import USUAL
 
+pytestmark = pytest.mark.usefixtures("zfs")
+
 # Each test has its own guest, because a new job inherits the state of a removed one with its ID.
 GROWN, PRUNED, REBUILT, WIPED, MOVED, MANAGED = range(9160, 9166)
 SECOND_STORAGE = f"{NAME}-test-second"

@@ -12,6 +12,8 @@ from tests.acceptance.judge import dataset_path
 from tests.acceptance.stage import NAME
 from tests.acceptance.usual_guests import FILES
 
+pytestmark = pytest.mark.usefixtures("zfs")
+
 VM, CONTAINER = 9130, 9131
 
 

@@ -22,13 +22,13 @@ def test_migrate_moves_a_running_vm_with_its_newest_data_and_its_memory(cluster,
     before = judge.guests()
     user.playbook(f"migrate -e guest=billing-db -e target={target}")
     assert judge.guests() == before | {EXTRA: replace(before[EXTRA], node=target)}
-    assert not [name for name in judge.datasets(cluster.nodes[0], stage.dataset) if f"-{EXTRA}-" in name]
+    assert not [name for name in stage.volumes(cluster.nodes[0], "usual") if f"-{EXTRA}-" in name]
     if not stage.has_kernel:
         pytest.skip(f"no memory was judged: {cluster.nodes[0]} has no file of its kernel in /boot")
 
 
 @pytest.mark.covers("evacuate_node", "status")
-def test_evacuate_node_empties_a_node_and_brings_the_guests_back(cluster, guests, relax, user, judge):
+def test_evacuate_node_empties_a_node_and_brings_the_guests_back(cluster, stage, guests, relax, user, judge):
     node, rules = cluster.nodes[0], judge.settings()["rules"]
     options = "".join(f" -e {option}=true" for option in relax)
     user.playbook(f"evacuate_node -e node={node}{options}", *relax)
@@ -36,7 +36,7 @@ def test_evacuate_node_empties_a_node_and_brings_the_guests_back(cluster, guests
     moved = {vmid: replace(guest, node=drained[vmid].node) for vmid, guest in guests.items() if guest.node == node}
     assert drained == guests | moved
     assert node not in {guest.node for guest in drained.values()}
-    assert drained[WEB].node in guests[WEB].replicas
+    assert drained[WEB].node in guests[WEB].replicas or not stage.dataset
     assert "state=returned" in user.playbook("status")
 
     user.playbook(f"evacuate_node -e node={node} -e state=returned", *relax)

@@ -35,8 +35,8 @@ def remote(site):
     if site.remote is None:
         pytest.skip("the inventory has no second cluster in the group acceptance_remote")
     remote = Stage(site.remote)
-    if remote.dataset is None:
-        pytest.skip("no ZFS pool of the same name is on all nodes of the second cluster")
+    if not remote.has_local_storage:
+        pytest.skip("the second cluster has no ZFS pool and no volume group with free space on all nodes")
     remote.clear()
     remote.add_storage(NAME, "usual")
     yield remote

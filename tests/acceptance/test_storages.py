@@ -41,7 +41,7 @@ def test_move_disk_copies_the_disks_of_a_running_vm(cluster, stage, user, judge)
     before = judge.guests()
     user.playbook(f"move_disk -e guest=db -e storage={NAME} -e delete=true")
     assert judge.guests() == moved_to(NAME, before)
-    assert judge.datasets(cluster.nodes[0], f"{stage.dataset}/old") == [f"{stage.dataset}/old"]
+    assert stage.volumes(cluster.nodes[0], "old") == []
 
 
 @pytest.mark.covers("move_disk")
@@ -99,7 +99,7 @@ def test_drain_storage(cluster, stage, user, judge):
     before = judge.guests()
     user.playbook(f"drain_storage -e storage={OLD} -e targets={NAME} -e allow_stop=true", "allow_stop")
     assert judge.guests() == moved_to(NAME, before)
-    assert judge.datasets(cluster.nodes[0], f"{stage.dataset}/old") == [f"{stage.dataset}/old"]
+    assert stage.volumes(cluster.nodes[0], "old") == []
 
 
 @pytest.mark.covers("role drain_storage")
@@ -113,7 +113,7 @@ def test_the_role_drain_storage(stage, user, judge):
 
 
 @pytest.mark.covers("role zfs_storage")
-def test_the_role_zfs_storage_creates_datasets_and_a_storage(cluster, stage, user):
+def test_the_role_zfs_storage_creates_datasets_and_a_storage(zfs, cluster, stage, user):
     standard = {NEW: {"pool": f"{stage.dataset}/standard", "sparse": True}}
     user.grant("standards")
     user.thrice(user.role("zfs_storage", standard=standard, nodes=cluster.nodes, plan=None))

@@ -12,6 +12,8 @@ from tests.acceptance.judge import dataset_path
 from tests.acceptance.linux import EMPTY
 from tests.acceptance.usual_guests import CONTROL, FILES, SHOP, UEFI, WEB
 
+pytestmark = pytest.mark.usefixtures("zfs")
+
 
 def runs(cluster, place):
     return cluster.get(f"{place}/status/current")["status"] == "running"

@@ -1,6 +1,9 @@
 # SPDX-FileCopyrightText: 2026 pve.mobility contributors
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The guests that most tests share. They are as people have them, only small: tagged, in a pool and in a backup job."""
+"""The guests that most tests share. They are as people have them, only small: tagged, in a pool and in a backup job.
+
+Without ZFS they have no replicas, and no snapshots: those on LVM-thin cannot leave their node.
+"""
 
 from __future__ import annotations
 
@@ -30,12 +33,13 @@ def create_web(stage: Stage, vmid: int, name: str, storage: str) -> str:
     return place
 
 
-def create_uefi(stage: Stage, vmid: int, name: str, storage: str) -> str:
+def create_uefi(stage: Stage, vmid: int, name: str, storage: str, *, snapshot: bool = True) -> str:
     """It is never started: its EFI disk holds a mark instead of variables."""
     disks = {"efidisk0": f"{storage}:1,efitype=4m", "tpmstate0": f"{storage}:1,version=v2.0"}
     place = stage.create_vm(vmid, name, storage, bios="ovmf", **disks)
-    stage.cluster.change("POST", f"{place}/snapshot", snapname="installed")
-    stage.write_marks(vmid)
+    if snapshot:
+        stage.cluster.change("POST", f"{place}/snapshot", snapname="installed")
+        stage.write_marks(vmid)
     return place
 
 
@@ -71,9 +75,10 @@ class UsualGuests:
         web = create_web(stage, WEB, "web", NAME)
         files = stage.create_container(FILES, "files", NAME)
         shop = stage.create_linux(SHOP, "shop", stage.shared or NAME)
-        for vmid in (WEB, FILES) if stage.shared else (WEB, FILES, SHOP):
-            stage.replicate(vmid, second)
-        create_uefi(stage, UEFI, "uefi", NAME)
+        if stage.dataset:
+            for vmid in (WEB, FILES) if stage.shared else (WEB, FILES, SHOP):
+                stage.replicate(vmid, second)
+        create_uefi(stage, UEFI, "uefi", NAME, snapshot=bool(stage.dataset))
         control = self._create_control()
         stage.add_backup_job(WEB, FILES, SHOP)
         stage.start(shop, web, files, *control)

@@ -95,3 +95,16 @@ def test_a_linked_clone_has_a_plain_id_and_moves_apart_from_its_template():
     assert migrate(lab, 102).endswith("TASK OK")
     assert per_cent(lab, "pve2", "vm-102-disk-0") == 25
     assert migrate(lab).endswith("TASK OK")
+
+
+def test_a_pool_that_is_made_by_hand_holds_data_and_goes_with_its_volumes():
+    lab = cluster()
+    shell(lab, "pve1", "lvcreate --type thin-pool -L 2G -n more pve")
+    lab.post("/storage", {"storage": "more", "type": "lvmthin", "vgname": "pve", "thinpool": "more", "nodes": "pve1"})
+    assert lab.get("/nodes/pve1/storage/more/status")["total"] == 2 * 2**30
+    lab.post("/nodes/pve1/qemu", {"vmid": 102, "scsi0": "more:1"})
+    lab.advance(10)
+    shell(lab, "pve1", "dd of=/dev/pve/vm-102-disk-0 words")
+    assert shell(lab, "pve1", "dd if=/dev/pve/vm-102-disk-0") == "words"
+    shell(lab, "pve1", "lvremove --yes pve/more")
+    assert shell(lab, "pve1", "lvs --noheadings -o lv_name").split() == ["data", "vm-100-disk-0"]

@@ -7,7 +7,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from pve_lab.errors import Exit
-from pve_lab.pve import zfs
+from pve_lab.pve import thin_pools, zfs
 from pve_lab.pve.storage import Volume
 
 if TYPE_CHECKING:
@@ -43,6 +43,8 @@ def write_disk(cluster: Cluster, node: Node, path: str, data: str) -> None:
 def _open(cluster: Cluster, node: Node, path: str) -> Volume:
     if volid := _file_of_storage(cluster, path):
         volume = cluster.storages.find(volid, node.name)
+    elif path.startswith("/dev/") and not path.startswith("/dev/zvol/"):
+        volume = _thin_volume(cluster, node, path.removeprefix("/dev/"))
     else:
         is_zvol = path.startswith("/dev/zvol/")
         name = path.removeprefix("/dev/zvol/") if is_zvol else path.rpartition("/")[0].removeprefix("/")
@@ -51,6 +53,12 @@ def _open(cluster: Cluster, node: Node, path: str) -> Volume:
     if volume is None:
         raise Exit(1, f"dd: failed to open '{path}': No such file or directory\n")
     return volume
+
+
+def _thin_volume(cluster: Cluster, node: Node, name: str) -> Volume | None:
+    """:param name: ``VG/LV``."""
+    pool = thin_pools.pool_with(cluster, node.name, name)
+    return pool.volumes[name.partition("/")[2]] if pool is not None else None
 
 
 def _file_of_storage(cluster: Cluster, path: str) -> str:

@@ -48,6 +48,19 @@ def pool_of(cluster: Cluster, storage: str, node: str) -> Backing | None:
     return place if place is not None and place.kind == "lvmthin" else None
 
 
+def pools_on(cluster: Cluster, node: str) -> dict[str, Backing]:
+    """Return the thin pools that LVM lists on a node, by ``VG/POOL``."""
+    places = cluster.storages.backings()
+    return {key: pool for where, key, pool in places if where == node and pool.kind == "lvmthin" and pool.online}
+
+
+def pool_with(cluster: Cluster, node: str, name: str) -> Backing | None:
+    """Return the pool that has the volume ``VG/LV``."""
+    group, _slash, volume = name.partition("/")
+    pools = pools_on(cluster, node).values()
+    return next((pool for pool in pools if pool.name.startswith(f"{group}/") and volume in pool.volumes), None)
+
+
 def data_bytes(volume: Volume) -> int:
     """Return the bytes that are not zero, which is what a sparse copy takes. A thin clone has those of its base too."""
     of_base = volume.shared if volume.origin is None else 0
