@@ -159,7 +159,7 @@ def run(options: argparse.Namespace, folder: Path) -> None:
     with open_site(folder) as site:
         stage, user = Stage(site.cluster), User(site.cluster, site.inventory, folder, collections_to_test())
         benchmark = Benchmark(stage, user, options.guests)
-        print(f"{site.cluster.version}, {options.guests} VMs on {stage.shared or 'local storage'}. Log: {LOG}", flush=True)
+        print(f"{site.cluster.version}, {options.guests} VMs on {stage.shared or NAME}. Log: {LOG}", flush=True)
         stage.clear()
         try:
             with user.account():

@@ -38,8 +38,10 @@ class Manual:
         always, _stop, others = paragraph.partition(". ")
         found = self._named_in(always.partition(", and that of")[0])
         clauses = re.split(r"[.,;] ", others)
-        # Some options name their feature in their row of the table.
-        rows = section.partition("\n---")[0].split("   * - ")
+        # Some options name their feature in their entry in the list of variables.
+        shared = self._page("playbooks.rst").partition("\nShared variables\n---")[2]
+        lists = section.partition("\n---")[0] + shared.partition("\n---")[0]
+        rows = [" ".join(row.split()) for row in re.split(r"^ *\* (?:- )?", lists, flags=re.M)]
         clauses += [
             f"{row.split()[0]} {row.partition('the token needs')[2]}" for row in rows if "the token needs" in row
         ]
