@@ -9,7 +9,7 @@ from dataclasses import astuple
 from importlib import import_module
 from typing import Any
 
-from ..module_utils.compat.pvesh import PveshSession
+from ..module_utils.compat.pvesh import reading_session
 from ..module_utils.surface import Call
 from ..plugin_utils.action import MODULES
 from ..plugin_utils.actions import ShellAction
@@ -24,6 +24,6 @@ class ActionModule(ShellAction):
         if name != "pve.mobility.node_maintenance":
             return super().ordinary(name, arguments)
         host = host_of(self)
-        session = PveshSession(host.name, lambda command: astuple(host.query(command)))
+        session = reading_session(host.name, lambda command: astuple(host.query(command)))
         call = Call(params=self.options(), check=self._task.check_mode, session=session, report=self._report())
         return self.work_of(import_module(f"{MODULES}.{self.name}"))(call)

@@ -33,7 +33,8 @@ class ActionModule(InventoryAction):
         return super().module(name, arguments)
 
     def work_of(self, module: ModuleType) -> Work:
-        work: Work = partial(module.work, shell=self._shell) if module.__name__.endswith(self.name) else module.work
+        is_own = module.__name__.endswith(self.name)
+        work: Work = partial(module.work, host_of=self._shell.host) if is_own else module.work
         return work
 
     def _is_here(self) -> bool:

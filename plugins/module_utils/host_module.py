@@ -15,9 +15,9 @@ from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
 
+from .api.local import RunProgram
 from .api.rehearsal import is_rehearsal, not_simulated_error
 from .api.writes import Writes
-from .execution.offsite.hosts import Command
 from .failure import failure_result
 from .model.errors import Invalid, MobilityError
 from .module_trace import run_traced
@@ -32,7 +32,7 @@ input.
 """
 
 
-def run_on_host(module: AnsibleModule, work: Callable[[Command], dict[str, Any]]) -> None:
+def run_on_host(module: AnsibleModule, work: Callable[[RunProgram], dict[str, Any]]) -> None:
     """Call ``work`` with a runner for local commands, and exit the module with its result or error."""
 
     def command(words: Sequence[str], data: str | None = None) -> tuple[int, str, str]:

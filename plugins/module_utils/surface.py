@@ -26,7 +26,7 @@ from .api.writes import Writes
 from .argument_spec import Spec, describe_bad_value, normalize_options, with_policy
 from .execution.grant_command import with_grant_command, with_grant_remedies
 from .execution.guest.identity import with_recognized_guests
-from .execution.node.own_shells import NodeShells, is_root_on_node
+from .execution.node.own_shells import is_root_on_node, own_hosts
 from .execution.rights import explain_not_found
 from .execution.visibility import require_pools_visible
 from .failure import BUGS, bug_result, failure_result, with_changes
@@ -131,7 +131,7 @@ def _describe_options(params: Mapping[str, Any]) -> str:
 def _run_with_cluster_spelling(work: Work, call: Call) -> dict[str, Any]:
     """Do the work with the cluster's spelling of nodes and storages.
 
-    Names in lower case cost a request only if one is unknown, unless a wrong one would go unnoticed.
+    Names in lower case cost a request only after a refusal, unless a wrong one would go unnoticed.
     """
     storages = typed_storages(call.params)
 
@@ -144,9 +144,12 @@ def _run_with_cluster_spelling(work: Work, call: Call) -> dict[str, Any]:
             params = respell_storages(params, [row["storage"] for row in now.session.get("/storage")])
         return replace(now, params=params)
 
-    def corrected(now: Call, message: str) -> Call | None:
-        """Return the call with the names respelled that an error mentions; None if nothing changes."""
-        again = respelled(now, "cluster has no node" in message, any(name in message for name in storages))
+    def corrected(now: Call) -> Call | None:
+        """Return a refused call with the cluster's spelling; None if it has that, or the cluster was not asked."""
+        again = now
+        if now.session.has_answered:
+            with ignoring(MobilityError):
+                again = respelled(now, bool(typed_nodes(now.params)), bool(storages))
         return None if again.params == now.params else again
 
     nodes_may_differ = any(name != name.lower() or " " in name for name in typed_nodes(call.params))
@@ -159,14 +162,14 @@ def _run_with_cluster_spelling(work: Work, call: Call) -> dict[str, Any]:
         except (Blocked, Invalid, NotFound) as error:
             if call.session.written.made or error.failure().get("changed"):
                 raise
-            again = corrected(call, error.message)
+            again = corrected(call)
             if again is None:
                 raise
         else:
             # A module that works on several guests returns its failure.
             if result.get("changed") or not result.get("failed"):
                 return result
-            again = corrected(call, result["msg"])
+            again = corrected(call)
             if again is None:
                 return result
         call = again
@@ -258,10 +261,10 @@ def _with_node_shells(module: AnsibleModule, work: Work) -> Work:
     """
     if is_rehearsal() or not is_root_on_node():
         return work
-    shells = NodeShells(lambda words: module.run_command(list(words), expand_user_and_vars=False, errors="replace"))
+    host_of = own_hosts(lambda words: module.run_command(list(words), expand_user_and_vars=False, errors="replace"))
 
     def with_shells(call: Call) -> dict[str, Any]:
-        call.session.host_of = shells.host
+        call.session.host_of = host_of
         return work(call)
 
     return with_shells

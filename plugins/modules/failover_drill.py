@@ -171,7 +171,7 @@ from typing import Any
 from ..module_utils.argument_spec import spec
 from ..module_utils.execution.failover.drill import DrillRequest
 from ..module_utils.execution.failover.drill import run as drill
-from ..module_utils.execution.node.shell import Shell
+from ..module_utils.execution.node.host import Host
 from ..module_utils.surface import Call, main
 
 SPEC = spec(
@@ -187,9 +187,9 @@ SPEC = spec(
 )
 
 
-def work(call: Call, shell: Shell | None = None) -> dict[str, Any]:
+def work(call: Call, host: Host | None = None) -> dict[str, Any]:
     options = {name: call.params[name] for name in DrillRequest.__dataclass_fields__}
-    return drill(call.session, DrillRequest(**options), call.report, shell, call.check)
+    return drill(call.session, DrillRequest(**options), call.report, host, call.check)
 
 
 if __name__ == "__main__":

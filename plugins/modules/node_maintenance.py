@@ -149,7 +149,7 @@ from typing import Any
 from ..module_utils.argument_spec import spec
 from ..module_utils.execution.executor.maintenance import MaintenanceRequest
 from ..module_utils.execution.executor.maintenance import run as switch
-from ..module_utils.execution.node.shell import Shell
+from ..module_utils.execution.node.host import Host
 from ..module_utils.model.errors import Invalid
 from ..module_utils.surface import Call, main
 
@@ -161,15 +161,15 @@ SPEC = spec(
 )
 
 
-def work(call: Call, shell: Shell | None = None) -> dict[str, Any]:
+def work(call: Call, host: Host | None = None) -> dict[str, Any]:
     params = call.params
-    node = shell(call.session, None, "") if params["node"] is None and shell else params["node"]
+    node = host.prove(call.session, None) if params["node"] is None and host else params["node"]
     if not node:
         raise Invalid("node is empty. Set it to the name of a node.")
     request = MaintenanceRequest(
         node, active=params["state"] == "active", wait=params["wait"], timeout=params["timeout"]
     )
-    return switch(call.session, request, shell, call.check, call.report)
+    return switch(call.session, request, host, call.check, call.report)
 
 
 if __name__ == "__main__":

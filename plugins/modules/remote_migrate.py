@@ -303,7 +303,7 @@ failure:
 from typing import Any
 
 from ..module_utils.argument_spec import CONNECTION_SPEC, FINDINGS, spec
-from ..module_utils.execution.node.shell import Shell
+from ..module_utils.execution.node.host import HostOf
 from ..module_utils.execution.remote.request import from_options
 from ..module_utils.execution.remote.run import remote_migrate
 from ..module_utils.surface import Call, main
@@ -337,8 +337,8 @@ SPEC = spec(
 )
 
 
-def work(call: Call, shell: Shell | None = None) -> dict[str, Any]:
-    return remote_migrate(call.session, from_options(call.params), call.report, check=call.check, shell=shell)
+def work(call: Call, host_of: HostOf | None = None) -> dict[str, Any]:
+    return remote_migrate(call.session, from_options(call.params), call.report, check=call.check, host_of=host_of)
 
 
 if __name__ == "__main__":

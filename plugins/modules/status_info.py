@@ -100,7 +100,8 @@ failure:
 from typing import Any
 
 from ..module_utils.argument_spec import spec
-from ..module_utils.execution.status import HostOf, run
+from ..module_utils.execution.node.host import HostOf
+from ..module_utils.execution.status import run
 from ..module_utils.inputs.placement import parse_placement
 from ..module_utils.surface import Call, main, read_only_module
 

@@ -41,4 +41,4 @@ class ShellAction(NodeAction):
 
     def work_of(self, module: ModuleType) -> Work:
         """Reports also need ``cluster_info``, which has no use for a shell."""
-        return partial(module.work, shell=host_of(self).shell) if module.__name__.endswith(self.name) else module.work
+        return partial(module.work, host=host_of(self)) if module.__name__.endswith(self.name) else module.work

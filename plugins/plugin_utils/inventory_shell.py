@@ -19,7 +19,7 @@ from .node_host import host_of
 
 
 class InventoryShell:
-    """A :data:`Shell`. A host is tried if it has the node's name, with any domain, or its address.
+    """The hosts of nodes. A host is tried if it has the node's name, with any domain, or its address.
 
     If there is no such host, those of the group ``pve_nodes`` are.
     """
@@ -29,12 +29,6 @@ class InventoryShell:
         self._proven: dict[tuple[Session, str | None], Host] = {}
         self._nodes: dict[tuple[Session, str], str | None] = {}
         self._connected: list[Action] = []
-
-    def __call__(self, session: Session, node: str | None, command: str) -> str:
-        try:
-            return self.host(session, node).shell(session, node, command)
-        except AnsibleError as problem:
-            raise _unusable(node, problem) from None
 
     def host(self, session: Session, node: str | None) -> Host:
         """:raises MobilityError: no host of the inventory answers as that node."""

@@ -20,7 +20,7 @@ from pve_lab.remote_shell import run_line
 from pve_lab.source import SHIPPED
 from tests.chaos.wire import ACCESS, connected, scratch
 from tests.conformance.client import Answer, Lab
-from tests.integration.inprocess import lab_shell
+from tests.integration.inprocess import LineHost
 from tests.integration.lab_host import LabHost
 
 MAPS = {"target_storage": "fast", "target_bridge": "vmbr1"}
@@ -102,8 +102,10 @@ class TwoClusters(Lab):
         checked = ArgumentSpecValidator(remote_migrate.SPEC).validate(given)
         assert not checked.error_messages, checked.error_messages
 
-        def on_node(session: Any, node: str | None, command: str) -> Any:
-            return lab_shell(self.target if ".remote" in session.host else self, str(node))(session, node, command)
+        def on_node(session: Any, node: str) -> LineHost:
+            host = LineHost(self.target if ".remote" in session.host else self, node)
+            host.prove(session, node)
+            return host
 
         def host_of(session: Any, node: str) -> LabHost:
             return LabHost((self.target if ".remote" in session.host else self).cluster, node)

@@ -21,7 +21,7 @@ from ansible_collections.pve.mobility.plugins.module_utils import surface
 from ansible_collections.pve.mobility.plugins.module_utils.api.connection import Connection
 from ansible_collections.pve.mobility.plugins.module_utils.api.session import Session
 from tests.conformance.client import Lab
-from tests.integration.inprocess import LabSession, lab_shell, reading
+from tests.integration.inprocess import LabSession, LineHost, reading
 from tests.integration.lab_host import LabHost
 
 ACCOUNT = "mover@pve"
@@ -79,7 +79,7 @@ def call(lab: Lab, module: str, options: Mapping[str, Any], auth: str = "root-to
     given = {"api_host": ["lab"], "api_token_id": "root@pam!lab", "api_token_secret": "nobodys-secret", **options}
     said, program = io.StringIO(), importlib.import_module(f"{MODULES}.{module}")
     # Its action plugin always gives it a shell.
-    work = partial(program.work, shell=lab_shell(lab)) if module == "failover_drill" else program.work
+    work = partial(program.work, host=LineHost(lab)) if module == "failover_drill" else program.work
     work = partial(work, host=LabHost(lab.cluster, "pve1")) if module == "recover_node" else work
     if module.startswith("node_packages"):
         work = partial(work, host=LabHost(lab.cluster, options["node"]))

@@ -14,11 +14,10 @@ from collections.abc import Callable
 from functools import cache
 from typing import Any
 
-from ansible_collections.pve.mobility.plugins.module_utils.api.session import Session
 from ansible_collections.pve.mobility.plugins.module_utils.execution.failover.drill import DrillRequest, run
 from ansible_collections.pve.mobility.plugins.module_utils.work.report import SILENT
 from tests.conformance.client import Lab
-from tests.integration.inprocess import Killed, LabSession, lab_shell, with_reading
+from tests.integration.inprocess import Killed, LabSession, LineHost, with_reading
 
 GUESTS = 50
 
@@ -61,17 +60,9 @@ def everything(lab: Lab) -> set[str]:
 def drill(lab: Lab, step: Callable[[], None] | None = None, check: bool = False, **options: Any) -> dict[str, Any]:
     """Run one. :param step: called before and after each request and command."""
     note = step or (lambda: None)
-    shell = lab_shell(lab)
-
-    def watched(session: Session, wanted: str | None, command: str) -> str:
-        note()
-        node = shell(session, wanted, command)
-        note()
-        return str(node)
-
     session = LabSession(lab, lambda _number: note(), lambda _number: note())
     request = DrillRequest(**{"guests": {"names": "g*"}, "parallel": 16, **options})
-    return with_reading(run)(session, request, SILENT, watched, check)
+    return with_reading(run)(session, request, SILENT, LineHost(lab, step=note), check)
 
 
 def killed(seed: int, steps: int) -> tuple[set[str], set[str], dict[str, Any]]:

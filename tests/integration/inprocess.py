@@ -21,7 +21,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
     error_from_answer,
 )
 from ansible_collections.pve.mobility.plugins.module_utils.api.session import Session
-from ansible_collections.pve.mobility.plugins.module_utils.execution.node.shell import Shell
+from ansible_collections.pve.mobility.plugins.module_utils.execution.node.host import Host
 from ansible_collections.pve.mobility.plugins.module_utils.execution.snapshot import reader
 from ansible_collections.pve.mobility.plugins.module_utils.model.answer import response_data
 from pve_lab.errors import ApiFault
@@ -119,17 +119,31 @@ def together(
     return [ended[thread] for thread in threads]
 
 
-def lab_shell(lab: Lab, node: str = "pve1") -> Shell:
-    """The shell of a node, as an action plugin gives it to modules."""
+class LineHost(Host):
+    """A node of a lab that only takes lines to run. :param step: called before and after each."""
 
-    def shell(_session: Session, _wanted: str | None, command: str) -> str:
+    def __init__(self, lab: Lab, node: str = "pve1", step: Callable[[], None] = lambda: None) -> None:
+        super().__init__(node)
+        self.lab, self.step = lab, step
+        self.typed: list[str] = []
+
+    def prove(self, _session: Session, _node: str | None) -> str:
+        return self.shell(_session, _node, "")
+
+    def shell(self, _session: Session, _node: str | None, line: str) -> str:
+        self.step()
+        self.typed += [line] if line else []
         try:
-            run_line(lab.cluster, lab.cluster.nodes[node], command)
+            run_line(self.lab.cluster, self.lab.cluster.nodes[self.name], line)
         except ApiFault as problem:
-            raise MobilityError(f"{command} failed on {node}: {problem.reason}.") from None
-        return node
+            raise MobilityError(f"{line} failed on {self.name}: {problem.reason}.") from None
+        self.step()
+        return self.name
 
-    return shell
+    def run(self, *_commands: Any) -> Any:
+        raise AssertionError("use LabHost for commands whose output counts")
+
+    run_line = run
 
 
 class LabSession(Session):

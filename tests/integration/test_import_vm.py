@@ -24,7 +24,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.work.stores import Po
 from tests.conformance.client import Lab
 from tests.integration.as_user import call
 from tests.integration.drill_kill import everything
-from tests.integration.inprocess import Killed, LabSession, lab_shell, reading, together
+from tests.integration.inprocess import Killed, LabSession, LineHost, reading, together
 
 CLUSTER = yaml.safe_load((Path(pve_lab.__file__).parent / "clusters" / "vmware.yml").read_text(encoding="utf-8"))
 DEFAULTS = {name: row.get("default") for name, row in ONE_IMPORT.items()}
@@ -179,7 +179,7 @@ def test_a_failed_live_import_is_unlocked_by_hand_and_then_starts_again() -> Non
         unlock = f"qm unlock {row['vmid']}"
         assert row["state"] == "failed" and f"Run {unlock} on {row['node']}, then" in row["problem"]
         cluster.advance(100.0)
-    lab_shell(cluster, row["node"])(LabSession(cluster), None, unlock)
+    LineHost(cluster, row["node"]).shell(LabSession(cluster), None, unlock)
     assert results(cluster, "esx:vm0", live=True)["vm0"] == ("boots", None)
     assert len(cluster.get("/cluster/resources", {"type": "vm"})) == 2
 

@@ -17,11 +17,10 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
     NotImplementedByRelease,
     TimedOut,
 )
-from ansible_collections.pve.mobility.plugins.module_utils.api.session import Session
 from ansible_collections.pve.mobility.plugins.module_utils.execution.executor.maintenance import MaintenanceRequest, run
 from pve_lab.control import Control
 from tests.conformance.client import Lab
-from tests.integration.inprocess import LabSession
+from tests.integration.inprocess import LabSession, LineHost
 
 CLUSTER: dict[str, Any] = {
     "nodes": {"pve1": {}, "pve2": {}, "pve3": {}},
@@ -43,26 +42,13 @@ def run_on(lab: Lab, node: str, command: str) -> None:
     assert (status, body["exit"]) == (200, 0), body
 
 
-class Shell:
-    """The shell of a node of the lab; remembers what was typed."""
-
-    def __init__(self, lab: Lab, node: str = "pve1") -> None:
-        self.lab, self.node = lab, node
-        self.typed: list[str] = []
-
-    def __call__(self, _session: Session, _wanted: str | None, command: str) -> None:
-        if command:
-            self.typed.append(command)
-            run_on(self.lab, self.node, command)
-
-
 def start(version: str = "9.3.1", **more: Any) -> Lab:
     lab = Lab.from_dict({"node_defaults": {"version": version}, **copy.deepcopy(CLUSTER), **more})
     lab.advance(30.0)
     return lab
 
 
-def switch(lab: Lab, active: bool, node: str = "pve1", shell: Shell | None = None, **more: Any) -> dict[str, Any]:
+def switch(lab: Lab, active: bool, node: str = "pve1", shell: LineHost | None = None, **more: Any) -> dict[str, Any]:
     """With ``api`` as the API host."""
     session = LabSession(lab, node=more.pop("api", None))
     check = more.pop("check", False)
@@ -76,7 +62,7 @@ def where(lab: Lab) -> dict[int, str]:
 @pytest.mark.parametrize("version", ["9.2.11", "9.2.33", "9.3.1"])
 def test_there_and_back_again_each_once(version: str) -> None:
     lab = start(version)
-    shell = Shell(lab, "pve3")
+    shell = LineHost(lab, "pve3")
     foretold = switch(lab, True, shell=shell, check=True)
     assert (foretold["changed"], foretold["state"], shell.typed) == (True, "active", [])
     result = switch(lab, True, shell=shell)
@@ -100,7 +86,7 @@ def test_there_and_back_again_each_once(version: str) -> None:
 
 def test_in_a_mixed_cluster_the_api_host_decides() -> None:
     lab = start("9.2.11", nodes={"pve1": {}, "pve2": {}, "pve3": {"version": "9.3.1"}})
-    shell = Shell(lab)
+    shell = LineHost(lab)
     assert switch(lab, True, api="pve3", shell=shell)["changed"] is True, "an old node, through a new one"
     assert shell.typed == []
     assert switch(lab, False, api="pve2", shell=shell)["changed"] is True
@@ -166,7 +152,7 @@ def test_a_node_that_the_manager_does_not_know_yet_is_waited_for() -> None:
 @pytest.mark.parametrize("version", ["9.2.11", "9.3.1"])
 def test_refusals_are_explained_before_anything_is_sent(version: str) -> None:
     lab = start(version, ha={"settled": True, "disarmed": "freeze"})
-    shell = Shell(lab)
+    shell = LineHost(lab)
     lab.advance(30.0)
     with pytest.raises(Conflict, match="HA is disarmed"):
         switch(lab, True, shell=shell)

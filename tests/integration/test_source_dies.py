@@ -15,7 +15,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.execution.move.migrat
 from ansible_collections.pve.mobility.plugins.module_utils.execution.move.request import MoveRequest
 from tests.conformance.client import Lab
 from tests.integration.drain_case import drain
-from tests.integration.inprocess import LabSession, lab_shell, reading
+from tests.integration.inprocess import LabSession, LineHost, reading
 
 SLOW = {"datacenter": {"bwlimit": {"migration": 400}}}
 
@@ -171,7 +171,7 @@ def test_a_source_that_dies_after_the_handover_is_reported_with_a_remedy_that_wo
     assert "old timestamp - dead?" in rows["master"] and rows["service:vm:130"] == "vm:130 (pve1, fence)"
     with pytest.raises(Blocked, match=r"HA manager is stuck.* qm unlock 130 on pve2.*ha-manager remove vm:130"):
         migrate(lab, "pve2")
-    lab_shell(lab, "pve2")(LabSession(lab), None, "qm unlock 130")
+    LineHost(lab, "pve2").shell(LabSession(lab), None, "qm unlock 130")
     lab.delete("/cluster/ha/resources/vm:130", node="pve3")
     lab.advance(20)
     lab.post("/cluster/ha/resources", {"sid": "vm:130"}, node="pve3")

@@ -5,10 +5,12 @@
 from __future__ import annotations
 
 import itertools
+import re
 
 import pytest
 
 from ansible_collections.pve.mobility.plugins.module_utils.api.errors import MobilityError
+from ansible_collections.pve.mobility.plugins.module_utils.execution.move.migrate import ATTEMPTS, LOCK_IS_TAKEN
 from tests.integration.by_token import succeeds, task
 from tests.integration.drain_case import drain, session
 from tests.integration.inprocess import Killed
@@ -262,6 +264,33 @@ def test_migrate_takes_a_disc_out_on_request(guests):
     result = succeeds(lab, "migrate", eject=True, **move)
     assert result.get("guests", [result])[0]["ejected"] == {"ide2": DISC}
     assert hardware(lab)[101] == ("pve2", True, "none", "nas")
+
+
+@pytest.mark.parametrize(
+    ("vm", "offered"),
+    [
+        (WITH_DISC, {"eject": "true"}),
+        (OTHER_VENDOR, {"mode": "restart"}),
+        (OTHER_VENDOR | WITH_DISC, {"eject": "true", "mode": "restart"}),
+        (WITH_DONGLE | WITH_DISC, {}),
+    ],
+)
+def test_migrate_only_offers_options_that_work(vm, offered):
+    lab = start({101: vm})
+    refusal = task(lab, "migrate", guest=101, target="pve2", **TOKEN)["msg"]
+    assert dict(re.findall(r"\b(eject|mode)=(\w+)", refusal)) == offered
+    task(lab, "migrate", guest=101, target="pve2", **offered, **TOKEN)
+    assert hardware(lab)[101][:2] == ("pve2" if offered else "pve1", True)
+
+
+@pytest.mark.parametrize(("failures", "node"), [(ATTEMPTS - 1, "pve2"), (ATTEMPTS, "pve1")])
+def test_a_move_that_finds_its_lock_taken_is_tried_a_few_times(failures, node):
+    lab = start({101: {"disk": "nas:1G"}})
+    effect = {"fail": f"{LOCK_IS_TAKEN}101' - got timeout"}
+    lab.cluster.faults.add({"task": "qmigrate", "phase": "prepare", "effect": effect, "count": failures})
+    result = task(lab, "migrate", guest=101, target="pve2")
+    assert result.get("failure", {}).get("kind") == (None if node == "pve2" else "task_failed")
+    assert (hardware(lab)[101][0], len(tasks(lab, "qmigrate", 101))) == (node, ATTEMPTS)
 
 
 @pytest.mark.parametrize("guests", [[103], [103, 104]])

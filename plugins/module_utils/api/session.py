@@ -130,6 +130,11 @@ class Session:
         self.rotate()
         self.clock.sleep(1.0)
 
+    @property
+    def has_answered(self) -> bool:
+        """Whether the API has answered this session, and has not gone silent since."""
+        return self._answered
+
     def retry(self, look: Callable[[], Value]) -> Value:
         """Call ``look`` until it raises no transient error, for up to a minute, and return its value.
 

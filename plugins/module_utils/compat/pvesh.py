@@ -5,38 +5,36 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any
 
-from ..api.connection import Connection
 from ..api.errors import Invalid, NodeUnreachable, NotImplementedByRelease
+from ..api.local import PveshSession
 from ..api.session import Session
-from ..inputs.files import parse_json
 
 
-class PveshSession(Session):
-    """A session that reads through ``pvesh`` on a node.
+def reading_session(host: str, query: Callable[[list[str]], tuple[int, str]]) -> Session:
+    """Return a session that reads through ``pvesh`` on a node.
 
     It refuses writes as an old release does, so that the module runs ``ha-manager``.
 
-    :param run: a function that runs a command on the host, and returns its exit status and output.
+    :param query: a function that runs a command on the host, and returns its exit status and output.
     """
+    has_answered = False
 
-    def __init__(self, host: str, run: Callable[[list[str]], tuple[int, str]]) -> None:
-        super().__init__(Connection((host,), "root@pam"))
-        self._run = run
-
-    def _send_to_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
-        """Run a GET request with ``pvesh``, and refuse all other methods."""
-        if method != "GET":
+    def run(words: list[str]) -> tuple[int, str, str]:
+        nonlocal has_answered
+        _pvesh, verb, path, *_options = words
+        if verb != "get":
             raise NotImplementedByRelease("api_host is not set.")
-        options = [word for name, value in params.items() for word in (f"--{name}", str(value))]
-        status, text = self._run(["pvesh", "get", path, *options, "--output-format", "json"])
+        status, text = query(words)
         if status == 0:
-            return parse_json(text or "null", f"answer of pvesh on {self.host}")
+            has_answered = True
+            return 0, text, ""
         why = " ".join(text.split())
-        if self._answered:
-            raise NodeUnreachable(f"pvesh get {path} failed on {self.host}: {why}")
+        if has_answered:
+            raise NodeUnreachable(f"pvesh get {path} failed on {host}: {why}")
         raise Invalid(
-            f"Without api_host the module must run as root on a Proxmox VE node ({self.host}: {why}): set api_host (or"
+            f"Without api_host the module must run as root on a Proxmox VE node ({host}: {why}): set api_host (or"
             " PROXMOX_HOST)."
         )
+
+    return PveshSession(host, run)

@@ -5,7 +5,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -64,14 +64,12 @@ from .guest.unsure_note import still_unsure
 from .imports.live_lock import LOCK_KIND
 from .locate import read_resources
 from .move.safeguards import filter_known_safeguards
-from .node.host import Host
+from .node.host import HostOf
 from .rights import read_rights
 from .snapshot.collect import SnapshotParts, collect_snapshot
 from .snapshot.offsite import offsite_places_with_moves
 from .upgrade.homes import left_elsewhere
 
-HostOf = Callable[[Session, str], Host]
-"""A function that returns the shell of a node, or raises an error."""
 OLD_UPGRADE_POOL = "pve-mobility-upgrade"
 LISTED = 12
 _NODE_REMOVED = "its node was removed"

@@ -32,7 +32,7 @@ from ...model.spelling import unknown_node_message
 from ...work.engine import wait
 from ...work.report import SILENT, Report
 from ..guest.closing import close_run
-from ..node.shell import Shell, fall_back_to_shell
+from ..node.host import Host, fall_back_to_shell
 from ..rights import read_rights, require_privileges
 from .ha_moves import HaMoves
 
@@ -73,7 +73,7 @@ class MaintenanceRequest:
 def run(
     session: Session,
     request: MaintenanceRequest,
-    shell: Shell | None = None,
+    host: Host | None = None,
     check: bool = False,
     report: Report = SILENT,
 ) -> dict[str, Any]:
@@ -91,7 +91,7 @@ def run(
         needed = before.queued or before.requested
     if needed:
         _require_switchable(before, request.active)
-        _switch(session, request, shell, check)
+        _switch(session, request, host, check)
     now, moves = before, HaMoves(session, report, request.accepts_deaths)
     if request.wait and not check and (needed or before.switched_on):
         try:
@@ -101,12 +101,12 @@ def run(
             raise
     failure = moves.why_to_give_up
     if failure:
-        failure = f"{failure} {_give_up(session, request, shell, moves, own=needed or request.asked_before)}"
+        failure = f"{failure} {_give_up(session, request, host, moves, own=needed or request.asked_before)}"
     result = _result(before, now, request, needed, session.clock.monotonic() - began)
     return _add_move_outcomes(session, request, result, moves, failure)
 
 
-def _give_up(session: Session, request: MaintenanceRequest, shell: Shell | None, moves: HaMoves, *, own: bool) -> str:
+def _give_up(session: Session, request: MaintenanceRequest, host: Host | None, moves: HaMoves, *, own: bool) -> str:
     """Switch maintenance mode back if that is right, and return a sentence on what was done.
 
     Nothing else ends the attempts of the HA manager.
@@ -119,19 +119,19 @@ def _give_up(session: Session, request: MaintenanceRequest, shell: Shell | None,
         state = "active" if back.active else "inactive"
         return f"It keeps trying until you fix the cause, or set state: {state} for {node}."
     try:
-        _switch(session, back, shell, check=False)
+        _switch(session, back, host, check=False)
     except MobilityError as error:
         return f"It keeps trying, because maintenance mode could not be switched back: {error.message}"
     if moves.dead:
         moves.call_off("live moves kill VMs")
-    if not _await_switch_back(session, back, shell, moves):
+    if not _await_switch_back(session, back, host, moves):
         state = "active" if back.active else "inactive"
         return f"It may keep trying, because it has not switched maintenance mode back. Set state: {state} for {node}."
     done = "put back into" if back.active else "taken out of"
     return f"To end that, {node} was {done} maintenance mode. Fix the cause and run this again."
 
 
-def _await_switch_back(session: Session, back: MaintenanceRequest, shell: Shell | None, moves: HaMoves) -> bool:
+def _await_switch_back(session: Session, back: MaintenanceRequest, host: Host | None, moves: HaMoves) -> bool:
     """Wait until the attempts have ended. Return whether the manager was seen to switch back."""
     clock = session.clock
     sids = {sid for sid, move in moves.moves.items() if not move.row}
@@ -142,7 +142,7 @@ def _await_switch_back(session: Session, back: MaintenanceRequest, shell: Shell 
         seen = _read_maintenance(session, back.node)
         moves.look([item for item in seen.moving if item.sid in sids], [*seen.services, *seen.elsewhere])
         if seen.requested is not back.active and clock.monotonic() - asked_at > ASK_AGAIN:
-            _switch(session, back, shell, check=False)
+            _switch(session, back, host, check=False)
             asked_at = clock.monotonic()
         switched = (seen.node_state == "maintenance") is back.active
         return switched and sids.isdisjoint(item.sid for item in seen.moving)
@@ -227,7 +227,7 @@ def _require_switchable(seen: Maintenance, active: bool) -> None:
         )
 
 
-def _switch(session: Session, request: MaintenanceRequest, shell: Shell | None, check: bool) -> None:
+def _switch(session: Session, request: MaintenanceRequest, host: Host | None, check: bool) -> None:
     """Request maintenance mode on or off, through the API or else through a node's shell."""
     mode = "enable" if request.active else "disable"
     try:
@@ -237,7 +237,7 @@ def _switch(session: Session, request: MaintenanceRequest, shell: Shell | None, 
             session.put(f"/nodes/{request.node}/maintenance", {"maintenance-mode": mode})
     except NotImplementedByRelease as refusal:
         command = f"ha-manager crm-command node-maintenance {mode} {request.node}"
-        fall_back_to_shell(refusal, session, shell, "" if check else command)
+        fall_back_to_shell(refusal, session, host, "" if check else command)
     except MaybeSent:
         # The status of the HA manager shows whether the request has arrived.
         if not request.wait:

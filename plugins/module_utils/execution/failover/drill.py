@@ -25,7 +25,7 @@ from ...work.steps import StepRunner, Steps
 from ..guest.proofs import Proofs
 from ..guest.start import POLL
 from ..locate import find_guest, read_resources
-from ..node.shell import Shell
+from ..node.host import Host
 from ..rights import read_rights, require_privileges
 from ..selector import Selector
 from ..snapshot.networks import bridges_of
@@ -134,19 +134,19 @@ class Drill:
 
 
 def run(
-    session: Session, request: DrillRequest, report: Report, shell: Shell | None, check: bool = False
+    session: Session, request: DrillRequest, report: Report, host: Host | None, check: bool = False
 ) -> dict[str, Any]:
     """Start the guests from clones of their replicas, and return the result of ``failover_drill``."""
-    if shell is None:
+    if host is None:
         raise Invalid("failover_drill needs api_host (or PROXMOX_HOST), also when it runs on a node.")
     rights = read_rights(session)
     require_privileges(rights, ["failover_drill"], "to start temporary guests")
     seen = read_resources(session)
     guests = _select_guests(seen, request)
     now = cluster_time(session, None)
-    here = shell(session, None, "")
+    here = host.prove(session, None)
     epoch = None if now is None else now - session.clock.monotonic()
-    site = Site(session=session, shell=shell, here=here, epoch=epoch)
+    site = Site(session=session, host=host, here=here, epoch=epoch)
     free = _free_memory(seen, request.first_vmid)
     storages = read.storages(session)
     found = [_prepare(site, guest, request=request, storages=storages, nodes=free, report=report) for guest in guests]

@@ -16,7 +16,8 @@ from ...model.ignoring import log_ignored
 from ...planning.failover.drill import drill_guest_marker
 from ...work.steps import ClusterSteps, Steps
 from ..guest.start import POLL
-from ..node.shell import Shell, ssh_command_to_node
+from ..node.host import Host
+from ..node.shell import ssh_command_to_node
 from ..volume_gate import require_vmid_unused
 
 PATIENCE = 120.0
@@ -31,7 +32,7 @@ class Site(ClusterSteps):
     :ivar epoch: Unix time in the cluster when the clock was 0, if known.
     """
 
-    shell: Shell
+    host: Host
     here: str
     epoch: float | None
 
@@ -46,7 +47,7 @@ class Site(ClusterSteps):
         """
         if node != self.here:
             command = shlex.join(ssh_command_to_node(self.session, node, command))
-        self.shell(self.session, self.here, command)
+        self.host.shell(self.session, self.here, command)
 
     def remove(self, path: str) -> Steps:
         """Stop and destroy a temporary guest with its disks, however far that has come already.

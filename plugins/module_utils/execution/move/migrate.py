@@ -15,6 +15,7 @@ from ...api.session import Session
 from ...checks.nodes import MAINTENANCE
 from ...model.cluster import Guest, Resources
 from ...model.final_state import GuestStart
+from ...model.ignoring import ignoring
 from ...model.in_flight import MovesInFlight
 from ...model.move import Mode, MoveFacts
 from ...model.state import ClusterState
@@ -47,6 +48,15 @@ LONGEST_SYNC_S = 86400.0
 """Seconds to wait for replication when there is no time limit."""
 LOCK_IS_TAKEN = "can't lock file '/var/lock/pve-manager/pve-migrate-"
 """The error of a move that was requested at the same time as another move or a replication run."""
+ATTEMPTS = 5
+
+
+class _Overtaken(MobilityError):
+    """Another move or a replication run was faster. The next attempt follows that move, or comes after that run."""
+
+    def __init__(self, error: MobilityError) -> None:
+        super().__init__(error.message, **error.details)
+        self.error = error
 
 
 def run(
@@ -67,11 +77,34 @@ def run(
     :param policy: the placement rules and disruption budgets that the move has to keep.
     :raises MobilityError: the move was refused or has failed. The error says where the guest is now.
     """
+    attempt = partial(_attempt, session, request, report, check=check, wait=wait, policy=policy)
+    for _number in range(ATTEMPTS - 1):
+        with ignoring(_Overtaken):
+            return attempt(around=around)
+        around = None
+    try:
+        return attempt(around=None)
+    except _Overtaken as last:
+        last.error.details |= last.details
+        raise last.error from None
+
+
+def _attempt(
+    session: Session,
+    request: MoveRequest,
+    report: Report,
+    *,
+    check: bool,
+    wait: bool,
+    around: MoveContext | None,
+    policy: Policy | None,
+) -> dict[str, Any]:
+    """Decide, and carry the decision out once; see :func:`run`."""
     if around is not None:
         decision = decide_move(session, request, around)
         if decision.start and policy is not None:
             require_budgets(around.seen, policy, decision.guest, Mode(decision.mode))
-        return _carry_out(session, request, decision, report=report, check=check, wait=wait, policy=policy)
+        return _carry_out(session, request, decision, report=report, check=check, wait=wait)
     seen = read_resources(session)
     policy = resolve_placement(policy or Policy(), seen.guests, seen.nodes)
     guest = find_guest(seen, request.guest)
@@ -90,7 +123,7 @@ def run(
         except MobilityError as error:
             add_closing_look_to_error(session, error)
             raise
-        result = _carry_out(session, request, decision, report=report, check=check, wait=wait, policy=policy)
+        result = _carry_out(session, request, decision, report=report, check=check, wait=wait)
     return result | {"warnings": [*result["warnings"], *warnings]}
 
 
@@ -134,7 +167,6 @@ def _carry_out(
     report: Report,
     check: bool,
     wait: bool,
-    policy: Policy | None,
 ) -> dict[str, Any]:
     """Carry out a decision, or only check it in check mode, and return the module's result."""
     result = outcome.initial_result(decision)
@@ -152,7 +184,7 @@ def _carry_out(
             raise outcome.add_guest_location(decision, error) from None
     if check:
         return result
-    work = partial(_start_and_follow, session, request, decision, moving, report=report, wait=wait, policy=policy)
+    work = partial(_start_and_follow, session, request, decision, moving, report=report, wait=wait)
     if not wait:
         return work()
     with noting_running_vms(session, [decision.guest]), discs_back_after_failure(session, [moving]):
@@ -167,7 +199,6 @@ def _start_and_follow(
     *,
     report: Report,
     wait: bool,
-    policy: Policy | None,
 ) -> dict[str, Any]:
     """Start the move unless it is in progress, and follow it."""
     if decision.start:
@@ -176,8 +207,7 @@ def _start_and_follow(
             session.retry(lambda: start_move(session, request, moving, decision.known))
         except MobilityError as error:
             if isinstance(error, Locked) and not decide_move(session, request).start:
-                # Another run was faster with the same move.
-                return run(session, request, report, wait=wait, policy=policy)
+                raise _Overtaken(error) from None
             raise outcome.add_guest_location(decision, error) from None
     result = outcome.initial_result(decision)
     report.findings(result["findings"])
@@ -188,7 +218,7 @@ def _start_and_follow(
     except TaskFailed as failure:
         if LOCK_IS_TAKEN not in failure.message:
             raise
-        return run(session, request, report, policy=policy)
+        raise _Overtaken(failure) from None
     before = decision.facts.state if decision.facts is not None else ClusterState()
     return settle_thin_space(session, before, {moving.vmid: moving.target}, request, report=report).added_to(result)
 

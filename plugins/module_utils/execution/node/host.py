@@ -12,7 +12,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
-from ...api.errors import MobilityError, NodeUnreachable
+from ...api.errors import ApiError, MobilityError, NodeUnreachable, TaskFailed
 from ...api.session import Session
 from ...model.ignoring import log_ignored
 from .identity import WHO_ARE_YOU, identify_node
@@ -89,7 +89,7 @@ class Host(ABC):
         return self._node
 
     def shell(self, session: Session, node: str | None, line: str) -> str:
-        """Verify the host, run a line on it as a write, and return its node name; see :data:`shell.Shell`."""
+        """Verify the host, run a line on it as a write, and return its node name. An empty line only verifies."""
         name = self.prove(session, node)
         if not line:
             return name
@@ -97,6 +97,10 @@ class Host(ABC):
         if (output := self.run_line(line)).rc:
             raise MobilityError(f"{line} failed on {self.name}: {output.reason}.", why=output.reason)
         return name
+
+
+HostOf = Callable[[Session, str], Host]
+"""Returns the host of a node. It raises :class:`MobilityError` if none answers as that node."""
 
 
 class ScriptHost(Host):
@@ -141,6 +145,28 @@ class ScriptHost(Host):
 def query_line(command: Argv) -> str:
     """Return a line of the shell that runs a command, and shows its standard error only if it fails."""
     return f'{{ why=$({shlex.join(command)} 2>&1 >&3); }} 3>&1 || {{ echo "$why"; false; }}'
+
+
+def fall_back_to_shell(
+    refusal: ApiError, session: Session, host: Host | None, command: str, node: str | None = None
+) -> None:
+    """Run a command on a node instead of the request that was refused.
+
+    An empty command only makes sure that the shell is there.
+
+    :raises ApiError: the command cannot be run either; the error is ``refusal``.
+    :raises TaskFailed: the command has run, and failed.
+    """
+    if host is None:
+        raise refusal
+    try:
+        host.shell(session, node, command)
+    except MobilityError as problem:
+        if "why" in problem.details:
+            # The shell works, and the command has failed. Another API host or privilege would not help.
+            raise TaskFailed(f"{problem.message} Fix that, and run this again.", **problem.details) from None
+        refusal.message += f" The shell of a node cannot be used instead: {problem.message}"
+        raise refusal from None
 
 
 def usable_host(host: Host | None, session: Session) -> Host | None:

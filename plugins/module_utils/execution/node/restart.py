@@ -11,9 +11,8 @@ from ...api.session import Session
 from ...model.ignoring import ignoring
 from ..locate import read_resources
 from ..rights import hidden_guests_path, read_rights, require_privileges
-from .host import Host, usable_host
+from .host import Host, fall_back_to_shell, usable_host
 from .processes import LIST_GUESTS, running_guests
-from .shell import fall_back_to_shell
 
 COMMAND = """trap '' HUP; program=$(command -v systemctl) && { (sleep 2; "$program" reboot) >/dev/null 2>&1 & }"""
 """The shell line that reboots a node. It returns before the connection ends; nohup could start too late for the hangup.
@@ -99,7 +98,7 @@ def restart_node(session: Session, node: str, host: Host | None = None, check: b
     try:
         require_privileges(rights, ["node_restart.api"], "to restart a node", node=[node])
     except PermissionDenied as refusal:
-        fall_back_to_shell(refusal, session, host.shell if host else None, "" if check else COMMAND, node)
+        fall_back_to_shell(refusal, session, host, "" if check else COMMAND, node)
         return
     if not check:
         # The node may be gone before it has answered.

@@ -7,12 +7,13 @@ from __future__ import annotations
 import json
 import re
 import shlex
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
 from ...api.errors import Invalid, Lost, MobilityError, TaskFailed
+from ...api.local import RunProgram
 from ...model.grouped import group_by_key
 from ...model.guest_config import parse_guest_config
 from ...model.propstring import parse_list as words_in
@@ -26,9 +27,6 @@ from ...planning.offsite.layout import (
     volume_lines,
 )
 from ...planning.offsite.restore import SavedCopy
-
-Command = Callable[..., tuple[int, str, str]]
-"""A function that runs a list of words, with ``data`` as their input, and returns exit code, output and errors."""
 
 UNREACHABLE = r"ssh: .*|Connection (?:closed|reset|timed out) .*|Timeout, server .*"
 REFUSED = r"Host key verification failed|Permission denied \(.*|The key of this node is restricted .*(?=\.)"
@@ -65,7 +63,7 @@ class LoginRefused(MobilityError):
 class ZfsHost:
     """Run commands on the host of the module, or by SSH on the one at ``address``."""
 
-    command: Command
+    command: RunProgram
     address: str = ""
 
     def words(self, words: Sequence[str]) -> list[str]:

@@ -9,16 +9,17 @@ from dataclasses import dataclass
 from typing import Any
 
 from ...api.errors import Invalid
+from ...api.local import RunProgram
 from ...inputs.guests import single_guests
 from ...model.codec import Malformed, deserialize, serialize
 from ...model.grouped import group_by_key
 from ...model.zfs_space import Layout, Vdev
 from ...planning.offsite.layout import Datasets
 from ...planning.offsite.restore import SavedCopy, copies_until_complete, normalize_copy_time
-from .hosts import Command, JobCopies, ZfsHost, validate_option
+from .hosts import JobCopies, ZfsHost, validate_option
 
 
-def run(command: Command, options: Mapping[str, Any]) -> dict[str, Any]:
+def run(command: RunProgram, options: Mapping[str, Any]) -> dict[str, Any]:
     """List the datasets and copies on the server, and return the result of ``offsite_info``."""
     dataset = validate_option("dataset", options["dataset"])
     job = validate_option("name", options["name"])

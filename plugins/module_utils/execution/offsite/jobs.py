@@ -10,6 +10,7 @@ from dataclasses import asdict, dataclass, field, replace
 from typing import Any
 
 from ...api.errors import Invalid, MobilityError
+from ...api.local import RunProgram
 from ...model.guest_config import config_path
 from ...model.quantity import format_short_list, join_with_and, parse_rate_kib
 from ...planning.offsite.cron import check_schedule
@@ -28,7 +29,7 @@ from ...planning.offsite.layout import Datasets, dataset_owner, datasets_by_owne
 from ..changes import file_diff
 from ..zfs.encryption import LIST_ENCRYPTION, parse_encryption
 from ..zfs.other_tools import ZSYNC_CRON, ZSYNC_STATE, zsync_jobs
-from .hosts import FULL, REFUSED, UNREACHABLE, Command, LoginRefused, ZfsHost, validate_option
+from .hosts import FULL, REFUSED, UNREACHABLE, LoginRefused, ZfsHost, validate_option
 from .info import from_result
 
 _UNREACHABLE, _REFUSED, _RUNNING = "node_unreachable", "permission", "locked"
@@ -92,7 +93,7 @@ def from_options(options: Mapping[str, Any]) -> OffsiteJob:
 
 
 def run(
-    command: Command,
+    command: RunProgram,
     wanted: OffsiteJob,
     vmids: Collection[int],
     *,

@@ -18,6 +18,7 @@ from typing import Any
 
 from ...api.clock import Clock
 from ...api.errors import Blocked, Invalid, Lost, MobilityError, NotFound, TaskFailed
+from ...api.local import PveshSession, RunProgram
 from ...inputs.guests import select_guests, single_guests
 from ...inputs.placement import build_placement, parse_placement
 from ...model.cluster import Guest
@@ -38,10 +39,10 @@ from ...planning.offsite.restore import SavedCopy, copies_until_complete, normal
 from ..changes import file_diff
 from ..guest.boot import BootResult
 from ..guest.proofs import Proofs
-from .hosts import Command, JobCopies, LoginRefused, ZfsHost, validate_option
+from .hosts import JobCopies, LoginRefused, ZfsHost, validate_option
 from .info import ListedCopies, from_result, single_vmid
 from .restore_guest import Restore, Target
-from .restore_start import NodeSession, RestoredStarts, StartRequest
+from .restore_start import RestoredStarts, StartRequest
 
 _TIME = re.compile(r"\d{4}-\d\d-\d\d(?:_\d\d(?::\d\d){0,2})?")
 
@@ -288,7 +289,7 @@ class SiteRestore:
     def start(self, request: StartRequest, clock: Clock | None) -> None:
         """Start the restored guests, and note for each whether it has booted."""
         restored = self.in_state("restored")
-        starts = RestoredStarts(self.target, request, NodeSession(self.target, clock))
+        starts = RestoredStarts(self.target, request, PveshSession(self.target.node, self.target.host.command, clock))
         try:
             starts.run({outcome.vmid: restore.copy for outcome, restore in restored})
         except MobilityError as error:
@@ -302,7 +303,7 @@ class SiteRestore:
                 outcome.state, outcome.boot, outcome.changed = result.state, result, True
 
 
-def run(command: Command, options: Mapping[str, Any], *, check: bool, clock: Clock | None = None) -> dict[str, Any]:
+def run(command: RunProgram, options: Mapping[str, Any], *, check: bool, clock: Clock | None = None) -> dict[str, Any]:
     """Restore and start the selected guests, and return the result of ``offsite_restore``.
 
     :raises MobilityError: nothing can be restored, or the only guest was not created.

@@ -4,15 +4,10 @@
 
 from __future__ import annotations
 
-import json
-import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any
 
-from ...api.clock import Clock
-from ...api.connection import Connection
-from ...api.errors import ApiError, Blocked, MobilityError, TaskFailed
+from ...api.errors import Blocked, MobilityError, TaskFailed
 from ...api.session import Session
 from ...model.cluster import Guest
 from ...model.final_state import ClosingLook, GuestStart, start_instructions
@@ -30,32 +25,6 @@ from ..guest.closing import take_closing_look
 from ..guest.proofs import NO_PROOFS, Proofs, is_address
 from ..guest.start import POLL
 from .restore_guest import Target
-
-
-class NodeSession(Session):
-    """The API of the node on which the module runs."""
-
-    def __init__(self, target: Target, clock: Clock | None) -> None:
-        super().__init__(Connection((target.node,), "root@pam"), clock)
-        self._host = target.host
-
-    def _send_to_any_host(self, method: str, path: str, params: dict[str, Any]) -> Any:
-        words = ["pvesh", "get" if method == "GET" else "create", path]
-        for name, value in params.items():
-            items = value if isinstance(value, list) else [value]
-            for item in items:
-                words += [f"--{name}", str(int(item) if isinstance(item, bool) else item)]
-        code, output, errors = self._host.command([*words, "--output-format", "json"])
-        # pvesh waits for a task, and prints its log before its ID.
-        task = re.search(r'"(UPID:[^"]+)"\s*\Z', output)
-        if task and method != "GET":
-            return task[1]
-        if code:
-            raise ApiError(f"{' '.join((errors or output).split()).rstrip('.')}.")
-        try:
-            return json.loads(output or "null")
-        except ValueError:
-            raise ApiError(f"pvesh did not answer {path} with JSON.") from None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

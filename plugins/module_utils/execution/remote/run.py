@@ -26,7 +26,7 @@ from ...work.engine import WorkGroup, poll_until_over
 from ...work.owner import NotOwner
 from ...work.report import Report, Row
 from ..guest.closing import take_closing_look
-from ..node.shell import Shell
+from ..node.host import HostOf
 from .debts import TransferRecord
 from .mover import RemoteMover
 from .recognize import earlier_move, select
@@ -40,14 +40,14 @@ MOST_LINES = 40
 
 
 def remote_migrate(
-    session: Session, request: RemoteRequest, report: Report, *, check: bool, shell: Shell | None = None
+    session: Session, request: RemoteRequest, report: Report, *, check: bool, host_of: HostOf | None = None
 ) -> dict[str, Any]:
     """Move guests to another cluster, and return the result, which has all guests after a failure too."""
     with contextlib.ExitStack() as stack:
         debts = TransferRecord(session, request, stack)
         target_session = session.to(request.target_cluster)
-        source = Side(session, shell, guard=debts.guard)
-        target = Side(target_session, shell, guard=debts.guard)
+        source = Side(session, host_of, guard=debts.guard)
+        target = Side(target_session, host_of, guard=debts.guard)
         work = RemoteMoves(request, debts, report, source=source, target=target, check=check)
         try:
             work.run()

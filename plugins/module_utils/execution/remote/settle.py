@@ -132,9 +132,9 @@ class Settlement:
 
     def _run_or_suggest(self, side: Side, node: str, command: str, purpose: str) -> bool:
         """Run a command as root on the node, or list it for the user. Return whether it ran."""
-        if side.shell is not None and not side.shell_problem(node):
+        if side.host_of is not None and not side.shell_problem(node):
             try:
-                side.write(side.shell, side.session, node, command)
+                side.write(side.host_of(side.session, node).shell, side.session, node, command)
             except NotOwner:
                 raise
             except MobilityError as error:

@@ -20,7 +20,7 @@ from ...work.steps import ClusterSteps, Steps
 from ..controller import is_controller
 from ..datacenter.newest_node import newest_first
 from ..locate import read_resources
-from ..node.shell import Shell
+from ..node.host import HostOf
 from ..replication.writes import Raced
 
 _RELEASES_FRESH_S = 300.0
@@ -35,7 +35,7 @@ class Side:
     """
 
     session: Session
-    shell: Shell | None = None
+    host_of: HostOf | None = None
     name: str = ""
     guard: Callable[[], None] = lambda: None
     changed: bool = False
@@ -81,11 +81,11 @@ class Side:
 
     def shell_problem(self, node: str) -> str:
         """Return why commands cannot run on the node; empty if they can."""
-        if self.shell is None:
+        if self.host_of is None:
             return "the shells of nodes are not used"
         if node not in self._shell_problems:
             try:
-                self.shell(self.session, node, "")
+                self.host_of(self.session, node)
                 self._shell_problems[node] = ""
             except MobilityError as problem:
                 self._shell_problems[node] = problem.message.rstrip(".")

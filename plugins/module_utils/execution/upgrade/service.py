@@ -40,9 +40,7 @@ def set_maintenance(run: UpgradeRun, name: str, active: bool, *, wait: bool = Tr
         accepts_failed_guests=GUESTS_CHECK in run.request.accept_checks,
     )
     try:
-        result = run.session.retry(
-            lambda: maintenance.run(run.session, request, run.host.shell, check, run.task.report)
-        )
+        result = run.session.retry(lambda: maintenance.run(run.session, request, run.host, check, run.task.report))
     except TaskFailed as error:
         _note_moves(run, name, error.details.get("moves", ()))
         raise

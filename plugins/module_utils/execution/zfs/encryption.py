@@ -4,16 +4,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-
 from ...api.errors import MobilityError
 from ...api.session import Session
 from ...model.ignoring import ignoring, log_ignored
-from ..node.host import Host
 from ..node.keys import LIST_KEYS, unloaded_keys
-
-HostOf = Callable[[Session, str], Host]
-
 
 LIST_ENCRYPTION = ("zfs", "list", "-H", "-o", "name,encryption")
 

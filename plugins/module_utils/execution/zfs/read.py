@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from ...api.errors import Invalid
+from ...api.local import RunProgram
 from ...model.codec import serialize
 from ...model.guest_config import values_at_start
 from ...model.ignoring import log_ignored
@@ -35,8 +36,6 @@ from .other_tools import (
     zsync_jobs,
 )
 
-Run = Callable[[Sequence[str]], tuple[int, str, str]]
-"""A function that runs a command, and returns its exit code, output and errors."""
 Files = Callable[[Sequence[str], str], dict[str, str]]
 """A function that returns the texts of files by path.
 
@@ -70,7 +69,7 @@ _KEPT = re.compile(
 )
 
 
-def read_zfs(run: Run, root: Path | Files, pools: Sequence[str] = (), listed: str = "foreign") -> dict[str, Any]:
+def read_zfs(run: RunProgram, root: Path | Files, pools: Sequence[str] = (), listed: str = "foreign") -> dict[str, Any]:
     """Read pools, datasets, snapshots and traces of other tools, as the result of ``zfs_info``.
 
     :param pools: the pools to read; empty for all.
@@ -105,7 +104,7 @@ def read_zfs(run: Run, root: Path | Files, pools: Sequence[str] = (), listed: st
     return result | {"tools": serialize(sorted(markers))}
 
 
-def _read_receivers(run: Run) -> list[dict[str, Any]] | None:
+def _read_receivers(run: RunProgram) -> list[dict[str, Any]] | None:
     """Return the running processes that receive ZFS streams; None if they cannot be listed."""
     code, output, _errors = run(list(LIST_STREAMS))
     return None if code else [serialize(item) for item in parse_receivers(output)]
@@ -117,7 +116,7 @@ def _is_noteworthy(snapshot: Mapping[str, Any]) -> bool:
     return owner.foreign or snapshot["held"] or owner is Owner.MIGRATION
 
 
-def _run_listing(run: Run, command: Sequence[str], names: Sequence[str]) -> str:
+def _run_listing(run: RunProgram, command: Sequence[str], names: Sequence[str]) -> str:
     """Run a command of ZFS and return its output, trying again without ``-p`` if it fails.
 
     That gives exact numbers where the release has them.
@@ -131,7 +130,7 @@ def _run_listing(run: Run, command: Sequence[str], names: Sequence[str]) -> str:
     return output
 
 
-def _read_datasets(run: Run, pools: Sequence[str]) -> list[zfs_output.Row]:
+def _read_datasets(run: RunProgram, pools: Sequence[str]) -> list[zfs_output.Row]:
     code, output, _errors = run([*_DATASETS, *pools])
     if code == 0:
         return zfs_output.parse_dataset_rows(output, _ALL_COLUMNS)
@@ -140,7 +139,7 @@ def _read_datasets(run: Run, pools: Sequence[str]) -> list[zfs_output.Row]:
     )
 
 
-def _read_snapshots(run: Run, files: Files, pools: Sequence[str]) -> list[zfs_output.Row]:
+def _read_snapshots(run: RunProgram, files: Files, pools: Sequence[str]) -> list[zfs_output.Row]:
     listing = _run_listing(run, _SNAPSHOTS, pools)
     in_configs = {}
     for path, text in files(*_GUEST_FILES).items():
