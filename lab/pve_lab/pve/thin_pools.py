@@ -83,6 +83,7 @@ def halt_writers(cluster: Cluster, storage: str, node: str) -> None:
         entry = cluster.guest(volume.vmid or 0)
         if process is None or entry is None or process.type != "qemu" or volume.used >= volume.size:
             continue
-        is_attached = any(f":{volume.name}," in f"{value}," for value in cluster.config(entry).current.values())
+        drives = cluster.config(entry).current.values()
+        is_attached = any(f"{storage}:{volume.name}" in str(value).split(",") for value in drives)
         if is_attached and process.qmpstatus == "running":
             process.qmpstatus = "io-error"
