@@ -219,6 +219,8 @@ refusals:
       unforeseeable: another user changes it at that moment
     "no such disk, a CD drive, a path, a bind mount, or an unused volume of a container":
       handled: refused when disks are selected
+    "a volume of no size on block storage":
+      finding: disk-no-size
     "same storage with same format":
       handled: such a disk is left alone
     "the storage is disabled or takes no such disks":
@@ -297,6 +299,7 @@ harm:
   disk-decrypted: the data of an encrypted disk is written in the clear
   disk-ha-rebalance: a move by HA during a change of the storage ID deletes the replica
   disk-protected: Proxmox VE refuses the new ID only after the container was shut down
+  disk-in-use: a volume is deleted that another guest uses
   disk-foreign: the volume of another owner is deleted
   disk-has-clones: the source stays, and is in no configuration
   disk-leaves-replication: each later replication run fails; shared storage only warns
@@ -318,4 +321,7 @@ harm:
   plan-unproven: the plan breaks one of its own rules
   replica-held: the move overwrites data that only the target has
   shared-flag: the guest arrives without its disks
+  ssh-fails: the guest is shut down for a move that cannot reach its target
+  storage-server: running guests lose their disks
+  volume-in-use: a volume is deleted or overwritten that another guest uses
   vlan-missing: the running guest loses its network

@@ -33,9 +33,16 @@ SERVERS = {
 }
 
 
+MOVES_OF_DISKS = {
+    "move_disk": {"guest": 150, "disk": ["rootfs"], "storage": "spare"},
+    "drain_storage": {"storage": "tank", "targets": ["spare"]},
+}
+
+
 def served(how, user="pve2", **app):
     server, guests = SERVERS[how]
     nas = {"nas": {"type": "nfs", "server": server, "export": "/vms", "content": "images,rootdir"}}
+    nas["spare"] = {"type": "dir", "path": "/spare", "content": "images,rootdir"}
     lab = cluster(guests | {151: {"node": user, "name": "app", "disk": "nas:2G", **app}}, nas, node_defaults=NODES)
     lab.advance(30)
     return lab
@@ -87,3 +94,16 @@ def test_the_everyday_token_recognizes_a_server_by_its_agent():
     lab = served("agent")
     rights = [(item.path, right) for item in least_grants(["everyday"], AccessScope(), "") for right in item.privileges]
     assert "storage-server" in call(lab, "drain", {"node": "pve1", "pinned": "stop"}, grant(lab, rights)).result["msg"]
+
+
+@pytest.mark.parametrize("module", MOVES_OF_DISKS)
+def test_a_server_is_not_shut_down_to_move_its_disks(module):
+    def has_moved(lab, **options):
+        result = run(lab, module, allow_stop=True, **MOVES_OF_DISKS[module], **options)
+        moved = lab.get("/nodes/pve1/lxc/150/config")["rootfs"].startswith("spare:")
+        assert moved or ("storage-server" in str(result) and not lab.get("/nodes/pve1/tasks"))
+        return moved
+
+    assert not has_moved(served("container"))
+    assert has_moved(served("container"), accept=["storage-server"])
+    assert has_moved(served("container", running=False))

@@ -20,6 +20,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.planning.placement.pr
 from pve_lab.remote_shell import run_line
 from tests.chaos import drift_world as world
 from tests.chaos.wire import connected
+from tests.integration import test_import_vm as imports
 from tests.integration.as_user import call, grant
 from tests.integration.drift_case import EVERYTHING, run
 from tests.integration.inprocess import LabSession, reading
@@ -88,12 +89,12 @@ def test_a_live_move_that_cannot_fit_in_full_is_refused(name, options, accept):
 
 
 def test_nobody_is_advised_to_use_up_the_headroom_with_a_disk_that_is_filled():
-    advised = {
-        running: "accept=no-storage"
-        in run(with_thin(vm(running=running), pve2={"size": "9300M"}), "drain", node="pve1", to=["pve2"])["msg"]
-        for running in (True, False)
-    }
-    assert advised == {True: False, False: True}
+    def advises(guest):
+        lab = with_thin(guest, pve2={"size": "9300M"})
+        return "accept=no-storage" in run(lab, "drain", node="pve1", to=["pve2"])["msg"]
+
+    assert not advises(vm())
+    assert advises(vm(type="ct", disk={"storage": "thin", "size": "8G", "used": "1G"}))
 
 
 @pytest.mark.parametrize(("name", "options"), DISK_MOVES)
@@ -144,6 +145,15 @@ def test_full_metadata_is_refused_until_it_is_enlarged_as_advised(name, options)
     assert not audit(lab, "thin-pool-full")
     assert not run(lab, name, **options).get("failed")
     assert lab.cluster.storages.find("thin:vm-100-disk-0", node)
+
+
+@pytest.mark.parametrize(("used", "state"), [("20M", "boots"), ("125M", "failed")])
+def test_an_import_needs_metadata_too(used, state):
+    thin = THIN | {"metadata_size": "128M", "metadata_used": used}
+    lab = imports.lab(storages=imports.CLUSTER["storages"] | {"thin": thin}, **imports.small(1))
+    (row,) = imports.wave(lab, "esx:vm0", storage="thin")["vms"]
+    assert row["state"] == state
+    assert ("(thin-metadata)" in str(row["problem"])) == (state == "failed")
 
 
 def test_a_plan_prefers_the_pool_whose_metadata_has_room():

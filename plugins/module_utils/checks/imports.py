@@ -14,6 +14,7 @@ from ..model.propstring import parse_int
 from ..model.quantity import and_more, format_count, format_size
 from ..model.storage import accepted_disk_content
 from .finding import Finding, Kind, Severity
+from .thin_pools import judge_metadata
 
 RUNNING = Kind("import-running", Severity.BLOCK, "shut it down there, because what it writes meanwhile would be lost")
 SNAPSHOTS = Kind("import-snapshots", Severity.WARN, "delete the snapshots there first, or expect a slow copy")
@@ -248,6 +249,8 @@ def check_import_storages(facts: ImportFacts) -> Iterator[Finding]:
             yield TARGET.found(f"storage {name} {why} on {facts.node}", node=facts.node, storage=name)
             continue
         taken = facts.taken.get(name, 0)
+        if place.thin_pool and place.metadata is not None and size + taken > 0:
+            yield from judge_metadata(name, facts.node, place.thin_pool, place.metadata, growth=1.0)
         if size + taken > place.avail:
             # Disks of which little is used may fit together, but one that does not fit alone can fill the storage.
             data = min(size, facts.source.file_bytes or size)

@@ -46,6 +46,7 @@ from . import (
     space,
     storage,
     storage_ids,
+    storage_servers,
     strays,
     tasks,
     thin_pools,
@@ -185,12 +186,12 @@ def move_kinds() -> dict[str, Kind]:
 
 def disk_kinds() -> dict[str, Kind]:
     """Return every kind of finding about moves of disks to another storage, by ID."""
-    return {kind.id: kind for kind in (*_kinds_of(disks), sources.IN_USE)}
+    return {kind.id: kind for kind in (*_kinds_of(disks), sources.IN_USE, storage_servers.SERVER)}
 
 
 def import_kinds() -> dict[str, Kind]:
     """Return every kind of finding about imports, by ID."""
-    return {kind.id: kind for kind in (*_kinds_of(imports), placement.STRICT, placement.YIELDS)}
+    return {kind.id: kind for kind in (*_kinds_of(imports), placement.STRICT, placement.YIELDS, thin_pools.METADATA)}
 
 
 def _kinds_of(module: ModuleType) -> Iterator[Kind]:

@@ -49,7 +49,7 @@ def check_node_restart(
     """
     storages = storages_served_by_node(state, node)
     if harm := _describe_harm(state, storages, off):
-        message = f"{node} serves {_named(storages)}, so while it is off {harm}"
+        message = f"node {node} serves {_named(storages)}, so while it is off {harm}"
         remedy = None if severity is None else f"before you restart {node}, shut those guests down or move their disks"
         yield SERVER.found(message, remedy, severity=severity, node=node, storage=storages[0], storages=storages)
 

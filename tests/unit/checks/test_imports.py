@@ -91,7 +91,8 @@ def test_a_fault_is_found(kind: str, fault: dict[str, Any]) -> None:
 
 
 def test_each_kind_of_finding_was_met() -> None:
-    assert {kind for kind, _fault in FAULTS} == import_kinds().keys() - {"placement-strict", "placement-preferred"}
+    tested_elsewhere = {"placement-strict", "placement-preferred", "thin-metadata"}
+    assert {kind for kind, _fault in FAULTS} == import_kinds().keys() - tested_elsewhere
 
 
 def test_a_thin_storage_may_have_room_for_more() -> None:

@@ -30,6 +30,7 @@ from ...planning.imports import plan_new_vm, without_identity
 from ...work.record import Records
 from ..locate import find_node, read_resources
 from ..node.cordon import require_in_service, require_uncordoned
+from ..snapshot.layouts import with_thin_metadata
 from ..snapshot.networks import bridges_of
 from .existing import ImportedVm, ImportedVms, why_disks_may_be_outdated
 from .request import ImportRequest
@@ -222,6 +223,7 @@ class ImportPlanner:
         rows = self.session.get(f"/nodes/{node}/storage", {"format": True}, fresh=FRESH)
         places = parse_storage_places(rows, self.session.get("/storage", fresh=FRESH))
         vm = plan_new_vm(without_identity(source) if siblings else source, request.wish, places)
+        places |= with_thin_metadata(self.session, node, (places[name] for name in vm.needs() if name in places))
         working = _working_storage(request, source, places, vm)
         bridges = bridges_of(self.session, node, [card.bridge for card in vm.cards if card.bridge], FRESH)
         others = self.imported.namesakes(self.seen.named(vm.name), vm.name, source.source)

@@ -44,9 +44,14 @@ def with_layouts(session: Session, node: str, places: Mapping[str, StoragePlace]
         name = str(place.pool).partition("/")[0]
         vdevs = read_layout(session, node, name) if may_be_short else place.vdevs
         found[place.id] = replace(place, vdevs=vdevs, health=recent_health(session, node).get(name))
-    thin = [place for place in places.values() if place.thin_pool and place.active]
-    metadata = read_thin_metadata(session, node, FRESH) if thin and size else {}
-    return found | {place.id: replace(place, metadata=metadata.get(place.thin_pool or "")) for place in thin}
+    return found | with_thin_metadata(session, node, places.values() if size else ())
+
+
+def with_thin_metadata(session: Session, node: str, places: Iterable[StoragePlace]) -> dict[str, StoragePlace]:
+    """Return those of the storages that are pools of LVM-thin, with their metadata."""
+    thin = [place for place in places if place.thin_pool and place.active]
+    metadata = read_thin_metadata(session, node, FRESH) if thin else {}
+    return {place.id: replace(place, metadata=metadata.get(place.thin_pool or "")) for place in thin}
 
 
 class LayoutReading:

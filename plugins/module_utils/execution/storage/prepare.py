@@ -55,6 +55,7 @@ from .inventory import StorageReading
 from .old_disks import require_sources_unneeded
 from .orphans import Orphans, find_orphans
 from .request import DiskRequest, wanted_disks
+from .servers import judge_shutdown
 from .shutdown import keys_that_need_shutdown, plan_pending_restart, plan_shutdown, with_offer_to_stop
 from .snapshot_ids import plan_rewrite
 from .work import DiskStep, DiskWork
@@ -160,9 +161,25 @@ def _decide(
     if request.planned is None:
         _require_volumes_on_target(session, work)
     plan_shutdown(session, work, config, history)
-    if (work.phase == "stop" or work.stops_later) and is_controller(config.name, config.nics):
-        decision.findings.append(replace(stops_controller_finding(guest.label), guest=guest.vmid))
+    if work.phase == "stop" or work.stops_later:
+        decision.findings += _judge_shutdown(session, work, config)
     return decision
+
+
+def _judge_shutdown(session: Session, work: DiskWork, config: GuestConfig) -> list[Finding]:
+    """Return what the shutdown of a running guest does to others.
+
+    :raises Blocked: it takes a storage from running guests, and that was not accepted.
+    """
+    guest, request = work.guest, work.request
+    findings = []
+    if request.preflight != "skip" and work.power_task is None:
+        findings = judge_shutdown(session, guest, config)
+        what = f"Disks of {guest.label} cannot move to {request.storage}"
+        refuse_blocking(what, findings, request.accept, request.preflight)
+    if is_controller(config.name, config.nics):
+        findings.append(replace(stops_controller_finding(guest.label), guest=guest.vmid))
+    return findings
 
 
 def _without_taken_space(move: DiskMove, others: MovesInFlight) -> DiskMove:

@@ -14,6 +14,7 @@ from ...checks.disks import REPLICATION
 from ...checks.finding import Finding, Severity
 from ...checks.judge import judge_disks
 from ...checks.receiving_pool import is_unhealthy, usable_bytes
+from ...checks.storage_servers import check_guest_shutdown
 from ...model.cluster import Guest
 from ...model.disk import Disk, DiskKind, owner_of
 from ...model.disk_move import DiskMove, StoragePlace
@@ -362,7 +363,7 @@ class _DiskPlacer:
                 bytes=need,
                 stop=any(move.restarts for move in moves),
                 new_id=tuple(move.disk for move in moves if move.renamed),
-                findings=tuple(judge_disks(moves)),
+                findings=tuple(self._judge(moves)),
             )
         return None
 
@@ -386,12 +387,17 @@ class _DiskPlacer:
         )
         return self.completed(move)
 
+    def _judge(self, moves: Sequence[DiskMove]) -> list[Finding]:
+        """Return the findings about the moves of one guest, and about the shutdown that they need."""
+        stops = any(move.restarts for move in moves)
+        return [*judge_disks(moves), *(check_guest_shutdown(self.state, moves[0].guest) if stops else ())]
+
     def _obstacle(self, moves: Sequence[DiskMove]) -> str:
         """Return why disks of a guest cannot move to a storage; empty if they can."""
         guest, target = moves[0].guest, moves[0].target
         if guest.running and not self.options.allow_stop and any(move.renamed for move in moves):
             return "another ID of the same storage, which a guest can only switch to while it is off"
-        for found in judge_disks(moves):
+        for found in self._judge(moves):
             # A target that nobody named must not cost a disk its replicas.
             unasked = found.id == REPLICATION.id and not self.options.targets
             if (found.severity is Severity.BLOCK or unasked) and found.id not in self.options.accept:
