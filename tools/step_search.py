@@ -13,7 +13,7 @@ from pathlib import Path
 SIGNS = {
     "DELETE": r"^DELETE\b|^CALL .*(?i:session|api)\.delete$|pvesh delete",
     "delete=": r"^KEY (delete|force|purge|remove_job)$",
-    "migrate": r"\{\}/(remote_)?migrate$",
+    "migrate": r"\{\}/(remote_)?migrate$|/ha/resources/\{\}/(\{\}|relocate)$",
     "cancel": r"^CALL tasks\.cancel$",
     "stop": r"/status/(stop|shutdown|reboot|reset|suspend|\{\})|/stopall"
     r"|(qm|pct|systemctl|\{\}) (stop|shutdown|reset)\b(?! [a-z])",

@@ -20,6 +20,7 @@ def parsed(file):
     return ast.parse((CODE / file).read_text(encoding="utf-8"))
 
 
+@cache
 def functions(file):
     return {node.name: node for node in ast.walk(parsed(file)) if isinstance(node, ast.FunctionDef)}
 
