@@ -22,6 +22,7 @@ from ansible_collections.pve.mobility.plugins.module_utils.api.errors import (
     PermissionDenied,
     Unsupported,
 )
+from ansible_collections.pve.mobility.plugins.module_utils.execution import volume_gate
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage import in_progress, orphans
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.mover import DiskMover
 from ansible_collections.pve.mobility.plugins.module_utils.execution.storage.prepare import DiskDecision, decide_disks
@@ -66,6 +67,7 @@ class Answers:
         self.answers = answers
         self.clock = Clock(1000.0)
         self.sent = 0
+        self.volume_users: dict[str | None, Any] = {}
         self.asked: list[str] = []
 
     def get(self, path: str, params: dict[str, Any] | None = None, fresh: float = 0.0) -> Any:
@@ -92,6 +94,12 @@ def cluster(config: dict[str, Any] | None = None, kind: str = "qemu", **more: An
         **{f"/nodes/pve1/storage/{row['storage']}/content": [] for row in STORAGES},
     }
     return Answers(answers | more)
+
+
+@pytest.fixture(autouse=True)
+def _no_other_guests(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The gate reads with sessions of its own, which have no literal answers."""
+    monkeypatch.setattr(volume_gate, "collect_snapshot", lambda *_given: ClusterState(parts=("guests",)))
 
 
 def decide(session: Answers, *disks: str, storage: str = "ceph", **more: Any) -> DiskDecision:
